@@ -1,8 +1,11 @@
 using System.Text.Json;
+using Chirps.Iggy.Durable;
 using Chirps.Silo.Commands;
 using Chirps.Silo.Commands.Display;
+using Chirps.Tests.Node;
 using Chirps.Tests.Operations;
 using Chirps.Tests.Silo;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Released;
 
@@ -54,6 +57,11 @@ public sealed class ReleasedCommandTests
         // A command that several versions recorded runs once. Some commands occur repeatedly and their order matters, so the order of the newest version is used.
         foreach (var typed in ReleasedVersion.All.SelectMany(Typed).GroupBy(one => (one.Command.Title, one.Repetition)))
         {
+            if (typed.Key.Title.StartsWith($"{Prompt}chirps lag ", StringComparison.Ordinal))
+            {
+                await ReadersAreListedAsync(silos);
+            }
+
             var (code, output) = await TypeAsync([.. typed.Key.Title[Prompt.Length..].Split(" & ").Select(Words)]);
             string[] lines = [.. output.Split('\n').Where(line => line.StartsWith('{') || line.StartsWith('['))];
             recorded.Add(new TextBlock(typed.Key.Title, [$"exit {code}", .. lines.Select(line => line.Replace(directory, "DIR", StringComparison.Ordinal))]));
@@ -90,6 +98,10 @@ public sealed class ReleasedCommandTests
             .Prepend(new TextBlock(ExitCodes, [.. Codes()]));
 
     private static IEnumerable<string> Codes() => typeof(ExitCode).GetFields().Select(code => $"{code.Name} = {code.GetRawConstantValue()}");
+
+    /// <summary>The recorded lag lists the silos, which appear when they have stored their progress: some time after the publisher has its receipt.</summary>
+    private static Task ReadersAreListedAsync(Silos silos)
+        => MeshFixture.Eventually("a silo has stored its progress", async () => (await silos.Services[0].GetRequiredService<IDurableChannels>().LagAsync("orders")).Count > 0);
 
     /// <summary>Runs a command. If there are two, the first follows a stream, and the second one ends it.</summary>
     private static async Task<(int Code, string Output)> TypeAsync(string[][] typed)
