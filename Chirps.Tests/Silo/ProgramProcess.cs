@@ -69,9 +69,9 @@ internal sealed class ProgramProcess : IDisposable
     }
 
     /// <summary>Waits for the process to exit.</summary>
-    public async Task<int> ExitCodeAsync()
+    public async Task<int> ExitCodeAsync(TimeSpan? patience = null)
     {
-        await _process.WaitForExitAsync().WaitAsync(MeshFixture.Patience);
+        await _process.WaitForExitAsync().WaitAsync(patience ?? MeshFixture.Patience);
         return _process.ExitCode;
     }
 

@@ -1,0 +1,23 @@
+using Chirps.Tests.Node;
+
+namespace Chirps.Tests.Silo;
+
+/// <summary>The first command of the README. It runs beside no other test, because its steps have time limits.</summary>
+[Collection(nameof(Alone))]
+public sealed class DemoTests : IDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("chirps-demo-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Fact]
+    public async Task The_demo_completes_all_its_steps()
+    {
+        using var demo = new ProgramProcess(_directory, null, "demo");
+
+        var code = await demo.ExitCodeAsync(TimeSpan.FromMinutes(10));
+
+        Assert.True(code == 0, demo.Printed);
+        Assert.Contains("control 6000/6000 delivered", demo.Printed, StringComparison.Ordinal);
+    }
+}
