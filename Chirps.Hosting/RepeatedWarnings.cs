@@ -9,6 +9,7 @@ namespace Chirps.Hosting;
 /// Logs repeated warnings and errors only once, followed by their number once a minute. Two are considered equal if their events and fields are equal,
 /// except for numbers in texts and ports in addresses. An Information event in the same category can mean a recovery, so later warnings are logged again.
 /// </summary>
+/// <remarks>Its loggers do not pass on failures of logging providers. The loops of a node log while they handle errors, and would end.</remarks>
 /// <param name="loggers">The loggers of the host, which owns them.</param>
 /// <param name="clock">The clock.</param>
 internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvider clock) : ILoggerFactory
@@ -125,6 +126,7 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
+            exception = exception?.Readable();
             if (logLevel == LogLevel.Information)
             {
                 owner.End(ended => ended == category);
@@ -140,15 +142,27 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
                 }
             }
 
-            inner.Log(logLevel, eventId, state, exception, formatter);
+            Write(logLevel, eventId, state, exception, formatter);
 
             void Summarize(int count, TimeSpan time)
             {
                 if (inner.IsEnabled(logLevel))
                 {
                     var summary = new Repeated((IReadOnlyList<KeyValuePair<string, object?>>)state!, formatter(state, exception), count, time);
-                    inner.Log(logLevel, eventId, summary, null, static (summary, _) => summary.ToString());
+                    Write(logLevel, eventId, summary, null, static (summary, _) => summary.ToString());
                 }
+            }
+        }
+
+        private void Write<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            try
+            {
+                inner.Log(logLevel, eventId, state, exception, formatter);
+            }
+            catch (Exception)
+            {
+                // A provider has failed, for example with a full disk. The others have the event.
             }
         }
     }

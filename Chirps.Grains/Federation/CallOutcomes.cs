@@ -38,7 +38,8 @@ internal readonly ref struct CallError
         output.GetSpan(1)[0] = exception is SiloUnavailableException or OrleansMessageRejectionException ? (byte)1 : (byte)0;
         output.Advance(1);
         CallBody.WriteText(output, Encoding.UTF8.GetBytes(exception.GetType().FullName ?? exception.GetType().Name));
-        CallBody.WriteText(output, Encoding.UTF8.GetBytes(exception.Message.Length > TextBytesMax / 4 ? exception.Message[..(TextBytesMax / 4)] : exception.Message));
+        var text = exception.Readable().Message;
+        CallBody.WriteText(output, Encoding.UTF8.GetBytes(text.Length > TextBytesMax / 4 ? text[..(TextBytesMax / 4)] : text));
     }
 
     public static CallError Read(ReadOnlySpan<byte> body)

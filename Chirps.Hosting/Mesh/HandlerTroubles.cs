@@ -68,7 +68,7 @@ internal sealed partial class HandlerTroubles(MeshNode node, Func<IggyBackend?> 
         var self = node.Membership.Self.Id.ToString();
         var dead = new DeadLetterHeaders(trouble == HandlerTrouble.Unreadable ? DeadLetterHeaders.Unreadable : DeadLetterHeaders.Refused, message.Topic, DeadLetterHeaders.NoPartition, 0, self)
         {
-            Error = $"{exception.GetType()}: {exception.Message}",
+            Error = $"{exception.GetType()}: {exception.Readable().Message}",
             Consumer = self,
             Attempts = attempts,
         };

@@ -103,7 +103,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IMeshSubscription
         catch (Exception exception)
         {
             _troubles.Report(message, Topic, request.Body, exception, HandlerTrouble.Unreadable, _options.OnError);
-            request.Answer(RequestKind.Unreadable, Encoding.UTF8.GetBytes(exception.Message));
+            request.Answer(RequestKind.Unreadable, Encoding.UTF8.GetBytes(exception.Readable().Message));
             return;
         }
 
@@ -133,7 +133,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IMeshSubscription
                 _troubles.Report(message, Topic, request.Body, exception, HandlerTrouble.Threw, _options.OnError);
             }
 
-            request.Answer(RequestKind.Failed, Encoding.UTF8.GetBytes($"{exception.GetType().FullName}\n{exception.Message}"));
+            request.Answer(RequestKind.Failed, Encoding.UTF8.GetBytes($"{exception.GetType().FullName}\n{exception.Readable().Message}"));
             return;
         }
 

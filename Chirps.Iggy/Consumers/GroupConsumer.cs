@@ -380,7 +380,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         }
         catch (Exception exception)
         {
-            activity?.SetStatus(ActivityStatusCode.Error, exception.Message);
+            activity?.SetStatus(ActivityStatusCode.Error, exception.Readable().Message);
             return exception;
         }
     }
@@ -399,7 +399,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         {
             var dead = new DeadLetterHeaders(failure is UnreadableMessageException ? DeadLetterHeaders.Unreadable : DeadLetterHeaders.Refused, _settings.Channel, message.Partition, message.Offset, _settings.Group)
             {
-                Error = $"{cause.GetType()}: {cause.Message}",
+                Error = $"{cause.GetType()}: {cause.Readable().Message}",
                 Consumer = _node.Membership.Self.Id.ToString(),
                 Attempts = item.Attempts,
             };
