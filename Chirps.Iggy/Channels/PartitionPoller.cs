@@ -128,6 +128,12 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
             return new PartitionAnswer(null, first ?? await SinceStartAsync(client, stream, end, cancellationToken).ConfigureAwait(false));
         }
 
+        // With one message read, that number cannot show whether the partition was emptied, but the message can.
+        if (currentOffset == 0 && from == 1 && await CheckAsync(client, stream, _newest, cancellationToken).ConfigureAwait(false) is { } restart)
+        {
+            return new PartitionAnswer(null, restart);
+        }
+
         Interlocked.Exchange(ref _end, (long)end);
         // If it ends after the offset but returned no messages, these were removed.
         if (end == from)

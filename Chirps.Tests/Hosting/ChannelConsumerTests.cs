@@ -182,6 +182,26 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
         int Count(string channel) => (int)(channels.FindAsync(channel).GetAwaiter().GetResult()?.Messages ?? 0);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(5)]
+    public async Task A_consumer_continues_in_an_emptied_channel_without_a_repetition(int before)
+    {
+        var host = await _hosts.StartHostAsync("a", services => services.AddSingleton<ILoggerFactory>(_warnings), static options => options.Backends.Iggy.Partitions = 1);
+        var (mesh, channels) = (host.Services.GetRequiredService<IMesh>(), host.Services.GetRequiredService<IDurableChannels>());
+        var handled = new ConcurrentQueue<(string Node, int Job)>();
+        await using var consumer = Work(mesh, handled);
+        await PublishAsync(mesh, 0, before);
+        await MeshFixture.Eventually("the progress is stored", async () => handled.Count == before && await channels.LagAsync("jobs") is [{ Lag: 0 }]);
+
+        await channels.EmptyAsync("jobs");
+        await MeshFixture.Eventually("the consumer has noticed it", () => _warnings.Count(3252) > 0);
+        await PublishAsync(mesh, before, before + 10);
+
+        await MeshFixture.Eventually("the new messages are handled", () => handled.Count >= before + 10);
+        Assert.Equal(Enumerable.Range(0, before + 10), handled.Select(static one => one.Job).Order());
+    }
+
     [Fact]
     public async Task Members_without_a_partition_are_named_in_a_warning()
     {

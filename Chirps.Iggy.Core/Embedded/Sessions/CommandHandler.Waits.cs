@@ -24,12 +24,12 @@ internal sealed partial class CommandHandler
 
         var begun = server.Time.GetTimestamp();
         var patience = TimeSpan.FromMicroseconds(fetch.Patience.WaitMicroseconds);
-        while (TryFind(fetch.Stream, fetch.Topic, out _, out _, out var open) == IggyStatus.Ok)
+        for (var isWoken = false; TryFind(fetch.Stream, fetch.Topic, out _, out _, out var open) == IggyStatus.Ok; isWoken = true)
         {
             // Taken before the check: a message stored in between ends the wait immediately.
             var next = open.Arrivals.Next;
             var left = patience - server.Time.GetElapsedTime(begun);
-            if (left <= TimeSpan.Zero || HasEnough(client, fetch) || !await EndsAsync(next, left, cancellationToken).ConfigureAwait(false))
+            if (left <= TimeSpan.Zero || HasEnough(client, fetch, isWoken) || !await EndsAsync(next, left, cancellationToken).ConfigureAwait(false))
             {
                 return;
             }
@@ -83,7 +83,12 @@ internal sealed partial class CommandHandler
     }
 
     /// <summary>Whether enough messages are available, or a partition has an error to report.</summary>
-    private bool HasEnough(ClientSession client, FetchRequest fetch)
+    /// <param name="client">The client that waits.</param>
+    /// <param name="fetch">What it waits for.</param>
+    /// <param name="isWoken">
+    /// Whether the topic has changed during the wait. A position after the end then counts too, so that the reader of an emptied partition moves back. It does not count before, or such a reader would poll without a pause.
+    /// </param>
+    private bool HasEnough(ClientSession client, FetchRequest fetch, bool isWoken = false)
     {
         var found = 0ul;
         foreach (var target in fetch.Targets)
@@ -95,6 +100,11 @@ internal sealed partial class CommandHandler
 
             var log = place.Partition.Log;
             var start = Math.Max(log.StartOffset, StartOf(target.Strategy, fetch.Count, place));
+            if (isWoken && start > log.NextOffset)
+            {
+                return true;
+            }
+
             found += log.NextOffset - Math.Min(log.NextOffset, start);
         }
 

@@ -51,6 +51,23 @@ public sealed class ProtocolVersionTests
     }
 
     [Fact]
+    public async Task A_poll_that_waits_ends_when_its_partition_is_emptied()
+    {
+        await using var kit = await ServerKit.StartAsync();
+        var client = await kit.ConnectWithTopicAsync(IggyDialect.Vsr);
+        await client.SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(1));
+        await ServerKit.PollAsync(client, PollingStrategy.First);
+        var waiting = client.WaitAsync(IggyConsumer.Of("reader"), "s", "t", 0, from: 1, TimeSpan.FromMinutes(5), CancellationToken.None);
+
+        // The server may begin the wait after a purge, so one is not enough.
+        await MeshFixture.Eventually("the poll has ended", async () =>
+        {
+            await client.PurgeTopicAsync("s", "t");
+            return waiting.IsCompleted;
+        });
+    }
+
+    [Fact]
     public async Task Polls_that_wait_end_with_the_server_and_with_their_topic()
     {
         await using var kit = await ServerKit.StartAsync();
