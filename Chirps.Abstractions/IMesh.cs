@@ -112,7 +112,7 @@ public interface IMesh
     /// <param name="cancellationToken">Ends the enumeration and cancels the handlers.</param>
     /// <returns>One item for each member that answers the topic, with its reply or the reason why there is none.</returns>
     IAsyncEnumerable<MeshAnswer<TReply>> RequestAllAsync<TRequest, TReply>(string topic, TRequest request, TimeSpan? deadline = null, CancellationToken cancellationToken = default)
-        => RequestAll.AskAsync<TRequest, TReply>(this, topic, request, deadline, cancellationToken);
+        => RequestAll.AskAsync<TRequest, TReply>(this, static _ => true, topic, request, deadline, cancellationToken);
 
     /// <summary>Answers the requests of a topic that reach this node, and announces to the other nodes that it does.</summary>
     /// <param name="topic">The topic: 1 to 200 bytes of UTF-8.</param>

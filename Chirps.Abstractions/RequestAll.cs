@@ -5,8 +5,11 @@ namespace Chirps;
 /// <summary>Implements <see cref="IMesh.RequestAllAsync"/> with other members of <see cref="IMesh"/>, so that it works with every implementation.</summary>
 internal static class RequestAll
 {
+    /// <summary>
+    /// Asks all present members, because the announcement of a new responder may still be on its way. A member that has not replied has an item only if <paramref name="announces"/> knows it as a responder.
+    /// </summary>
     public static async IAsyncEnumerable<MeshAnswer<TReply>> AskAsync<TRequest, TReply>(
-        IMesh mesh, string topic, TRequest request, TimeSpan? deadline, [EnumeratorCancellation] CancellationToken cancellationToken)
+        IMesh mesh, Func<NodeId, bool> announces, string topic, TRequest request, TimeSpan? deadline, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // If the caller stops enumerating, the finally block cancels the handlers that have not replied.
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -28,13 +31,21 @@ internal static class RequestAll
 
         async Task<MeshAnswer<TReply>?> AskOneAsync(NodeId member)
         {
+            // Read before the request too: the announcements of a member that fails may be removed.
+            var wasResponder = announces(member);
             try
             {
                 return new MeshAnswer<TReply>(member, await mesh.RequestAsync<TRequest, TReply>(member, request, topic, deadline, reading.Token).ConfigureAwait(false), null);
             }
             catch (MeshRequestException problem)
             {
-                return problem.Failure == MeshRequestFailure.NoHandler ? null : new MeshAnswer<TReply>(member, default, problem);
+                var isResponder = problem.Failure switch
+                {
+                    MeshRequestFailure.NoHandler => false,
+                    MeshRequestFailure.HandlerFailed or MeshRequestFailure.Unreadable => true,
+                    _ => wasResponder || announces(member),
+                };
+                return isResponder ? new MeshAnswer<TReply>(member, default, problem) : null;
             }
         }
     }

@@ -56,6 +56,9 @@ internal sealed partial class Mesh
         throw last ?? new MeshRequestException($"No live member answers requests for topic '{topic}'.", MeshRequestFailure.NoHandler, mayHaveBeenHandled: false, default, topic);
     }
 
+    public IAsyncEnumerable<MeshAnswer<TReply>> RequestAllAsync<TRequest, TReply>(string topic, TRequest request, TimeSpan? deadline, CancellationToken cancellationToken)
+        => RequestAll.AskAsync<TRequest, TReply>(this, member => _requests.Announces(member.ToMemberId(), topic), topic, request, deadline, cancellationToken);
+
     private static void CheckRequestTopic(string topic)
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);

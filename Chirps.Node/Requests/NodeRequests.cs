@@ -94,6 +94,12 @@ internal sealed class NodeRequests : IAsyncDisposable
         }
     }
 
+    /// <summary>Whether a member is known to answer a topic; with an empty topic, to support requests.</summary>
+    public bool Announces(MemberId member, string topic)
+        => member == _node.Membership.Self.Id
+            ? topic.Length == 0 || _responders.ContainsKey(topic)
+            : _node.ClusterState.Of(member)?.Find(KeyPrefix + topic) is not null;
+
     /// <summary>Returns the present members that are known to answer a topic, including this node.</summary>
     public IReadOnlyList<MemberId> Responders(string topic) => [.. _node.Membership.Members.Where(member => member.IsPresent && Announces(member.Id, topic)).Select(static member => member.Id)];
 
@@ -239,11 +245,6 @@ internal sealed class NodeRequests : IAsyncDisposable
         ArrayPool<byte>.Shared.Return(bytes);
         return result;
     }
-
-    private bool Announces(MemberId member, string topic)
-        => member == _node.Membership.Self.Id
-            ? topic.Length == 0 || _responders.ContainsKey(topic)
-            : _node.ClusterState.Of(member)?.Find(KeyPrefix + topic) is not null;
 
     private async Task AnnounceAsync(string topic, bool isAnswered)
     {

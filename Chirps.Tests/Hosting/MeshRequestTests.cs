@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Chirps.Node;
 using Chirps.Node.Requests;
+using Chirps.Testing;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
@@ -52,6 +53,23 @@ public sealed class MeshRequestTests : IAsyncLifetime
         Assert.Equal(["a", "b", "c"], answers.Keys.Order());
         Assert.Equal("a: 4", answers["a"].Value);
         Assert.Equal((MeshRequestFailure.HandlerFailed, MeshRequestFailure.DeadlinePassed), (answers["b"].Problem!.Failure, answers["c"].Problem!.Failure));
+    }
+
+    [Fact]
+    public async Task A_member_that_cannot_be_reached_has_an_outcome_only_if_it_answers_the_topic()
+    {
+        await using var mesh = await TestMesh.StartAsync(3, options: MeshFixture.BePatient);
+        await mesh.JoinedAsync();
+        using var first = mesh[0].Respond<int, int>("double", static (number, _, _) => ValueTask.FromResult(2 * number));
+        using var second = mesh[1].Respond<int, int>("double", static (number, _, _) => ValueTask.FromResult(2 * number));
+        var node = mesh.Services(0).GetRequiredService<MeshNode>();
+        await MeshFixture.Eventually("it is known who answers", () => node.ClusterState.Count(static one => one.Find(NodeRequests.KeyPrefix) is not null) == 3
+            && node.ClusterState.Count(static one => one.Find(NodeRequests.KeyPrefix + "double") is not null) == 2);
+        mesh.Partition(1, 2);
+
+        var answers = await mesh[0].RequestAllAsync<int, int>("double", 2, TimeSpan.FromSeconds(3)).ToListAsync();
+
+        Assert.Equal([("node-1", true), ("node-2", false)], answers.Select(static answer => (answer.From.Value, answer.Problem is null)).Order());
     }
 
     [Fact]
