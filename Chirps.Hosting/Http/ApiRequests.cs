@@ -1,4 +1,5 @@
 using System.Text;
+using Chirps.Node.Requests;
 
 namespace Chirps.Hosting.Http;
 
@@ -47,9 +48,9 @@ internal sealed record SendRequest(
             return "target: a node id is required";
         }
 
-        if (string.IsNullOrEmpty(Topic))
+        if (NameField.Problem("topic", Topic) is { } problem)
         {
-            return "topic: must have 1 to 255 bytes";
+            return problem;
         }
 
         if (!Enum.IsDefined(Profile))
@@ -101,16 +102,14 @@ internal sealed record SendReply(IReadOnlyDictionary<string, int> Outcomes, Send
 /// <summary>The body of <c>/api/broadcast</c>.</summary>
 internal sealed record BroadcastRequest(string Topic = "", MessageProfile Profile = MessageProfile.Control, string Text = "") : ICheckedRequest
 {
-    public string? Problem() => !Enum.IsDefined(Profile) ? SendRequest.NoProfile : string.IsNullOrEmpty(Topic) ? "topic: must have 1 to 255 bytes" : Text is null ? "text: required" : null;
+    public string? Problem() => !Enum.IsDefined(Profile) ? SendRequest.NoProfile : NameField.Problem("topic", Topic) ?? (Text is null ? "text: required" : null);
 }
 
 /// <summary>The body of <c>/api/ask</c>.</summary>
 internal sealed record AskRequest(string Topic = "", string Text = "", int? DeadlineMilliseconds = null) : ICheckedRequest
 {
-    private const int TopicBytesMax = 200;
-
     public string? Problem()
-        => string.IsNullOrEmpty(Topic) || Encoding.UTF8.GetByteCount(Topic) > TopicBytesMax ? $"topic: must have 1 to {TopicBytesMax} bytes"
+        => NameField.Problem("topic", Topic, RequestFrame.TopicBytesMax) is { } problem ? problem
             : Text is null ? "text: required"
             : DeadlineMilliseconds is < 1 or > 600_000 ? "deadlineMilliseconds: must be 1 to 600000"
             : null;
@@ -149,7 +148,7 @@ internal sealed record StateRequest(string Key = "", string Text = "", double? T
     private const double SecondsMax = 365 * 24 * 3600;
 
     public string? Problem()
-        => string.IsNullOrEmpty(Key) ? "key: must have 1 to 255 bytes"
+        => NameField.Problem("key", Key) is { } problem ? problem
             : Text is null ? "text: required"
             : TimeToLiveSeconds is not null and not (> 0 and <= SecondsMax) ? $"timeToLiveSeconds: must be more than 0 and at most {SecondsMax}"
             : null;

@@ -28,7 +28,7 @@ internal sealed record PublishRequest(
     private const int ConcurrencyMax = 1024;
 
     public string? Problem()
-        => string.IsNullOrEmpty(Channel) ? "channel: must have 1 to 255 bytes"
+        => NameField.Problem("channel", Channel) is { } problem ? problem
             : Text is not null && Base64 is not null ? "text, base64: set only one of them"
             : Base64 is not null && !Convert.TryFromBase64String(Base64, new byte[Base64.Length], out _) ? "base64: is not valid Base64"
             : Count is < 1 or > CountMax ? $"count: must be 1 to {CountMax}"

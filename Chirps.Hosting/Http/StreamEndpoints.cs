@@ -1,6 +1,5 @@
 using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
-using System.Text;
 
 namespace Chirps.Hosting.Http;
 
@@ -27,7 +26,7 @@ internal static class StreamEndpoints
         routes.MapGet("/events", (HttpContext context, ILiveSource source, CancellationToken cancellationToken)
             => TypedResults.ServerSentEvents(Events(StreamLimit.Of(context), source, cancellationToken))).AsStream();
         routes.MapGet("/subscribe", IResult (HttpContext context, string topic, ILiveSource source, CancellationToken cancellationToken, bool counts = false)
-            => topic.Length == 0 || Encoding.UTF8.GetByteCount(topic) > 255 ? Results.BadRequest(new { error = "topic: must have 1 to 255 bytes" })
+            => NameField.Problem("topic", topic) is { } error ? Results.BadRequest(new { error })
                 : counts
                 ? TypedResults.ServerSentEvents(Counts(source, topic, cancellationToken))
                 : TypedResults.ServerSentEvents(Messages(StreamLimit.Of(context), source, topic, cancellationToken))).AsStream();
