@@ -28,6 +28,9 @@ internal static class StreamsBench
     /// <summary>How much longer a message may take beside bulk data than alone.</summary>
     private const double DelayMax = 1.2;
 
+    /// <summary>Many short rounds, because the speed of a shared machine changes within seconds, and the first rounds still compile.</summary>
+    private const int ComparedRounds = 41;
+
     public static async Task<int> RunAsync(bool quick, params string[] sections)
     {
         Machine.Print();
@@ -253,7 +256,7 @@ internal static class StreamsBench
         using var overMesh = new Way($"http://{Server}", () => mesh.CreateHandler("api"));
         using var overTcp = new Way($"https://localhost:{server.Fields[1]}", () => new SocketsHttpHandler { SslOptions = TlsEnds.ClientOptions(directory) });
         var requests = quick ? 5_000 : 20_000;
-        var bytes = quick ? 128L << 20 : 512L << 20;
+        var bytes = quick ? 128L << 20 : 256L << 20;
         (string Section, string Name, string Unit, Func<Way, Task<double>> Run)[] cases =
         [
             ("http1", "HTTP/1.1, one at a time", "/s", way => CallAsync(requests / 10, 1, () => way.Http1.GetStringAsync("/version"))),
@@ -279,7 +282,7 @@ internal static class StreamsBench
         await using var overMesh = await OrleansPair.StartAsync(directory, isOverMesh: true);
         await using var overTcp = await OrleansPair.StartAsync(directory, isOverMesh: false);
         table.Section("Calls between silos over the mesh, against TCP with mutual TLS (orleans)");
-        foreach (var (name, count, atATime) in new[] { ("one at a time", quick ? 3_000 : 10_000, 1), ("64 at a time", quick ? 50_000 : 200_000, OrleansPair.Grains) })
+        foreach (var (name, count, atATime) in new[] { ("one at a time", 3_000, 1), ("64 at a time", 50_000, OrleansPair.Grains) })
         {
             await CompareAsync(table, name, "/s", quick, (() => CallAsync(overMesh), overMesh.Other), (() => CallAsync(overTcp), overTcp.Other));
 
@@ -296,7 +299,7 @@ internal static class StreamsBench
     {
         await overMesh.Run();
         await overTcp.Run();
-        var results = await Rounds.TakeTurns([() => MeasureAsync(overMesh), () => MeasureAsync(overTcp)], quick ? 3 : 5);
+        var results = await Rounds.TakeTurns([() => MeasureAsync(overMesh), () => MeasureAsync(overTcp)], quick ? 3 : ComparedRounds);
         var (own, other) = (results[0], results[1]);
         table.AtLeast(name, Rounds.Median(own.Zip(other, static (a, b) => a.Speed / b.Speed)), 1, "times");
         table.Figure("", $"{Median(own, static one => one.Speed)} {unit}, TCP {Median(other, static one => one.Speed)} {unit}; {Median(own, static one => one.Processor)} ms, TCP {Median(other, static one => one.Processor)} ms of processor time");

@@ -26,8 +26,8 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
     /// <summary>Credit is returned in pieces of this size, because each return may cost a packet.</summary>
     private const int CreditPiece = 32 * 1024;
 
-    /// <summary>A small write that follows another one this soon may wait for more.</summary>
-    private static readonly long _soon = Stopwatch.Frequency / 20_000; // 50 µs
+    /// <summary>A small write that follows another one this soon may wait for more. Shorter than a round trip on loopback, so that the next request after an answer does not wait.</summary>
+    private static readonly long _soon = Stopwatch.Frequency / 50_000; // 20 µs
 
     /// <summary>How long the peer may take to end its direction after this side has disposed of the stream.</summary>
     private static readonly TimeSpan _linger = TimeSpan.FromSeconds(5);

@@ -19,6 +19,9 @@ internal sealed unsafe partial class QuicEndpoint
     /// <summary>See <see cref="Linger"/>.</summary>
     private const ulong LingerTime = 5_000;
 
+    /// <summary>The same for the second endpoint of a port. It carries byte streams, whose answers pass through more code, such as an HTTP server.</summary>
+    private const ulong LingerTimeBeside = 15_000;
+
     private const int LuckMax = 6;
 
     /// <summary>Packets to skip after spinning has failed repeatedly.</summary>
@@ -90,7 +93,7 @@ internal sealed unsafe partial class QuicEndpoint
             return;
         }
 
-        for (var end = Clock.Now + LingerTime; Volatile.Read(ref work) == 0 && Clock.Now < end;)
+        for (var end = Clock.Now + (Ids.Side == 0 ? LingerTime : LingerTimeBeside); Volatile.Read(ref work) == 0 && Clock.Now < end;)
         {
             Thread.SpinWait(4);
         }
