@@ -128,7 +128,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
             return new PartitionAnswer(null, first ?? await SinceStartAsync(client, stream, end, cancellationToken).ConfigureAwait(false));
         }
 
-        // With one message read, that number cannot show whether the partition was emptied, but the message can.
+        // After one message, a current offset of 0 does not show whether the partition was emptied. Check whether that message still exists.
         if (currentOffset == 0 && from == 1 && await CheckAsync(client, stream, _newest, cancellationToken).ConfigureAwait(false) is { } restart)
         {
             return new PartitionAnswer(null, restart);

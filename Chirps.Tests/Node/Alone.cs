@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Chirps.Tests.Node;
 
-/// <summary>Tests that count the allocations of a whole process. They run in a separate process, where nothing else allocates.</summary>
+/// <summary>Tests that run beside no other one. Those that count the allocations of a whole process also get a separate process, where nothing else allocates.</summary>
 [CollectionDefinition(nameof(Alone), DisableParallelization = true)]
 public sealed class Alone
 {
