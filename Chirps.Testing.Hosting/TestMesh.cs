@@ -115,7 +115,7 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
     /// <summary>Delays the traffic between two nodes.</summary>
     /// <param name="one">A node.</param>
     /// <param name="other">Another one.</param>
-    /// <param name="each">The delay in each direction. The round trip grows by twice as much.</param>
+    /// <param name="each">The minimum delay in each direction. The round trip grows by at least twice as much.</param>
     public void Slow(int one, int other, TimeSpan each) => _network.Slow(one, other, each);
 
     /// <summary>Ends partitions and delays. Killed nodes stay dead until <see cref="RestartAsync"/>.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
@@ -78,7 +79,7 @@ internal sealed class TestNetwork : IDisposable
         }
         else if (Interlocked.Increment(ref _delayed) <= DelayedMax)
         {
-            _ = SendLaterAsync(by, target, packet.ToArray(), delay);
+            _ = SendLaterAsync(by, target, packet.ToArray(), Stopwatch.GetTimestamp(), delay);
         }
         else
         {
@@ -95,7 +96,7 @@ internal sealed class TestNetwork : IDisposable
     /// <summary>Forwards one direction of a TCP connection. During a partition it holds the bytes back, since TCP would retransmit them.</summary>
     private async Task PassAsync(int from, int to, Socket source, Socket target)
     {
-        var waiting = Channel.CreateBounded<(byte[] Bytes, long Due)>(StreamChunksMax);
+        var waiting = Channel.CreateBounded<(byte[] Bytes, long ArrivedAt, TimeSpan Delay)>(StreamChunksMax);
         var writing = WriteAsync();
         try
         {
@@ -103,7 +104,7 @@ internal sealed class TestNetwork : IDisposable
             while (await source.ReceiveAsync(buffer, _ended.Token).ConfigureAwait(false) is > 0 and var length)
             {
                 var delay = _delays.GetValueOrDefault((from, to));
-                await waiting.Writer.WriteAsync((buffer.AsSpan(0, length).ToArray(), Environment.TickCount64 + (long)delay.TotalMilliseconds), _ended.Token).ConfigureAwait(false);
+                await waiting.Writer.WriteAsync((buffer.AsSpan(0, length).ToArray(), Stopwatch.GetTimestamp(), delay), _ended.Token).ConfigureAwait(false);
             }
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException or OperationCanceledException or ChannelClosedException)
@@ -118,9 +119,10 @@ internal sealed class TestNetwork : IDisposable
         {
             try
             {
-                await foreach (var (bytes, due) in waiting.Reader.ReadAllAsync(_ended.Token).ConfigureAwait(false))
+                await foreach (var (bytes, arrivedAt, delay) in waiting.Reader.ReadAllAsync(_ended.Token).ConfigureAwait(false))
                 {
-                    while (due > Environment.TickCount64 || !IsOpen(from, to))
+                    await HoldAsync(arrivedAt, delay).ConfigureAwait(false);
+                    while (!IsOpen(from, to))
                     {
                         await Task.Delay(1, _ended.Token).ConfigureAwait(false);
                     }
@@ -140,11 +142,11 @@ internal sealed class TestNetwork : IDisposable
         }
     }
 
-    private async Task SendLaterAsync(Socket by, EndPoint target, byte[] packet, TimeSpan delay)
+    private async Task SendLaterAsync(Socket by, EndPoint target, byte[] packet, long arrivedAt, TimeSpan delay)
     {
         try
         {
-            await Task.Delay(delay, _ended.Token).ConfigureAwait(false);
+            await HoldAsync(arrivedAt, delay).ConfigureAwait(false);
             Send(by, target, packet);
         }
         catch (OperationCanceledException)
@@ -154,6 +156,15 @@ internal sealed class TestNetwork : IDisposable
         finally
         {
             Interlocked.Decrement(ref _delayed);
+        }
+    }
+
+    /// <summary>Waits until the whole delay has passed. A single timer is not enough: timers use a coarse clock, and fire up to one of its ticks (4 ms on many systems) early.</summary>
+    private async ValueTask HoldAsync(long arrivedAt, TimeSpan delay)
+    {
+        while ((delay - Stopwatch.GetElapsedTime(arrivedAt)).TotalMilliseconds is > 0 and var left)
+        {
+            await Task.Delay((int)Math.Ceiling(left), _ended.Token).ConfigureAwait(false);
         }
     }
 

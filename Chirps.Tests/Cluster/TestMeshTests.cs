@@ -42,6 +42,6 @@ public sealed class TestMeshTests
         var receipt = await mesh[0].SendToAsync(mesh[1].Self.Id, "hello", MessageProfile.Control, "greetings");
 
         Assert.Equal(SendOutcome.Delivered, receipt.Outcome);
-        Assert.True(TimeProvider.System.GetElapsedTime(start) >= TimeSpan.FromMilliseconds(119));
+        Assert.InRange(TimeProvider.System.GetElapsedTime(start), TimeSpan.FromMilliseconds(120), TimeSpan.MaxValue);
     }
 }
