@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Chirps.Consensus.Http;
 
 /// <summary>The HTTP endpoints of leases, below <c>/api/leases</c>.</summary>
-internal sealed class LeaseEndpoints(ILeases leases, VoterNode node, HeldLeases held) : IMeshEndpoints
+internal sealed class LeaseEndpoints : IMeshEndpoints
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
 
@@ -17,17 +17,17 @@ internal sealed class LeaseEndpoints(ILeases leases, VoterNode node, HeldLeases 
         var group = api.MapGroup("/leases");
         group.MapGet("", ListAsync);
         group.MapPost("/revoke", RevokeAsync);
-        group.MapPost("/recover", async (CancellationToken cancellationToken) => await node.RecoverAsync(cancellationToken) is { } problem
+        group.MapPost("/recover", static async (VoterNode node, CancellationToken cancellationToken) => await node.RecoverAsync(cancellationToken) is { } problem
             ? Results.Conflict(new { error = problem })
             : Results.Ok(new { recovered = true }));
-        group.MapGet("/hold", IResult (string name, CancellationToken cancellationToken, double? milliseconds = null)
+        group.MapGet("/hold", static IResult (string name, HeldLeases held, CancellationToken cancellationToken, double? milliseconds = null)
             => name.Length is 0 or > LeaseService.NameLengthMax ? Results.BadRequest(new { error = $"name: must have 1 to {LeaseService.NameLengthMax} characters" })
                 : milliseconds is < 0 or > int.MaxValue ? Results.BadRequest(new { error = $"milliseconds: must be between 0 and {int.MaxValue}" })
                 : TypedResults.ServerSentEvents(held.HoldAsync(name, milliseconds is { } patience ? TimeSpan.FromMilliseconds(patience) : null, cancellationToken))).AsStream();
-        group.MapGet("/held", (Guid id) => held.LeftOf(id) is { } left ? Results.Ok(new HeldReply(left.TotalMilliseconds)) : Results.NotFound(new { error = "this lease is no longer held" }));
+        group.MapGet("/held", static (Guid id, HeldLeases held) => held.LeftOf(id) is { } left ? Results.Ok(new HeldReply(left.TotalMilliseconds)) : Results.NotFound(new { error = "this lease is no longer held" }));
     }
 
-    private async Task<IResult> ListAsync(CancellationToken cancellationToken)
+    private static async Task<IResult> ListAsync(ILeases leases, VoterNode node, CancellationToken cancellationToken)
     {
         var voters = node.Voters.Select(static voter => voter.Node.ToString()).ToArray();
         var leader = node.Status is { Leader.Length: > 0 } status ? Raft.VoterId.Parse(status.Leader).Node.ToString() : null;
@@ -41,7 +41,7 @@ internal sealed class LeaseEndpoints(ILeases leases, VoterNode node, HeldLeases 
             : NoMajority(voters);
     }
 
-    private async Task<IResult> RevokeAsync(string name, CancellationToken cancellationToken)
+    private static async Task<IResult> RevokeAsync(string name, ILeases leases, VoterNode node, CancellationToken cancellationToken)
         => await MajorityAnswer.WithinAsync<bool?>(_patience, async token => await leases.RevokeAsync(name, token), cancellationToken) is { } isHeld
             ? isHeld ? Results.Ok(new { revoked = true }) : Results.NotFound(new { error = $"the lease '{name}' is free" })
             : NoMajority([.. node.Voters.Select(static voter => voter.Node.ToString())]);

@@ -1,5 +1,8 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Chirps.Node;
+using Chirps.Tests.Credentials.Invitations;
 using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Silo;
@@ -49,6 +52,22 @@ public sealed class SignalTests : IDisposable
             using var reply = System.Text.Json.JsonDocument.Parse(await http.GetStringAsync("/membership"));
             return reply.RootElement.GetProperty("members").EnumerateArray().Where(static member => member.GetProperty("id").GetString() == "a").Select(static member => member.GetProperty("state").GetString()).SingleOrDefault();
         }
+    }
+
+    [Fact]
+    public async Task A_node_that_waits_for_its_certificate_can_be_stopped()
+    {
+        await using var mesh = new InvitedMesh();
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        var line = MeshNode.Invite(mesh.Authority, InvitedMesh.Cluster, ["a"], null, null, "", [silent.LocalEndpoint.ToString()!], DateTimeOffset.UtcNow).Line;
+        using var node = Start("a", $"--Chirps:Mesh:Cluster={InvitedMesh.Cluster}", $"--Chirps:Tls:Invitation={line}");
+        using var asked = await silent.AcceptSocketAsync().WaitAsync(MeshFixture.Patience);
+
+        await node.SignalAsync("TERM");
+
+        Assert.Equal(0, await node.ExitCodeAsync());
+        Assert.DoesNotContain("Exception", node.Printed, StringComparison.Ordinal);
     }
 
     [Fact]
