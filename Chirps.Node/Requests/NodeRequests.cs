@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
@@ -20,7 +21,7 @@ internal sealed class NodeRequests : IAsyncDisposable
     /// <summary>How long a member counts as new: its key-values may arrive later than the member itself.</summary>
     private static readonly TimeSpan _newFor = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long to wait for the key-values of new members.</summary>
+    /// <summary>The shortest wait for the key-values of new members.</summary>
     private static readonly TimeSpan _newsPatience = TimeSpan.FromSeconds(1);
 
     /// <summary>The longest wait that a timer supports.</summary>
@@ -113,7 +114,7 @@ internal sealed class NodeRequests : IAsyncDisposable
             return known;
         }
 
-        await WaitForNewsAsync(() => Find().Count > 0, _node.Membership.Members, cancellationToken).ConfigureAwait(false);
+        await WaitForNewsAsync(() => Find().Count > 0, _node.Membership.Members, _newsPatience, cancellationToken).ConfigureAwait(false);
         return Find();
     }
 
@@ -131,7 +132,11 @@ internal sealed class NodeRequests : IAsyncDisposable
         if (!Announces(target, ""))
         {
             // A node of an older version would deliver the request to subscribers of all topics, and never answer.
-            await WaitForNewsAsync(() => Announces(target, ""), _node.Membership.Members.Where(member => member.Id == target), cancellationToken).ConfigureAwait(false);
+            // On a busy machine, the key-values of a current node take seconds. The wait for them may use half of the deadline.
+            var (start, half) = (Stopwatch.GetTimestamp(), deadline / 2);
+            var patience = TimeSpan.FromTicks(Math.Clamp(half.Ticks, _newsPatience.Ticks, _newFor.Ticks));
+            await WaitForNewsAsync(() => Announces(target, ""), _node.Membership.Members.Where(member => member.Id == target), patience, cancellationToken).ConfigureAwait(false);
+            deadline -= TimeSpan.FromTicks(Math.Min(Stopwatch.GetElapsedTime(start).Ticks, half.Ticks));
             if (!Announces(target, ""))
             {
                 return !_node.Membership.TryGet(target, out var member) ? new RequestAnswer(RequestOutcome.UnknownNode, false, FailureReason.UnknownNode)
@@ -264,17 +269,17 @@ internal sealed class NodeRequests : IAsyncDisposable
     }
 
     /// <summary>Waits for key-values that may be on the way, unless all of these members have been known for a while.</summary>
-    private async Task WaitForNewsAsync(Func<bool> isKnown, IEnumerable<Member> members, CancellationToken cancellationToken)
+    private async Task WaitForNewsAsync(Func<bool> isKnown, IEnumerable<Member> members, TimeSpan time, CancellationToken cancellationToken)
     {
         var view = _node.Membership;
-        if (!members.Any(member => DateTimeOffset.UtcNow - view.Since(member) < _newFor))
+        if (!members.Any(member => _node.WallClock.GetUtcNow() - view.Since(member) < _newFor))
         {
             return;
         }
 
         using var feed = _node.WatchState(KeyPrefix);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(_newsPatience);
+        using var timer = new CancellationTokenSource(time, _node.WallClock);
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
         try
         {
             while (!isKnown() && await feed.Changes.WaitToReadAsync(patience.Token).ConfigureAwait(false))

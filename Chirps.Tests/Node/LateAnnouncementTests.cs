@@ -1,0 +1,33 @@
+using Chirps.Engine.Membership;
+using Chirps.Node.Requests;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Chirps.Tests.Node;
+
+public sealed class LateAnnouncementTests
+{
+    [Fact]
+    public async Task A_new_member_whose_key_values_take_seconds_still_gets_the_request()
+    {
+        await using var mesh = new MeshFixture();
+        var late = await mesh.StartAsync(mesh.Options("late"));
+        await using var answering = new NodeRequests(late);
+        answering.Respond("t", static request =>
+        {
+            request.Answer(RequestKind.Answer, default);
+            return true;
+        });
+        await late.DeleteStateAsync(NodeRequests.KeyPrefix);
+        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        var node = await mesh.StartAsync(mesh.Options("a", late.Membership.Self.Address.ToString()), clock: clock);
+        await using var asking = new NodeRequests(node);
+        await MeshFixture.Eventually("it knows the member", () => node.Membership.Count(MemberStatus.Alive) == 2);
+
+        var pending = asking.AskAsync(late.Membership.Self.Id, "t", default, MeshFixture.Patience, CancellationToken.None);
+        clock.Advance(TimeSpan.FromSeconds(4));
+        await late.SetStateAsync(NodeRequests.KeyPrefix, default);
+
+        using var answer = await pending.WaitAsync(MeshFixture.Patience);
+        Assert.Equal(RequestOutcome.Answered, answer.Outcome);
+    }
+}
