@@ -84,7 +84,8 @@ internal sealed partial class VoterNode : IAsyncDisposable
         var running = _running;
         if (running is not null && Voters.Any(IsOther) && running.Raft.ResignAsync(Group) is var resigning && await Task.WhenAny(resigning, Task.Delay(_closePatience)).ConfigureAwait(false) == resigning)
         {
-            _successor = await resigning.ConfigureAwait(false);
+            // If no voter took over in time, the answer is Busy, and a client would ask this node again.
+            _successor = await resigning.ConfigureAwait(false) is { Kind: AnswerKind.NotLeader } next ? next : _successor;
         }
 
         await _stopping.CancelAsync().ConfigureAwait(false);
