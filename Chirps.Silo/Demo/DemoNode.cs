@@ -193,6 +193,8 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
             ["Tls:CertPath"] = tls.CertPath,
             ["Tls:KeyPath"] = tls.KeyPath,
             ["Tls:CaPath"] = tls.CaPath,
+            // The first durable message starts the server, and waits half of this time for it before it is queued.
+            ["Backends:Iggy:SendTimeout"] = "20s",
             ["Silo:HttpAddress"] = "127.0.0.1:0",
             ["Silo:SiloPort"] = $"{FreePort.Take()}",
             ["Silo:GatewayPort"] = $"{FreePort.Take()}",
