@@ -51,10 +51,21 @@ internal sealed class ChildProcess : IDisposable
     public static async Task ServeAsync(string fields, Func<string, Task<string>> answer)
     {
         Console.WriteLine(Ready + fields);
-        while (await Console.In.ReadLineAsync() is { } line)
+        for (var next = ReadAsync(); await next is { } line;)
         {
-            Console.WriteLine(await answer(line));
+            var answering = answer(line);
+            next = ReadAsync();
+
+            // If the parent was interrupted, the answer may wait forever for another process that has ended.
+            if (await Task.WhenAny((Task)answering, next) == next && await next is null)
+            {
+                return;
+            }
+
+            Console.WriteLine(await answering);
         }
+
+        static Task<string?> ReadAsync() => Task.Factory.StartNew(Console.ReadLine, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
     }
 
     /// <summary>Sends a line, and returns the fields of the answer.</summary>
