@@ -10,7 +10,7 @@ public sealed class SharedStreamTests
     {
         await using var cluster = await DurableCluster.StartAsync(partitions: 4);
         await cluster.PublishAsync(0, 100, number => $"key-{number}");
-        var members = new[] { await cluster.SubscribeAsync(DurableToken.Share("billing")), await cluster.SubscribeAsync(DurableToken.Share("billing")) };
+        var members = await Task.WhenAll(cluster.SubscribeAsync(DurableToken.Share("billing")), cluster.SubscribeAsync(DurableToken.Share("billing")));
         await Expect.Eventually(() => members.Sum(member => member.Numbers.Length) >= 100, "all messages are processed");
         Assert.Equal(Enumerable.Range(0, 100), members.SelectMany(member => member.Numbers).Order());
         Assert.All(members, member => Assert.NotEmpty(member.Numbers));

@@ -1,5 +1,4 @@
 using System.Text;
-using Chirps.Engine.Membership;
 using Chirps.Grains;
 using Chirps.Grains.MeshStream;
 using Chirps.Node;
@@ -32,7 +31,7 @@ public sealed class SiloStopTests
         var stopping = cluster.StopAsync(stopped);
         await MeshFixture.Eventually("the node takes no more messages", async () => (await cluster.Outside.SendAsync(id, "-1"u8.ToArray(), Profile.Control, "orders")).Reason == FailureReason.NoSubscriber);
         await fast.Until("the fast subscription has all", static all => all.Count(static one => Number(one) >= 0) == Messages);
-        Assert.Equal(MemberStatus.Alive, cluster.Outside.Membership.Members.Single(member => member.Id == id).Status);
+        Assert.True(cluster.Outside.Membership.Members.Single(member => member.Id == id).IsPresent);
         gate.SetResult();
         await stopping;
 

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using Chirps.Engine.Membership;
+using Chirps.Grains;
 using Chirps.Node;
 using Chirps.Tests.Node;
 using Chirps.Tests.Operations;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Streams;
 
 namespace Chirps.Tests.Cluster;
@@ -16,6 +18,8 @@ public sealed class StoredStreamTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
+        // By default, a message whose handler throws is given up after about a second, which may be before the silo stops.
+        _silos.BeforeStart = static services => services.GetRequiredService<IOptions<ChirpsStreamOptions>>().Value.Retry = new RetryOptions { Duration = MeshFixture.Patience };
         await _silos.StartAsync("a");
         await _silos.StartAsync("b");
     }

@@ -13,6 +13,12 @@ public sealed class ConsensusMesh : IAsyncDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-leases-").FullName;
     private readonly Dictionary<string, IHost> _hosts = [];
 
+    /// <summary>For tests in which a lease must stay held: the default ends it after a pause of two seconds.</summary>
+    public static TimeSpan LongLease { get; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The lease time of the hosts that start from now on.</summary>
+    public TimeSpan LeaseTime { get; set; } = new ConsensusOptions().LeaseTime;
+
     /// <summary>Starts a host. The first one is the seed of the others.</summary>
     public Task<IHost> StartAsync(string name, params string[] voters)
         => StartAsync(name, [.. _hosts.Values.Take(1).Select(static host => host.Services.GetRequiredService<IMesh>().Self.Address)], voters);
@@ -30,7 +36,7 @@ public sealed class ConsensusMesh : IAsyncDisposable
         options.Mesh.Seeds.Nodes = [.. seeds];
         MeshFixture.BePatient(options);
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddChirps(options).AddChirpsConsensus(consensus => consensus.Voters = [.. voters]);
+        builder.Services.AddChirps(options).AddChirpsConsensus(consensus => (consensus.Voters, consensus.LeaseTime) = ([.. voters], LeaseTime));
         var host = builder.Build();
         await host.StartAsync();
         _hosts[name] = host;

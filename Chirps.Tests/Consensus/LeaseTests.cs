@@ -22,6 +22,7 @@ public sealed class LeaseTests : IAsyncLifetime
     [Fact]
     public async Task A_single_node_grants_a_lease_to_one_caller_after_the_other()
     {
+        _mesh.LeaseTime = ConsensusMesh.LongLease;
         var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a"));
 
         var first = await leases.AcquireAsync("tenant/42");
@@ -114,6 +115,7 @@ public sealed class LeaseTests : IAsyncLifetime
     [Fact]
     public async Task A_node_that_lost_its_disk_votes_again_as_a_new_voter()
     {
+        _mesh.LeaseTime = ConsensusMesh.LongLease;
         var hosts = new List<IHost>();
         foreach (var name in new[] { "a", "b", "c" })
         {
@@ -163,6 +165,7 @@ public sealed class LeaseTests : IAsyncLifetime
     [Fact]
     public async Task When_two_groups_meet_the_younger_one_ends_and_fences_still_increase()
     {
+        _mesh.LeaseTime = ConsensusMesh.LongLease;
         var old = await _mesh.StartAsync("a");
         await using var first = await ConsensusMesh.Leases(old).AcquireAsync("job");
         var young = await _mesh.StartAloneAsync("b");

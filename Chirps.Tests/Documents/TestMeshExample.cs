@@ -34,8 +34,12 @@ public sealed class TestMeshExample
             handled[job] = mesh[node].Self.Id.Value;
             return default;
         })).ToArray();
-        await PublishAsync(0);
-        await MeshFixture.Eventually("both work", () => handled.Count == 100 && handled.Values.Distinct().Count() == 2);
+        await MeshFixture.Eventually("both work", async () =>
+        {
+            // The first member may take all jobs before it knows of the other one.
+            await PublishAsync(0);
+            return handled.Count == 100 && handled.Values.Distinct().Count() == 2;
+        });
 
         mesh.Partition(2);
         await mesh.SeenAsync(0, 2, MemberState.Dead);

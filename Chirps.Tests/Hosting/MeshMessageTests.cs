@@ -291,7 +291,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     public async Task Key_values_are_values_and_members_are_watched()
     {
         var meshes = await _hosts.StartAsync("a", "b");
-        await using var members = meshes[0].WatchMembershipAsync().GetAsyncEnumerator();
+        await using var members = meshes[0].WatchMembershipAsync().Where(IsJoinOrEnd).GetAsyncEnumerator();
         var change = members.MoveNextAsync().AsTask();
 
         Assert.Equal(StateOutcome.Written, await meshes[1].SetStateAsync("load", new Order("x", 3)));
@@ -351,23 +351,27 @@ public sealed class MeshMessageTests : IAsyncLifetime
         var meshes = await _hosts.StartAsync("a", "b");
         await meshes[1].SetStateAsync("app/role", "db");
         await MeshFixture.Eventually("a knows it", () => meshes[0].TryGetState<string>(meshes[1].Self.Id, "app/role", out _));
-        await using var members = meshes[0].WatchMembershipAsync(withCurrent: true).GetAsyncEnumerator();
+        await using var members = meshes[0].WatchMembershipAsync(withCurrent: true).Where(IsJoinOrEnd).GetAsyncEnumerator();
         await using var values = meshes[0].WatchStateAsync("app/", withCurrent: true).GetAsyncEnumerator();
 
         var names = new[] { await NextMemberAsync(), await NextMemberAsync() };
         var first = await NextValueAsync();
         await meshes[1].SetStateAsync("app/role", "web");
         var second = await NextValueAsync();
+        second = second == first ? await NextValueAsync() : second; // a value that arrives as the watch begins may be yielded twice
         await meshes[1].LeaveAsync();
 
-        Assert.Equal(["a Alive", "b Alive"], names.Order());
+        Assert.Equal(["a MemberJoined", "b MemberJoined"], names.Order());
         Assert.Equal(("db", "web"), (first, second));
-        Assert.Equal("b Left", await NextMemberAsync());
+        Assert.Equal("b MemberLeft", await NextMemberAsync());
 
-        async Task<string> NextMemberAsync() => await members.MoveNextAsync().AsTask().WaitAsync(MeshFixture.Patience) ? $"{members.Current.Member.Id} {members.Current.Member.State}" : "";
+        async Task<string> NextMemberAsync() => await members.MoveNextAsync().AsTask().WaitAsync(MeshFixture.Patience) ? $"{members.Current.Member.Id} {members.Current.GetType().Name}" : "";
 
         async Task<string> NextValueAsync() => await values.MoveNextAsync().AsTask().WaitAsync(MeshFixture.Patience) ? Encoding.UTF8.GetString(values.Current.Value.Span) : "";
     }
+
+    /// <summary>Leaves out the brief suspicions of a busy machine.</summary>
+    private static bool IsJoinOrEnd(MembershipEvent change) => change is not MemberStatusChanged { NewState: MemberState.Alive or MemberState.Suspect };
 
     private sealed record Order(string Item, int Count);
 

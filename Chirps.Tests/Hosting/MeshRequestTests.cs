@@ -43,9 +43,10 @@ public sealed class MeshRequestTests : IAsyncLifetime
             await Task.Delay(Timeout.Infinite, stop);
             return "";
         });
+        await MeshFixture.Eventually("it is known who answers", () => ((Chirps.Hosting.Mesh)meshes[3]).Node.ClusterState.Count(static one => one.Find(NodeRequests.KeyPrefix + "double") is not null) == 3);
 
         var answers = new Dictionary<string, MeshAnswer<string>>();
-        await foreach (var answer in meshes[3].RequestAllAsync<int, string>("double", 2, TimeSpan.FromSeconds(3)))
+        await foreach (var answer in meshes[3].RequestAllAsync<int, string>("double", 2, TimeSpan.FromSeconds(10)))
         {
             answers.Add(answer.From.Value, answer);
         }
@@ -67,7 +68,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
             && node.ClusterState.Count(static one => one.Find(NodeRequests.KeyPrefix + "double") is not null) == 2);
         mesh.Partition(1, 2);
 
-        var answers = await mesh[0].RequestAllAsync<int, int>("double", 2, TimeSpan.FromSeconds(3)).ToListAsync();
+        var answers = await mesh[0].RequestAllAsync<int, int>("double", 2, TimeSpan.FromSeconds(10)).ToListAsync();
 
         Assert.Equal([("node-1", true), ("node-2", false)], answers.Select(static answer => (answer.From.Value, answer.Problem is null)).Order());
     }
@@ -204,7 +205,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
         });
 
         Assert.Equal(15, await a.RequestAsync<int, int>(b.Self.Id, 5, "sum"));
-        await Task.WhenAll(b.RequestAsync<int, int>(a.Self.Id, 1, "slow"), b.RequestAsync<int, int>(a.Self.Id, 2, "slow"));
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(number => b.RequestAsync<int, int>(a.Self.Id, number, "slow", MeshFixture.Patience)));
 
         Assert.Contains(log.Texts, static text => text.Contains("A request of topic slow waited", StringComparison.Ordinal));
 

@@ -1,5 +1,6 @@
 using Chirps.Engine.Membership;
 using Chirps.Node.Credentials;
+using Chirps.Node.Requests;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -19,7 +20,7 @@ public sealed class RevocationReportTests : IAsyncLifetime
     {
         AuthorityStore.Create(_hosts.DataDirectory, "root", TimeSpan.FromDays(10), replace: false);
         var (a, b, c) = (await StartAsync("a"), await StartAsync("b"), await StartAsync("c"));
-        await MeshFixture.Eventually("all know each other", () => new[] { a, b, c }.All(static mesh => mesh.Members.Count == 3));
+        await MeshFixture.Eventually("all know each other", () => new[] { a, b, c }.All(static mesh => mesh.Node.ClusterState.Count(static one => one.Find(NodeRequests.KeyPrefix) is not null) == 3));
 
         var done = await a.RevokeNodeAsync(c.Node.Membership.Self.Id, CancellationToken.None);
 

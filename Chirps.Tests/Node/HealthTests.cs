@@ -84,6 +84,7 @@ public sealed class HealthTests : IAsyncLifetime
     {
         var backend = new FullBackend();
         var node = await _mesh.StartAsync(_mesh.Options("a"), backend);
+        await node.Joined;
         Assert.True(node.Health().IsReady);
 
         backend.IsFull = true;

@@ -13,7 +13,7 @@ public sealed class KnownAddressesTests
     {
         await using var mesh = new MeshFixture();
         string[] names = ["a", "b", "c"];
-        var before = await mesh.StartAsync(names);
+        var before = await mesh.StartAsync(names.Select(name => MeshFixture.Reserved(mesh.Options(name))).ToArray());
         var addresses = before.Select(static node => node.Membership.Self.Address.ToString()).ToList();
         if (!inOrder)
         {

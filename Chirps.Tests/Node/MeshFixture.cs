@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Chirps.Engine.Membership;
 using Chirps.Node;
+using DemoTools;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -28,6 +29,16 @@ public sealed class MeshFixture : IAsyncDisposable
         options.Mesh.DataDirectory = Directory;
         options.Mesh.Seeds.Nodes = [.. seeds];
         BePatient(options);
+        return options;
+    }
+
+    /// <summary>Returns an address for a node that restarts on it. The system may give a port that it has assigned to another test while the node is down.</summary>
+    public static string ReservedAddress() => $"127.0.0.1:{FreePort.Take()}";
+
+    /// <summary>Changes options to listen at a <see cref="ReservedAddress"/>.</summary>
+    public static MeshOptions Reserved(MeshOptions options)
+    {
+        options.Mesh.ListenAddress = ReservedAddress();
         return options;
     }
 

@@ -26,7 +26,7 @@ public sealed class MixedFaultTests : IAsyncLifetime
     public async Task Receipts_are_correct_with_losses_restarts_cancellations_and_full_queues(int seed)
     {
         var random = new Random(seed);
-        var nodes = await _mesh.StartAsync(Options("a"), Options("b"));
+        var nodes = await _mesh.StartAsync(Options("a"), MeshFixture.Reserved(Options("b")));
         var (a, b) = (nodes[0], nodes[1]);
         var address = b.Membership.Self.Address;
         var subscriptions = Subscribe(b);

@@ -108,7 +108,7 @@ public sealed class ReconnectTests : IAsyncLifetime
     [Fact]
     public async Task After_a_restart_of_the_peer_unacknowledged_messages_are_unknown_and_later_ones_arrive()
     {
-        var nodes = await _mesh.StartAsync(Options("a"), Options("b"));
+        var nodes = await _mesh.StartAsync(Options("a"), MeshFixture.Reserved(Options("b")));
         using var before = nodes[1].Subscribe("n");
         Assert.Equal(Outcome.Delivered, (await nodes[0].SendAsync(_b, default, Profile.Control, "n")).Outcome);
         var address = nodes[1].Membership.Self.Address;

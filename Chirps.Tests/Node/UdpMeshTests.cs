@@ -60,12 +60,12 @@ public sealed class UdpMeshTests : IAsyncLifetime
     [Fact]
     public async Task The_first_best_effort_message_waits_for_its_connection_and_those_for_nobody_are_counted()
     {
-        var nodes = await _mesh.StartAsync(Options("a"), Options("b"));
+        var nodes = await _mesh.StartAsync(Options("a"), Options("b"), Options("c"));
         using var subscription = nodes[1].Subscribe("t");
-        await MeshFixture.Eventually("a knows where b's QUIC is", () => nodes[0].ClusterState.Any(state => state.Owner == MemberId.Parse("b") && state.Entries.Count > 0));
+        await MeshFixture.Eventually("a knows all addresses for QUIC", () => nodes[0].ClusterState.Count(static state => state.Find(MeshNode.QuicAddressKey) is not null) == 3);
 
         var first = await nodes[0].SendAsync(MemberId.Parse("b"), BitConverter.GetBytes(7), Profile.Ephemeral, "t");
-        var large = await nodes[0].SendAsync(MemberId.Parse("b"), new byte[50_000], Profile.Ephemeral, "t");
+        var large = await nodes[0].SendAsync(MemberId.Parse("c"), new byte[50_000], Profile.Ephemeral, "t");
 
         Assert.Equal(Outcome.Sent, first.Outcome);
         Assert.Equal((Outcome.Dropped, FailureReason.NotConnected), (large.Outcome, large.Reason));

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Chirps.Engine.Membership;
 using Chirps.Node;
 using Chirps.Silo.Telemetry;
@@ -75,7 +76,7 @@ public sealed class LogTests : IAsyncLifetime
         var keys = Directory.EnumerateFiles(_silos.Directory, "*.key", SearchOption.AllDirectories).SelectMany(File.ReadLines).Where(line => line.Length > 40).ToArray();
         Assert.NotEmpty(keys);
         Assert.DoesNotContain(_lines.All, line => line.GetRawText().Contains(Secret, StringComparison.Ordinal));
-        Assert.DoesNotContain(_lines.All, line => keys.Any(part => line.GetRawText().Contains(part, StringComparison.Ordinal)));
+        Assert.DoesNotContain(_lines.All, line => keys.Any(part => Regex.Unescape(line.GetRawText()).Contains(part, StringComparison.Ordinal)));
     }
 
     private static string? Text(JsonElement line, string name) => line.TryGetProperty(name, out var value) ? value.ToString() : null;

@@ -61,10 +61,10 @@ public sealed class PrometheusTests : IAsyncLifetime
         await Eventually("max(chirps_messages_sent_total{profile=\"control\"})", values => values is [10]);
         await Eventually("count(up{job=\"chirps\"} == 1)", values => values is [3]);
         await Eventually("count(rate(swim_pings_sent_total[10s]) > 0)", values => values is [3]);
-        foreach (var (panel, expression) in DeployFiles.Dashboard())
+        foreach (var (_, expression) in DeployFiles.Dashboard())
         {
             var query = expression.Replace("$__rate_interval", "30s", StringComparison.Ordinal).Replace("$instance", ".*", StringComparison.Ordinal);
-            Assert.True((await QueryAsync(query)).Count > 0, $"{panel}: {query}");
+            await Eventually(query, static values => values.Count > 0);
         }
     }
 
@@ -89,7 +89,7 @@ public sealed class PrometheusTests : IAsyncLifetime
     {
         using var timeout = new CancellationTokenSource(_patience);
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        IReadOnlyList<double> last = [];
+        var last = await QueryAsync(query);
         while (!condition(last))
         {
             Assert.False(_prometheus!.HasExited, "prometheus has ended");

@@ -1,4 +1,5 @@
 using Chirps.Hosting.Page;
+using DemoTools;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Playwright;
@@ -198,8 +199,8 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
     public async Task A_page_that_loses_its_node_shows_the_time_of_its_data_and_reconnects()
     {
         var mesh = new SimulatedMesh(3);
-        var host = await PageHost.StartAsync(mesh);
-        var port = host.Address.Port;
+        var port = FreePort.Take();
+        var host = await PageHost.StartAsync(mesh, port: port);
         var page = await browser.OpenAsync(host.Address);
         await Expect(page.Locator("#stream")).ToHaveTextAsync("live");
 

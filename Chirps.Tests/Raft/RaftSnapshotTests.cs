@@ -12,7 +12,7 @@ public sealed class RaftSnapshotTests : IAsyncLifetime
     private const int Length = (10 * Chunk) + 17;
 
     private static readonly MemberId _b = MemberId.Parse("b");
-    private static readonly RaftOptions _options = new() { SnapshotChunkBytes = Chunk, SnapshotChunkDeadline = TimeSpan.FromMilliseconds(300), SendDeadline = TimeSpan.FromMilliseconds(50) };
+    private static readonly RaftOptions _options = new() { SnapshotChunkBytes = Chunk, SnapshotChunkDeadline = MeshFixture.Patience, SendDeadline = TimeSpan.FromMilliseconds(50) };
 
     private readonly MeshFixture _mesh = new();
     private readonly byte[] _content = RandomNumberGenerator.GetBytes(Length);

@@ -50,7 +50,7 @@ public sealed class RaftTransportTests : IAsyncLifetime
     [Fact]
     public async Task Messages_of_different_groups_that_wait_for_one_peer_share_a_write()
     {
-        var (from, to) = (Open(0), Open(1));
+        var (from, to) = (Open(0, new RaftOptions { SendDeadline = MeshFixture.Patience }), Open(1));
         var senders = Enumerable.Range(1, 100).Select(group => from.Open((ulong)group)).ToList();
         var receivers = Enumerable.Range(1, 100).Select(group => to.Open((ulong)group)).ToList();
 

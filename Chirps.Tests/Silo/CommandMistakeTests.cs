@@ -1,7 +1,6 @@
-using System.Net;
-using System.Net.Sockets;
 using Chirps.Silo.Commands;
 using Chirps.Silo.Commands.Client;
+using DemoTools;
 
 namespace Chirps.Tests.Silo;
 
@@ -11,10 +10,7 @@ public sealed class CommandMistakeTests
     [Fact]
     public async Task An_address_without_a_node_gives_exit_code_3_and_one_line_that_says_what_to_do()
     {
-        using var closed = new TcpListener(IPAddress.Loopback, 0);
-        closed.Start();
-        var port = ((IPEndPoint)closed.LocalEndpoint).Port;
-        closed.Stop();
+        var port = FreePort.Take();
 
         var none = await RunningSilo.TypeAsync(CancellationToken.None, "members", "--node", $"127.0.0.1:{port}");
 

@@ -1,4 +1,5 @@
 using Chirps.Silo.Commands;
+using Chirps.Tests.Consensus;
 using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Silo;
@@ -8,7 +9,7 @@ public sealed class LeaseCommandTests : IAsyncLifetime
 {
     private readonly RunningSilo _silo = new();
 
-    public Task InitializeAsync() => _silo.StartAsync();
+    public Task InitializeAsync() => _silo.StartAsync($"--Chirps:Consensus:LeaseTime={ConsensusMesh.LongLease}");
 
     public Task DisposeAsync() => _silo.DisposeAsync().AsTask();
 
@@ -21,7 +22,7 @@ public sealed class LeaseCommandTests : IAsyncLifetime
 
         Assert.Equal((7, ""), (done.Code, done.Error));
         Assert.Matches("^nightly [0-9]+$", (await File.ReadAllTextAsync(file)).Trim());
-        Assert.StartsWith("No lease is held. Voters: solo", (await _silo.RunAsync("leases")).Output, StringComparison.Ordinal);
+        await MeshFixture.Eventually("the lease is released", async () => (await _silo.RunAsync("leases")).Output.StartsWith("No lease is held. Voters: solo", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -69,7 +70,7 @@ public sealed class LeaseCommandTests : IAsyncLifetime
     {
         string File(string name) => Path.Combine(_silo.Directory, name);
         using var interrupt = new CancellationTokenSource();
-        var first = LockAsync("nightly", $"trap 'touch {File("stopping")}; while [ ! -e {File("go")} ]; do sleep 0.02; done; exit 5' TERM; touch {File("started")}; while :; do sleep 0.02; done", interrupt.Token);
+        var first = LockAsync("nightly", $"trap 'touch {File("stopping")}; while [ ! -e {File("go")} ]; do sleep 0.02; done; exit 7' TERM; touch {File("started")}; while :; do sleep 0.02; done", interrupt.Token);
         await MeshFixture.Eventually("the program runs", () => System.IO.File.Exists(File("started")));
 
         await interrupt.CancelAsync();
@@ -77,7 +78,7 @@ public sealed class LeaseCommandTests : IAsyncLifetime
 
         Assert.Equal(ExitCode.Negative, (await LockAsync("nightly", "true", "--wait", "0s")).Code);
         await System.IO.File.WriteAllTextAsync(File("go"), "");
-        Assert.Equal(5, (await first).Code);
+        Assert.Equal(7, (await first).Code);
         Assert.Equal(ExitCode.Ok, (await LockAsync("nightly", "true")).Code);
     }
 

@@ -5,6 +5,7 @@ using Chirps.Quic;
 using Chirps.Quic.Dual;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Quic;
+using DemoTools;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -13,6 +14,9 @@ namespace Chirps.Tests.Transport;
 /// <summary>QUIC and TCP on the same port number, and which peers use which of them.</summary>
 public sealed class DualTests : IDisposable
 {
+    /// <summary>For tests that wait until a handshake over QUIC has timed out. That over TCP must succeed in the same time.</summary>
+    private static readonly TimeSpan _shortHandshake = TimeSpan.FromSeconds(5);
+
     private readonly RealProvider _provider = new(TransportProvider.Auto);
     private readonly Recorder _client;
     private readonly Recorder _server;
@@ -41,7 +45,7 @@ public sealed class DualTests : IDisposable
     public async Task A_peer_without_QUIC_is_reached_over_TCP()
     {
         using var server = Open(TransportProvider.Tcp, TestPki.Server, _server);
-        using var client = Open(TransportProvider.Auto, TestPki.Client, _client);
+        using var client = Open(TransportProvider.Auto, TestPki.Client, _client, handshake: _shortHandshake);
 
         await MeetOverTcp(client, server.LocalEndPoint);
 
@@ -66,9 +70,9 @@ public sealed class DualTests : IDisposable
     [Fact]
     public async Task When_UDP_works_again_the_pair_returns_to_QUIC()
     {
-        using var server = Open(TransportProvider.Tcp, TestPki.Server, _server);
+        using var server = Open(TransportProvider.Tcp, TestPki.Server, _server, FreePort.Take());
         var firewall = new UdpClient(server.LocalEndPoint); // receives all packets and never responds
-        using var client = Open(TransportProvider.Auto, TestPki.Client, _client);
+        using var client = Open(TransportProvider.Auto, TestPki.Client, _client, handshake: _shortHandshake);
         await MeetOverTcp(client, server.LocalEndPoint);
 
         firewall.Dispose();
@@ -81,10 +85,10 @@ public sealed class DualTests : IDisposable
     [Fact]
     public async Task A_port_whose_TCP_side_is_in_use_still_serves_QUIC()
     {
-        using var other = new TcpListener(IPAddress.Loopback, 0);
+        var port = FreePort.Take();
+        using var other = new TcpListener(IPAddress.Loopback, port);
         other.Start();
         var log = new RecordingLogger();
-        var port = ((IPEndPoint)other.LocalEndpoint).Port;
 
         using var server = Open(TransportProvider.Auto, TestPki.Server, _server, port, log);
         using var client = Open(TransportProvider.Auto, TestPki.Client, _client);
@@ -229,8 +233,8 @@ public sealed class DualTests : IDisposable
 
     private static DualDial Dial() => new(new IPEndPoint(IPAddress.Loopback, 1), "server", TimeSpan.Zero) { Quic = null! };
 
-    private static ITransportEndpoint Open(TransportProvider provider, TlsMaterial tls, Recorder recorder, int port = 0, RecordingLogger? log = null)
-        => QuicTransport.Open(Pair.Options(tls) with { Provider = provider, Bind = new IPEndPoint(IPAddress.Loopback, port), HandshakeTimeout = TimeSpan.FromSeconds(1), QuicAgainAfter = TimeSpan.FromMilliseconds(50) }, recorder, log);
+    private static ITransportEndpoint Open(TransportProvider provider, TlsMaterial tls, Recorder recorder, int port = 0, RecordingLogger? log = null, TimeSpan? handshake = null)
+        => QuicTransport.Open(Pair.Options(tls) with { Provider = provider, Bind = new IPEndPoint(IPAddress.Loopback, port), HandshakeTimeout = handshake ?? Expect.Patience, QuicAgainAfter = TimeSpan.FromMilliseconds(50) }, recorder, log);
 
     private async Task MeetOverTcp(ITransportEndpoint client, IPEndPoint server)
     {

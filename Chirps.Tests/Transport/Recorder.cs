@@ -71,13 +71,13 @@ internal sealed class Recorder(Action beat) : ITransportHandler
         Enter("data");
         try
         {
-            ReceivedBytes += data.Length;
             OnData?.Invoke(stream, data, end);
             if (OnData == null)
             {
                 _received[stream] = [.. Received(stream), .. data];
             }
 
+            ReceivedBytes += data.Length; // after the data is recorded, because tests wait for this count
             if (end)
             {
                 Completed.Enqueue(stream);

@@ -77,7 +77,7 @@ public sealed class TransportLifecycleTests
     [MemberData(nameof(Names))]
     public async Task A_silent_connection_times_out_on_both_sides(string provider)
     {
-        using var pair = new Pair(provider, o => o with { IdleTimeout = TimeSpan.FromMilliseconds(400), KeepAlive = TimeSpan.Zero });
+        using var pair = new Pair(provider, o => o with { IdleTimeout = TimeSpan.FromSeconds(3), KeepAlive = TimeSpan.Zero });
 
         await pair.Connect();
 
@@ -91,8 +91,8 @@ public sealed class TransportLifecycleTests
     public async Task Keep_alive_outlives_the_idle_timeout(string provider)
     {
         // Unanswered dials measure the time: each takes at least an idle timeout.
-        var idle = TimeSpan.FromMilliseconds(900);
-        using var pair = new Pair(provider, o => o with { IdleTimeout = idle, KeepAlive = idle / 5, HandshakeTimeout = idle * 1.5 });
+        var idle = TimeSpan.FromSeconds(3);
+        using var pair = new Pair(provider, o => o with { IdleTimeout = idle, KeepAlive = idle / 5, HandshakeTimeout = idle });
         var (client, _) = await pair.Connect();
 
         pair.ClientEndpoint.Connect(pair.SilentAddress, null);

@@ -48,7 +48,10 @@ internal sealed class NodeClient : IDisposable
         Converters = { new NodeIdJsonConverter(), new SendFailureJsonConverter(), new JsonStringEnumConverter() },
     };
 
-    /// <summary>How long a request may take before a health check of the node, and how long that check may take.</summary>
+    /// <summary>How long a request may take before a health check of the node.</summary>
+    public TimeSpan CheckAfter { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a health check may take.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The duration of the last request, as measured by the node if it reports that, else by this client.</summary>
@@ -130,7 +133,7 @@ internal sealed class NodeClient : IDisposable
     {
         using var givingUp = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var answer = _http.SendAsync(request, completion, givingUp.Token);
-        while (await Task.WhenAny(answer, Task.Delay(Patience, cancellationToken)) != answer && !cancellationToken.IsCancellationRequested)
+        while (await Task.WhenAny(answer, Task.Delay(CheckAfter, cancellationToken)) != answer && !cancellationToken.IsCancellationRequested)
         {
             if (!await IsAnsweringAsync(cancellationToken) && !answer.IsCompleted)
             {

@@ -30,7 +30,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
         Assert.InRange(CertificateText.Validity(worker.Material.CertificatePem).Until - DateTimeOffset.UtcNow, TimeSpan.FromDays(29), TimeSpan.FromDays(30));
         Assert.Equal(worker.Material.CertificatePem, StoredCredentials.Read(_mesh.FileOf("worker-1"))!.CertificatePem);
         Assert.Contains(_mesh.Log.At(LogLevel.Information), static line => line.StartsWith("Renewed the certificate of worker-1", StringComparison.Ordinal));
-        Assert.Equal(2, signer.Membership.Count(MemberStatus.Alive));
+        await MeshFixture.Eventually("the signer has it as a member", () => signer.Membership.Count(MemberStatus.Alive) == 2);
     }
 
     [Fact]
@@ -133,7 +133,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
         _mesh.Store.Advance(distributed: true, null, TimeSpan.FromDays(3650));
         await MeshFixture.Eventually("both trust the new one only", () => both.All(node => node.Material.AuthorityPem == _mesh.Authority.TrustedPem));
 
-        Assert.All(both, static node => Assert.Equal(2, node.Membership.Count(MemberStatus.Alive)));
+        Assert.All(both, static node => Assert.Equal(2, node.Membership.Members.Count(static member => member.IsPresent)));
         Assert.DoesNotContain(old.Trim(), worker.Material.AuthorityPem, StringComparison.Ordinal);
     }
 

@@ -30,10 +30,10 @@ internal sealed class DurableMesh : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Starts nodes, of which the first one hosts the server, and waits until they are connected to each other and to the server.</summary>
+    /// <summary>Starts nodes, of which the first one hosts the server and can restart at its address, and waits until they are connected to each other and to the server.</summary>
     public async Task<MeshNode[]> StartAsync(params string[] names)
     {
-        var nodes = new List<MeshNode> { await StartAsync(Options(names[0])) };
+        var nodes = new List<MeshNode> { await StartAsync(MeshFixture.Reserved(Options(names[0]))) };
         foreach (var name in names[1..])
         {
             nodes.Add(await StartAsync(Options(name, nodes[0])));

@@ -192,11 +192,11 @@ public sealed class DurableReadingTests : IAsyncLifetime
         var copy = Path.Combine(_mesh.Directory, "copy");
         await SendAsync(node, "t", 0, 5);
         Assert.Equal(Numbers(0, 5), await DurableMesh.TakeAsync(subscription, 5));
-        await server.RestartAsync(() => StoredFiles.Copy(server.Options.DataDirectory, copy));
+        await RestartAsync(server, node, () => StoredFiles.Copy(server.Options.DataDirectory, copy));
         await SendAsync(node, "t", 5, 4);
         Assert.Equal(Numbers(5, 4), await DurableMesh.TakeAsync(subscription, 4));
 
-        await server.RestartAsync(() =>
+        await RestartAsync(server, node, () =>
         {
             Directory.Delete(server.Options.DataDirectory, recursive: true);
             StoredFiles.Copy(copy, server.Options.DataDirectory);
@@ -219,12 +219,12 @@ public sealed class DurableReadingTests : IAsyncLifetime
         await MeshFixture.Eventually("they know each other", () => sender.Membership.Count(MemberStatus.Alive) == 2);
         var copy = Path.Combine(_mesh.Directory, "copy");
         await SendAsync(sender, "t", 0, 5);
-        await server.RestartAsync(() => StoredFiles.Copy(server.Options.DataDirectory, copy));
+        await RestartAsync(server, sender, () => StoredFiles.Copy(server.Options.DataDirectory, copy));
         await SendAsync(sender, "t", 5, 15);
         Assert.Equal(Numbers(0, 20), await DurableMesh.TakeAsync(node.Subscribe("t"), 20));
         await node.DisposeAsync();
 
-        await server.RestartAsync(() =>
+        await RestartAsync(server, sender, () =>
         {
             // Restore the older messages, but keep the newer progress of the readers.
             Directory.Delete(Path.Combine(server.Options.DataDirectory, "topics"), recursive: true);
@@ -257,7 +257,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     {
         await using var server = await ServerKit.StartAsync();
         var options = _mesh.Options("a");
-        options.Backends.Iggy.Url = $"iggy://iggy:{ServerKit.Password}@127.0.0.1:{server.Server.LocalEndPoint.Port}";
+        options.Backends.Iggy.Url = $"iggy://iggy:{ServerKit.Password}@127.0.0.1:{server.Server.LocalEndPoint.Port}?dialect=vsr";
         options.Backends.Iggy.PollInterval = TimeSpan.FromHours(1);
         var node = await StartAsync(options);
         var subscription = node.Subscribe("t");
@@ -283,6 +283,13 @@ public sealed class DurableReadingTests : IAsyncLifetime
         await _mesh.ReachesServer(node);
         return node;
     }
+
+    /// <summary>Restarts the server once the sender has noticed its end. A message written to the closed connection would have an unknown outcome.</summary>
+    private Task RestartAsync(ServerKit server, MeshNode sender, Action meanwhile) => server.RestartAsync(() =>
+    {
+        Assert.True(SpinWait.SpinUntil(() => !_mesh.Link(sender).IsConnected, MeshFixture.Patience));
+        meanwhile();
+    });
 
     /// <summary>Sends numbers to the node "a". The deadline is long enough for a restart of the server.</summary>
     private static async Task SendAsync(MeshNode node, string topic, int first, int count)

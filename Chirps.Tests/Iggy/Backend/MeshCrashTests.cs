@@ -1,5 +1,6 @@
 using System.Globalization;
 using Chirps.Engine.Time;
+using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Iggy.Backend;
 
@@ -19,11 +20,11 @@ public sealed class MeshCrashTests
         var publisherDies = (Messages / 2) + random.Next(Messages / 4);
         var hostReturns = hostDies + 20 + random.Next(publisherDies - hostDies + 50);
         var directory = Directory.CreateTempSubdirectory("chirps-mesh-crash-").FullName;
-        var host = await SiloProcess.StartAsync(directory, "host", "127.0.0.1:0", null);
+        var host = await SiloProcess.StartAsync(directory, "host", MeshFixture.ReservedAddress(), null);
         var publisher = await SiloProcess.StartAsync(directory, "publisher", "127.0.0.1:0", host.Mesh);
         try
         {
-            Assert.Equal("Persisted", await publisher.PublishAsync("others", "first", Guid.NewGuid()));
+            await publisher.PublishFirstAsync("others");
             for (var number = 0; number < Messages; number++)
             {
                 if (number == hostDies)
@@ -51,7 +52,7 @@ public sealed class MeshCrashTests
                 }
             }
 
-            await publisher.AwaitAsync("/api/channels", reply => reply.GetProperty("server").GetProperty("connected").GetBoolean() && reply.GetProperty("outbox").GetProperty("messages").GetInt32() == 0);
+            await publisher.AllStoredAsync();
             Assert.Equal(Enumerable.Range(0, Messages).Select(number => $"{number}"), await publisher.ReplayAsync("orders"));
         }
         finally

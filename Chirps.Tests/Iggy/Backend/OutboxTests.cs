@@ -219,7 +219,7 @@ public sealed class OutboxTests : IAsyncLifetime
     }
 
     private static async Task<Outcome> PublishAsync(IDurableChannels channels, string channel, string text, string key = "k")
-        => (await channels.PublishAsync(channel, Encoding.UTF8.GetBytes(text), new PublishSettings(key))).Outcome;
+        => (await channels.PublishAsync(channel, Encoding.UTF8.GetBytes(text), new PublishSettings(key, Deadline: MeshFixture.Patience))).Outcome;
 
     private static async Task<List<string>> StoredAsync(IDurableChannels channels, string channel)
     {

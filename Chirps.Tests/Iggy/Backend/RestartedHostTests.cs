@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Chirps.Tests.Node;
 using Xunit.Abstractions;
 
 namespace Chirps.Tests.Iggy.Backend;
@@ -15,11 +16,11 @@ public sealed class RestartedHostTests(ITestOutputHelper output)
     public async Task The_nodes_form_one_cluster_again_and_messages_are_stored(bool isDiskLost)
     {
         var directory = Directory.CreateTempSubdirectory("chirps-restart-").FullName;
-        var host = await SiloProcess.StartAsync(directory, "host", "127.0.0.1:0", null, more: NoIdleTimeout);
+        var host = await SiloProcess.StartAsync(directory, "host", MeshFixture.ReservedAddress(), null, more: NoIdleTimeout);
         var other = await SiloProcess.StartAsync(directory, "other", "127.0.0.1:0", host.Mesh, more: NoIdleTimeout);
         try
         {
-            Assert.Equal("Persisted", await other.PublishAsync("orders", "first", Guid.NewGuid()));
+            await other.PublishFirstAsync("orders");
             await host.KillAsync();
             await other.AwaitAsync("/membership", reply => reply.GetRawText().Contains("Dead", StringComparison.Ordinal));
             if (isDiskLost)

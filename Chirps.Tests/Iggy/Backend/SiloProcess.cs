@@ -63,6 +63,16 @@ internal sealed class SiloProcess : IDisposable
         }
     }
 
+    /// <summary>Publishes the first message of the mesh, which starts the server, and waits until it is stored. It is queued first if the start takes long.</summary>
+    public async Task PublishFirstAsync(string channel)
+    {
+        Assert.True(await PublishAsync(channel, "first", Guid.NewGuid()) is "Persisted" or "Queued");
+        await AllStoredAsync();
+    }
+
+    /// <summary>Waits until the node is connected to the server and its outbox is empty.</summary>
+    public Task AllStoredAsync() => AwaitAsync("/api/channels", static reply => reply.GetProperty("server").GetProperty("connected").GetBoolean() && reply.GetProperty("outbox").GetProperty("messages").GetInt32() == 0);
+
     /// <summary>Posts a request, and returns the JSON of the response.</summary>
     public async Task<JsonElement> PostAsync(string path, object body)
     {

@@ -155,7 +155,7 @@ public sealed class ClusterTests
                 await stream.WriteAsync(Convert.FromHexString("0300000000000000"));
             }
         }
-        catch (Exception exception) when (exception is SocketException or IOException or ObjectDisposedException)
+        catch (Exception exception) when (exception is SocketException or IOException or InvalidOperationException)
         {
             // The test has ended, or the client has closed the connection.
         }

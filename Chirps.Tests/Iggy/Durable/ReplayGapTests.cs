@@ -1,3 +1,4 @@
+using System.Net;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol;
@@ -19,7 +20,8 @@ public sealed class ReplayGapTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _server = await ServerKit.StartAsync(options => options with { SegmentBytes = 1024 });
+        // One test stops the server, and no server of another test may get its port.
+        _server = await ServerKit.StartAsync(options => options with { SegmentBytes = 1024, Endpoint = IPEndPoint.Parse(MeshFixture.ReservedAddress()) });
         _client = _server.Connect();
         var options = _mesh.Options("a");
         options.Backends.Iggy.Url = $"iggy://iggy:{ServerKit.Password}@127.0.0.1:{_server.Server.LocalEndPoint.Port}?dialect=classic";

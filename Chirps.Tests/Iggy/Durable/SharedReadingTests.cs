@@ -55,6 +55,7 @@ public sealed class SharedReadingTests : IAsyncLifetime
         var server = new ChannelServer(_server.Connect(), "s");
         await using var first = Member(server);
         await using var second = Member(server);
+        await Expect.Eventually(() => (first.Own.Count, second.Own.Count) == (2, 2), "each has two");
 
         var shares = await Task.WhenAll(TakeAsync(first, 10), TakeAsync(second, 10));
 

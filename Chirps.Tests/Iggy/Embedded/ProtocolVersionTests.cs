@@ -20,7 +20,7 @@ public sealed class ProtocolVersionTests
     public async Task Messages_offsets_and_names_go_through_every_version(string version)
     {
         await using var kit = await ServerKit.StartAsync();
-        var client = kit.Connect(IggyDialect.Auto, options => options with { VsrProtocolVersion = PackedVersion.Of(version) });
+        var client = kit.Connect(IggyDialect.Auto, options => options with { VsrProtocolVersion = PackedVersion.Of(version), DetectionPatience = MeshFixture.Patience });
         await client.CreateStreamAsync("s");
         await client.CreateTopicAsync("s", "old", 2);
         await client.UpdateTopicAsync("s", "old", "t", new() { ExpiryMicroseconds = 3_600_000_000 });
@@ -73,6 +73,7 @@ public sealed class ProtocolVersionTests
         await using var kit = await ServerKit.StartAsync();
         var client = await kit.ConnectWithTopicAsync(IggyDialect.Vsr, partitions: 2);
         await client.CreateTopicAsync("s", "other", 1);
+        await ServerKit.PollAsync(client, PollingStrategy.First, partition: 1); // the client knows the route now, and sends the waiting poll at once
         var gone = client.WaitAsync(IggyConsumer.Of("reader"), "s", "other", 0, from: 0, TimeSpan.FromMinutes(5), CancellationToken.None);
         var cut = client.WaitAsync(IggyConsumer.Of("reader"), "s", "t", 1, from: 0, TimeSpan.FromMinutes(5), CancellationToken.None);
 

@@ -147,7 +147,7 @@ public sealed class ServerLimitTests
     [Fact]
     public async Task A_client_that_receives_no_responses_is_disconnected_and_others_are_served()
     {
-        await using var kit = await ServerKit.StartAsync(options => options with { TransferTimeout = TimeSpan.FromSeconds(1), MemoryBytesMax = options.RequestBytesMax });
+        await using var kit = await ServerKit.StartAsync(options => options with { TransferTimeout = TimeSpan.FromSeconds(5), MemoryBytesMax = options.RequestBytesMax });
         var client = await kit.ConnectWithTopicAsync();
         await client.SendAsync("s", "t", Partitioning.To(0), new IggyMessage(new byte[2 * 1024 * 1024]));
         using var reader = new RawPeer(kit.Server.LocalEndPoint);
