@@ -80,7 +80,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         }
 
         var body = MessageBody.Rent(payload, trace, frames);
-        var taken = false;
+        var (taken, isFull) = (false, false);
         for (var index = 0; index < named.Length + toAll.Length; index++)
         {
             var message = new InboundMessage(from, name, profile, id, isBroadcast, body);
@@ -90,20 +90,29 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
                 body.StartTrace(node, message);
             }
 
-            if ((index < named.Length ? named[index] : toAll[index - named.Length]).TryPost(message))
+            var subscription = index < named.Length ? named[index] : toAll[index - named.Length];
+            if (subscription.TryPost(message))
             {
                 taken = true;
             }
-            else
+            else if (!subscription.IsEnded)
             {
+                isFull = true;
                 metrics.MessageDropped(LossReason.SubscriberFull);
             }
         }
 
         body.Release();
-        if (!taken)
+        if (!taken && isFull)
         {
             return RefusalReason.SubscriberFull;
+        }
+
+        if (!taken)
+        {
+            // All subscriptions have ended since they were looked up.
+            metrics.MessageDropped(LossReason.NoSubscriber);
+            return RefusalReason.NoSubscriber;
         }
 
         isWanted = toAll.Length == 0 && Array.TrueForAll(named, static one => one.IsWanted is not null) ? named[0].IsWanted : null;

@@ -6,6 +6,7 @@ using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Orleans.Storage;
+using Orleans.Streams.Core;
 using Orleans.TestingHost;
 
 namespace Chirps.Tests.Cluster;
@@ -49,6 +50,17 @@ public sealed class SubscriptionStorageTests
 
         Assert.All(first.Append(toSelf).Append(await SendAsync(cluster)), static result => Assert.Equal((Outcome.Rejected, FailureReason.NoSubscriber), (result.Outcome, result.Reason)));
         Assert.DoesNotContain(_records.Keys, key => key.Contains(_topic, StringComparison.Ordinal));
+    }
+
+    /// <summary>On a busy machine, the answer of Orleans can arrive before the thread that has asked continues.</summary>
+    [Fact]
+    public async Task A_topic_without_subscriptions_is_refused_also_if_that_is_known_at_once()
+    {
+        await using var cluster = await SiloCluster.StartAsync(1, before: AddStorage, after: static silo => silo.Services.AddSingleton<IStreamSubscriptionManagerAdmin, NoSubscriptions>());
+
+        SendResult[] results = [await SendAsync(cluster), await SendAsync(cluster)];
+
+        Assert.All(results, static result => Assert.Equal((Outcome.Rejected, FailureReason.NoSubscriber), (result.Outcome, result.Reason)));
     }
 
     [Fact]
@@ -107,4 +119,15 @@ public sealed class SubscriptionStorageTests
 
     private async Task<SendResult> SendAsync(SiloCluster cluster, string? topic = null)
         => await cluster.Outside.SendAsync(MemberId.Parse(SiloCluster.View(cluster.Silos[0]).Self.Node.Value), "x"u8.ToArray(), Profile.Control, topic ?? _topic);
+
+    private sealed class NoSubscriptions : IStreamSubscriptionManagerAdmin, IStreamSubscriptionManager
+    {
+        public IStreamSubscriptionManager GetStreamSubscriptionManager(string managerType) => this;
+
+        public Task<IEnumerable<StreamSubscription>> GetSubscriptions(string streamProviderName, StreamId streamId) => Task.FromResult<IEnumerable<StreamSubscription>>([]);
+
+        public Task<StreamSubscription> AddSubscription(string streamProviderName, StreamId streamId, GrainReference grainRef) => throw new NotSupportedException();
+
+        public Task RemoveSubscription(string streamProviderName, StreamId streamId, Guid subscriptionId) => throw new NotSupportedException();
+    }
 }

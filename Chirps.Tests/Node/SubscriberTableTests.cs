@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Chirps.Engine.Membership;
+using Chirps.Engine.Messaging;
 using Chirps.Node;
 using Chirps.Node.Requests;
 using Microsoft.Extensions.DependencyInjection;
@@ -37,6 +38,19 @@ public sealed class SubscriberTableTests : IDisposable
     }
 
     [Fact]
+    public void A_subscription_that_ends_during_a_delivery_is_reported_as_missing_and_not_as_full()
+    {
+        var ending = _table.Add(MeshSubscription.AllTopics, 0);
+        using var other = _table.Add(MeshSubscription.AllTopics, 0, _ =>
+        {
+            ending.Dispose();
+            return false;
+        });
+
+        Assert.Equal(RefusalReason.NoSubscriber, Deliver("a"u8));
+    }
+
+    [Fact]
     public void A_replaced_handler_that_ends_does_not_remove_its_successor()
     {
         var taken = 0;
@@ -54,5 +68,5 @@ public sealed class SubscriberTableTests : IDisposable
         Assert.Equal(1, taken);
     }
 
-    private void Deliver(ReadOnlySpan<byte> topic) => _table.Deliver(MemberId.Parse("a"), Profile.Control, Guid.Empty, topic, []);
+    private RefusalReason? Deliver(ReadOnlySpan<byte> topic) => _table.Deliver(MemberId.Parse("a"), Profile.Control, Guid.Empty, topic, []);
 }
