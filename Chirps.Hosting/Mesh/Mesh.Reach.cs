@@ -13,7 +13,7 @@ internal sealed partial class Mesh
 
     private static readonly TimeSpan _pingPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>More than twice the time that a member waits for an answer.</summary>
+    /// <summary>Half of it is still more than a member waits for an answer: the other half may pass until a new member is known to support requests.</summary>
     private static readonly TimeSpan _reachPatience = TimeSpan.FromSeconds(6);
 
     /// <summary>Returns which members each member can reach. Takes a few round trips, or seconds if some members do not answer.</summary>

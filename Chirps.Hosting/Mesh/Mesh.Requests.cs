@@ -34,7 +34,7 @@ internal sealed partial class Mesh
         using var encoded = _values.Write(topic, request);
         var end = Environment.TickCount64 + (long)patience.TotalMilliseconds;
         MeshRequestException? last = null;
-        foreach (var member in NearFirst(await _requests.RespondersAsync(topic, cancellationToken).ConfigureAwait(false)))
+        foreach (var member in NearFirst(await _requests.RespondersAsync(topic, patience, cancellationToken).ConfigureAwait(false)))
         {
             var left = TimeSpan.FromMilliseconds(end - Environment.TickCount64);
             if (left <= TimeSpan.Zero)

@@ -105,7 +105,7 @@ internal sealed class NodeRequests : IAsyncDisposable
     public IReadOnlyList<MemberId> Responders(string topic) => [.. _node.Membership.Members.Where(member => member.IsPresent && Announces(member.Id, topic)).Select(static member => member.Id)];
 
     /// <summary>Returns the alive members that answer a topic. Waits for a moment if members are new, because their key-values may still be on the way.</summary>
-    public async ValueTask<IReadOnlyList<MemberId>> RespondersAsync(string topic, CancellationToken cancellationToken)
+    public async ValueTask<IReadOnlyList<MemberId>> RespondersAsync(string topic, TimeSpan deadline, CancellationToken cancellationToken)
     {
         IReadOnlyList<MemberId> Find() => [.. _node.Membership.Members.Where(member => member.Status is MemberStatus.Alive && Announces(member.Id, topic)).Select(static member => member.Id)];
 
@@ -114,7 +114,7 @@ internal sealed class NodeRequests : IAsyncDisposable
             return known;
         }
 
-        await WaitForNewsAsync(() => Find().Count > 0, _node.Membership.Members, _newsPatience, cancellationToken).ConfigureAwait(false);
+        await WaitForNewsAsync(() => Find().Count > 0, _node.Membership.Members, deadline, cancellationToken).ConfigureAwait(false);
         return Find();
     }
 
@@ -132,11 +132,9 @@ internal sealed class NodeRequests : IAsyncDisposable
         if (!Announces(target, ""))
         {
             // A node of an older version would deliver the request to subscribers of all topics, and never answer.
-            // On a busy machine, the key-values of a current node take seconds. The wait for them may use half of the deadline.
-            var (start, half) = (Stopwatch.GetTimestamp(), deadline / 2);
-            var patience = TimeSpan.FromTicks(Math.Clamp(half.Ticks, _newsPatience.Ticks, _newFor.Ticks));
-            await WaitForNewsAsync(() => Announces(target, ""), _node.Membership.Members.Where(member => member.Id == target), patience, cancellationToken).ConfigureAwait(false);
-            deadline -= TimeSpan.FromTicks(Math.Min(Stopwatch.GetElapsedTime(start).Ticks, half.Ticks));
+            var start = Stopwatch.GetTimestamp();
+            await WaitForNewsAsync(() => Announces(target, ""), _node.Membership.Members.Where(member => member.Id == target), deadline, cancellationToken).ConfigureAwait(false);
+            deadline -= TimeSpan.FromTicks(Math.Min(Stopwatch.GetElapsedTime(start).Ticks, deadline.Ticks / 2));
             if (!Announces(target, ""))
             {
                 return !_node.Membership.TryGet(target, out var member) ? new RequestAnswer(RequestOutcome.UnknownNode, false, FailureReason.UnknownNode)
@@ -268,17 +266,17 @@ internal sealed class NodeRequests : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for key-values that may be on the way, unless all of these members have been known for a while.</summary>
-    private async Task WaitForNewsAsync(Func<bool> isKnown, IEnumerable<Member> members, TimeSpan time, CancellationToken cancellationToken)
+    /// <summary>Waits for key-values that may be on the way, unless all of these members have been known for a while. On a busy machine they take seconds, so the wait may use half of the request's deadline.</summary>
+    private async Task WaitForNewsAsync(Func<bool> isKnown, IEnumerable<Member> members, TimeSpan deadline, CancellationToken cancellationToken)
     {
         var view = _node.Membership;
-        if (!members.Any(member => _node.WallClock.GetUtcNow() - view.Since(member) < _newFor))
+        if (!members.Any(member => member.IsPresent && _node.WallClock.GetUtcNow() - view.Since(member) < _newFor))
         {
             return;
         }
 
         using var feed = _node.WatchState(KeyPrefix);
-        using var timer = new CancellationTokenSource(time, _node.WallClock);
+        using var timer = new CancellationTokenSource(TimeSpan.FromTicks(Math.Clamp(deadline.Ticks / 2, _newsPatience.Ticks, _newFor.Ticks)), _node.WallClock);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
         try
         {
