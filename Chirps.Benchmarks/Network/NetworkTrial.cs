@@ -37,8 +37,7 @@ public static class NetworkTrial
         {
             var fault = faults[reports.Count];
             var address = fault == NetworkFault.FirstAddress ? $"{NetworkLab.Address(Host.One, 3)}:{TalkingNode.Port}" : null;
-            await TalkAsync($"after {fault}", first, second, address);
-            reports.Add((await first.ReportAsync(), await second.ReportAsync()));
+            reports.Add(await TalkAsync($"after {fault}", first, second, address));
         });
         return reports;
     }
@@ -138,12 +137,12 @@ public static class NetworkTrial
         lab.Block(other, one, "udp");
     }
 
-    /// <summary>Waits until messages flow in both directions, and long enough for both nodes to know the path's MTU.</summary>
+    /// <summary>Waits until messages flow in both directions and both nodes see all three alive, and long enough for both nodes to know the path's MTU.</summary>
     /// <param name="when">For the message of the exception.</param>
     /// <param name="first">One node.</param>
     /// <param name="second">The other one.</param>
     /// <param name="address">The address at which the second node must know the first one, if that has moved.</param>
-    private static async Task TalkAsync(string when, TalkingNode first, TalkingNode second, string? address = null)
+    private static async Task<(TalkReport First, TalkReport Second)> TalkAsync(string when, TalkingNode first, TalkingNode second, string? address = null)
     {
         TalkingNode[] nodes = [first, second];
         for (var attempt = 0; attempt < 30; attempt++)
@@ -151,12 +150,12 @@ public static class NetworkTrial
             await Task.WhenAll(nodes.Select(node => node.MarkAsync()));
             await Task.Delay(1000);
             var reports = await Task.WhenAll(nodes.Select(node => node.ReportAsync()));
-            if (reports.All(report => report.Longest < TimeSpan.FromMilliseconds(700)) && attempt >= 2 && (address is null || reports[1].PeerAddress == address))
+            if (reports.All(report => report.Longest < TimeSpan.FromMilliseconds(700) && report.Alive == 3) && attempt >= 2 && (address is null || reports[1].PeerAddress == address))
             {
-                return;
+                return (reports[0], reports[1]);
             }
         }
 
-        throw new InvalidOperationException($"The two nodes do not talk to each other {when}{(address is null ? "" : $", or the second one does not know that the first one is at {address}")}.");
+        throw new InvalidOperationException($"The two nodes do not talk to each other, or miss a member, {when}{(address is null ? "" : $", or the second one does not know that the first one is at {address}")}.");
     }
 }

@@ -38,8 +38,8 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
     /// <summary>The number of messages that it received on the demo's topic, by sender and profile.</summary>
     public IReadOnlyList<CountReply> Counts { get; private set; } = [];
 
-    /// <summary>Starts the process and waits until it reports that it is ready.</summary>
-    public Task StartAsync(string? seed, CancellationToken cancellationToken) => StartAsync(seed, "127.0.0.1:0", cancellationToken);
+    /// <summary>Starts the process at a reserved port, which stays free for a restart, and waits until it reports that it is ready.</summary>
+    public Task StartAsync(string? seed, CancellationToken cancellationToken) => StartAsync(seed, $"127.0.0.1:{FreePort.Take()}", cancellationToken);
 
     /// <summary>Restarts the process without seeds at its previous address, where the other nodes find it.</summary>
     public Task StartAgainAsync(CancellationToken cancellationToken) => StartAsync(null, Mesh, cancellationToken);

@@ -1,6 +1,8 @@
+using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Chirps.Tests.Architecture;
+using Chirps.Tests.Node;
 using DemoTools;
 
 namespace Chirps.Tests.Hosting;
@@ -20,7 +22,7 @@ public sealed class OutsideTests(OutsideFolder outside)
 
         Assert.Equal("hello", await first.WordAfterAsync(" says "));
         Assert.Equal((0, ""), await second.StopAsync());
-        Assert.Equal("Left", await first.WordAfterAsync(" is "));
+        await first.WordAfterAsync(" is Left");
         Assert.Equal((0, ""), await first.StopAsync());
     }
 
@@ -46,8 +48,10 @@ public sealed class OutsideTests(OutsideFolder outside)
         var http = await first.WordAfterAsync("Now listening on: ");
         using var second = program.Start("there", [.. ports(), "--Chirps:Mesh:NodeId=there", $"--Chirps:Mesh:Seeds:Nodes:0={mesh}"]);
         Assert.Equal("up", await first.WordAfterAsync("there: "));
+        await second.WordAfterAsync("Now listening on: ");
         using var client = new HttpClient();
-        var answer = await client.PostAsJsonAsync($"{http}/orders", new { Item = "pen", Count = 2 });
+        HttpResponseMessage answer = null!;
+        await MeshFixture.Eventually("the other process is not suspected", async () => (answer = await client.PostAsJsonAsync($"{http}/orders", new { Item = "pen", Count = 2 })).StatusCode != HttpStatusCode.ServiceUnavailable);
 
         Assert.Equal("""{"item":"pen","by":"there"}""", (await answer.Content.ReadFromJsonAsync<JsonObject>())!.ToJsonString());
         Assert.Equal((0, ""), await second.StopAsync());

@@ -67,7 +67,12 @@ public sealed class UdpCarrierTests : IDisposable
         var address = At(bob, "127.0.0.1");
         bob.Carrier.Dispose();
 
-        alice.Carrier.SendDatagram(_bob, address, Packets.Ping(), urgent: true);
+        // Repeated, because a process that another test is starting holds a copy of the socket for a moment.
+        await MeshFixture.Eventually("the port is reported", () =>
+        {
+            alice.Carrier.SendDatagram(_bob, address, Packets.Ping(), urgent: true);
+            return alice.Unreachable.Reader.TryPeek(out _);
+        });
 
         Assert.Equal(address, await alice.Unreachable.Reader.ReadAsync(Soon()));
     }

@@ -12,7 +12,7 @@ internal sealed class RaftProcess(string name, string directory, TlsOptions tls,
 
     private readonly DemoProcess _process = new(name, Path.Combine(directory, $"{name}.log"), typeof(RaftProcess).Assembly.Location, KvHost.ReadyMark);
     private readonly HttpClient _http = new() { Timeout = _statusTimeout };
-    private string _mesh = "127.0.0.1:0";
+    private string _mesh = $"127.0.0.1:{FreePort.Take()}"; // reserved, so that it is still free for a restart
 
     public string Name => name;
 
