@@ -13,6 +13,9 @@ internal sealed class VoterDisk
 
     private readonly string _directory;
 
+    // Sessions are stored on the threads of callers, also while the directory is being moved.
+    private readonly Lock _moving = new();
+
     /// <exception cref="IOException">The directory cannot be written.</exception>
     public VoterDisk(string directory)
     {
@@ -48,9 +51,12 @@ internal sealed class VoterDisk
     /// <returns>The previous session; empty if there is none.</returns>
     public Guid ReplaceSession(Guid session)
     {
-        _ = Guid.TryParse(ReadText(SessionFile), out var former);
-        AtomicFile.Write(Path.Combine(_directory, SessionFile), session.ToString("N"), AtomicFile.OwnerOnly);
-        return former;
+        lock (_moving)
+        {
+            _ = Guid.TryParse(ReadText(SessionFile), out var former);
+            AtomicFile.Write(Path.Combine(_directory, SessionFile), session.ToString("N"), AtomicFile.OwnerOnly);
+            return former;
+        }
     }
 
     /// <summary>Moves all files aside and continues with a new, empty disk.</summary>
@@ -58,7 +64,11 @@ internal sealed class VoterDisk
     public string Retire(DateTimeOffset now)
     {
         var aside = $"{_directory}.replaced-{now.UtcDateTime:yyyyMMdd-HHmmss-fff}";
-        System.IO.Directory.Move(_directory, aside);
+        lock (_moving)
+        {
+            System.IO.Directory.Move(_directory, aside);
+        }
+
         (Id, Origin, HasFounded) = (ReadId(), default, false);
         return aside;
     }
