@@ -10,6 +10,9 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
     /// <summary>How long another silo may take to answer.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
 
+    /// <summary>Longer, because the order of a stream is lost if the wait is given up.</summary>
+    private static readonly TimeSpan _flushPatience = TimeSpan.FromSeconds(10);
+
     private const int FlushesMax = 30;
 
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
@@ -104,7 +107,7 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
     public async Task FlushAsync(SiloAddress silo, StreamId stream)
     {
         // Each answer takes a second at most. A silo of 0.2.0 answers at once, and one that does not answer is not asked again.
-        for (var asked = 0; asked < FlushesMax && await AskAsync(silo, async service => (bool?)await service.Deliver(stream, [])) == false; asked++)
+        for (var asked = 0; asked < FlushesMax && await AskAsync(silo, async service => (bool?)await service.Deliver(stream, []), _flushPatience) == false; asked++)
         {
         }
     }
@@ -206,11 +209,11 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
         }
     }
 
-    private async Task<TAnswer?> AskAsync<TAnswer>(SiloAddress silo, Func<IClusterService, Task<TAnswer>> question)
+    private async Task<TAnswer?> AskAsync<TAnswer>(SiloAddress silo, Func<IClusterService, Task<TAnswer>> question, TimeSpan? patience = null)
     {
         try
         {
-            return await question(client.At(silo)).WaitAsync(_patience);
+            return await question(client.At(silo)).WaitAsync(patience ?? _patience);
         }
         catch (Exception exception)
         {

@@ -70,8 +70,8 @@ public sealed class SubscriptionStorageTests
         using var writes = new SemaphoreSlim(2);
         await using var cluster = await SiloCluster.StartAsync(2, silo => AddStorage(silo, writing: id => IsOurs(id) ? writes.WaitAsync() : Task.CompletedTask));
         var stream = ChirpsStreams.Messages(_topic);
-        // So slow that the other silo still delivers when this one is registered, longer than it answers a single request.
-        var heard = await SiloCluster.SubscribeAsync<MeshMessage>(cluster.Client, stream, static _ => Task.Delay(50));
+        // So slow that the other silo still delivers when this one is registered, and one message takes longer than it answers a single request.
+        var heard = await SiloCluster.SubscribeAsync<MeshMessage>(cluster.Client, stream, static message => Task.Delay(message.Payload.Span[0] == 30 ? 3000 : 50));
         await MeshFixture.Eventually("one silo delivers", () => cluster.Silos.Any(silo => Adapter(silo).IsReady(stream)));
         var late = cluster.Silos.Single(silo => !Adapter(silo).IsReady(stream));
 
