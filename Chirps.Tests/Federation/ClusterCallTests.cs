@@ -149,7 +149,7 @@ public sealed class ClusterCallTests(ClusterPair clusters) : IClassFixture<Clust
         var stall = Eu.GetGrain<IStall>("larger");
 
         var arguments = await Assert.ThrowsAsync<ClusterCallException>(() => stall.Echo(new byte[ClusterPair.MessageBytesMax]));
-        var result = await Assert.ThrowsAsync<ClusterCallException>(() => stall.Make(ClusterPair.MessageBytesMax));
+        var result = await Assert.ThrowsAsync<ClusterCallException>(() => Eu.GetGrain<IShelf<int>>("larger").Make(ClusterPair.MessageBytesMax));
 
         Assert.Equal((ClusterCallFailure.TooLarge, false), (arguments.Failure, arguments.MayHaveBeenExecuted));
         Assert.Equal((ClusterCallFailure.TooLarge, true), (result.Failure, result.MayHaveBeenExecuted));

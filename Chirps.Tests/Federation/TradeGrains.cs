@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Orleans.Concurrency;
+using Orleans.Placement;
 using Orleans.Streams;
 
 namespace Chirps.Tests.Federation;
@@ -46,8 +47,6 @@ public interface IStall : IGrainWithStringKey
 
     Task<byte[]> Echo(byte[] bytes);
 
-    Task<byte[]> Make(int length);
-
     Task<ISealed> Inner();
 
     Task Subscribe(IAsyncStream<int> stream);
@@ -84,6 +83,8 @@ public interface ISealed : IGrainWithStringKey
 public interface IShelf<T> : IGrainWithStringKey
 {
     Task<T> Put(T value);
+
+    Task<byte[]> Make(int length);
 }
 
 public interface IStallWatcher : IGrainObserver
@@ -172,8 +173,6 @@ public sealed class Stall(IClusters clusters, IMesh mesh) : Grain, IStall
 
     public Task<byte[]> Echo(byte[] bytes) => Task.FromResult(bytes);
 
-    public Task<byte[]> Make(int length) => Task.FromResult(new byte[length]);
-
     public Task<ISealed> Inner() => Task.FromResult(GrainFactory.GetGrain<ISealed>(mesh.Self.Id.ToString()));
 
     public Task Subscribe(IAsyncStream<int> stream) => Task.CompletedTask;
@@ -197,9 +196,13 @@ public sealed class Vault : Grain, ISealed
     }
 }
 
+/// <summary>Runs on the silo that receives the first call, so that its result need not pass between silos.</summary>
+[PreferLocalPlacement]
 public sealed class Shelf<T> : Grain, IShelf<T>
 {
     public Task<T> Put(T value) => Task.FromResult(value);
+
+    public Task<byte[]> Make(int length) => Task.FromResult(new byte[length]);
 }
 
 public sealed class StallWatcher : IStallWatcher
