@@ -31,8 +31,10 @@ public sealed class SiloFailoverTests
 
             _ = await cluster.KillAsync(CancellationToken.None);
 
-            await MeshFixture.Eventually("the death is counted", () => !deaths.IsEmpty);
-            Assert.Equal("refusal", Assert.Single(deaths));
+            // Usually the silo in this process reports the death. Another one does if this process was paused.
+            await MeshFixture.Eventually("the death is counted or logged", () => !deaths.IsEmpty
+                || directory.EnumerateFiles("*.log").Any(static log => File.ReadAllText(log.FullName).Contains("the evidence is its Refusal", StringComparison.Ordinal)));
+            Assert.True(deaths.ToArray() is [] or ["refusal"], string.Join(", ", deaths));
         }
 
         directory.Delete(recursive: true);
