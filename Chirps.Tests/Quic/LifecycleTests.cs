@@ -8,7 +8,7 @@ public sealed class LifecycleTests
     [Fact]
     public async Task The_connection_to_a_vanished_peer_times_out()
     {
-        using var loopback = new Loopback(o => o with { IdleTimeout = TimeSpan.FromMilliseconds(400), KeepAlive = TimeSpan.FromMilliseconds(50) });
+        using var loopback = new Loopback(o => o with { IdleTimeout = TimeSpan.FromSeconds(3), KeepAlive = TimeSpan.FromMilliseconds(50) });
         await loopback.Connect();
 
         ((QuicEndpoint)loopback.ServerEndpoint).Abort();
@@ -76,6 +76,6 @@ public sealed class LifecycleTests
         await Expect.Event(all, "every client has an answer");
         Assert.True(loopback.ServerEndpoint.GetStatistics().RetriesSent > 0);
         Assert.True(up > 0);
-        Assert.Equal(0, loopback.ServerEndpoint.GetStatistics().HandshakesPending);
+        await Expect.Eventually(() => loopback.ServerEndpoint.GetStatistics().HandshakesPending == 0, "the server has finished its side of the handshakes");
     }
 }

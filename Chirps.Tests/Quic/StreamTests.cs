@@ -33,6 +33,7 @@ public sealed class StreamTests
         using var loopback = new Loopback();
         var bulkAtUrgent = TestHandler.New<long>();
         long bulk = 0;
+        var isWritten = false;
         loopback.Server.OnStreamData = (_, data, _) =>
         {
             if (data.Length == 6 && data.SequenceEqual("urgent"u8))
@@ -42,15 +43,18 @@ public sealed class StreamTests
 
             bulk += data.Length;
         };
-        var (client, _) = await loopback.Connect();
-        var slow = client.OpenStream(7);
-        slow.SendLimit = 64 << 20;
-        Assert.True(slow.TryWrite(new byte[64 << 20], default));
+        // On the endpoint's thread, so that the bulk cannot be sent while the writer is paused between the two.
+        loopback.Client.OnConnected = client =>
+        {
+            var slow = client.OpenStream(7);
+            slow.SendLimit = 64 << 20;
+            isWritten = slow.TryWrite(new byte[64 << 20], default) && client.OpenStream(0).TryWrite("urgent"u8, default);
+        };
 
-        var urgent = client.OpenStream(0);
-        Assert.True(urgent.TryWrite("urgent"u8, default));
+        await loopback.Connect();
 
         Assert.InRange(await Expect.Event(bulkAtUrgent, "the urgent message arrived"), 0, 32 << 20);
+        Assert.True(isWritten);
     }
 
     internal static void Echo(ITransportStream stream, ReadOnlySpan<byte> data, bool end)
