@@ -16,6 +16,9 @@ internal sealed class LeaseBenchNode(IHost host)
     private readonly ILeases _leases = host.Services.GetRequiredService<ILeases>();
     private readonly VoterNode _voter = host.Services.GetRequiredService<VoterNode>();
 
+    // Keeps threads that have ended. Without them, the sum would fall when the pool shrinks after a load.
+    private readonly Dictionary<string, double> _threadTimes = [];
+
     public static async Task<int> RunAsync(string directory, string name, string voters, string[] seeds)
     {
         var options = new MeshOptions();
@@ -86,7 +89,23 @@ internal sealed class LeaseBenchNode(IHost host)
     }
 
     /// <summary>Returns the processor time of this process in milliseconds, without that of the JIT compiler, which optimizes code for minutes after the start. Linux only.</summary>
-    private static double ProcessorTime() => Directory.GetDirectories("/proc/self/task")
-        .Where(static thread => !File.ReadAllText($"{thread}/comm").StartsWith(".NET Tiered", StringComparison.Ordinal))
-        .Sum(static thread => long.Parse(File.ReadAllText($"{thread}/schedstat").Split(' ')[0], CultureInfo.InvariantCulture) / 1e6);
+    private double ProcessorTime()
+    {
+        foreach (var thread in Directory.GetDirectories("/proc/self/task"))
+        {
+            try
+            {
+                if (!File.ReadAllText($"{thread}/comm").StartsWith(".NET Tiered", StringComparison.Ordinal))
+                {
+                    _threadTimes[thread] = long.Parse(File.ReadAllText($"{thread}/schedstat").Split(' ')[0], CultureInfo.InvariantCulture) / 1e6;
+                }
+            }
+            catch (IOException)
+            {
+                // The thread has just ended.
+            }
+        }
+
+        return _threadTimes.Values.Sum();
+    }
 }
