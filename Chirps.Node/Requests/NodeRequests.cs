@@ -276,8 +276,8 @@ internal sealed class NodeRequests : IAsyncDisposable
         }
 
         using var feed = _node.WatchState(KeyPrefix);
-        using var timer = new CancellationTokenSource(TimeSpan.FromTicks(Math.Clamp(deadline.Ticks / 2, _newsPatience.Ticks, _newFor.Ticks)), _node.WallClock);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        patience.CancelAfter(TimeSpan.FromTicks(Math.Clamp(deadline.Ticks / 2, _newsPatience.Ticks, _newFor.Ticks)));
         try
         {
             while (!isKnown() && await feed.Changes.WaitToReadAsync(patience.Token).ConfigureAwait(false))

@@ -7,7 +7,7 @@ namespace Chirps.Tests.Node;
 public sealed class LateAnnouncementTests
 {
     [Fact]
-    public async Task A_new_member_whose_key_values_take_seconds_still_gets_the_request()
+    public async Task A_new_member_whose_key_values_are_late_gets_the_requests_that_have_time()
     {
         await using var mesh = new MeshFixture();
         var late = await mesh.StartAsync(mesh.Options("late"));
@@ -18,16 +18,16 @@ public sealed class LateAnnouncementTests
             return true;
         });
         await late.DeleteStateAsync(NodeRequests.KeyPrefix);
-        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow); // stands still, so the member stays new
         var node = await mesh.StartAsync(mesh.Options("a", late.Membership.Self.Address.ToString()), clock: clock);
         await using var asking = new NodeRequests(node);
         await MeshFixture.Eventually("it knows the member", () => node.Membership.Count(MemberStatus.Alive) == 2);
 
         var pending = asking.AskAsync(late.Membership.Self.Id, "t", default, MeshFixture.Patience, CancellationToken.None);
-        clock.Advance(TimeSpan.FromSeconds(4));
+        using var hasty = await asking.AskAsync(late.Membership.Self.Id, "t", default, TimeSpan.FromSeconds(1), CancellationToken.None).WaitAsync(MeshFixture.Patience);
         await late.SetStateAsync(NodeRequests.KeyPrefix, default);
 
         using var answer = await pending.WaitAsync(MeshFixture.Patience);
-        Assert.Equal(RequestOutcome.Answered, answer.Outcome);
+        Assert.Equal((RequestOutcome.NoHandler, RequestOutcome.Answered), (hasty.Outcome, answer.Outcome));
     }
 }
