@@ -36,13 +36,10 @@ public sealed class CoreRulesTests
 
         Assert.NotEmpty(samples);
         Assert.All(samples, sample => Assert.All(References(sample), reference => Assert.True(
-            IsLibrary(reference) || samples.Contains(reference), $"{Path.GetFileName(sample)} references {Path.GetFileName(reference)}")));
+            Repository.Libraries.Contains(reference) || samples.Contains(reference), $"{Path.GetFileName(sample)} references {Path.GetFileName(reference)}")));
 
         static IEnumerable<string> References(string project) => XDocument.Load(project).Descendants("ProjectReference")
             .Select(reference => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(project)!, reference.Attribute("Include")!.Value)));
-
-        static bool IsLibrary(string project) => XDocument.Load(project) is var file
-            && file.Descendants("IsPackable").Any(static one => one.Value == "true") && !file.Descendants("PackAsTool").Any();
     }
 
     private static IEnumerable<string> Sources(string folder) => Directory

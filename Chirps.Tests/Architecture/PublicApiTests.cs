@@ -10,7 +10,7 @@ public sealed class PublicApiTests
     {
         var path = Path.Combine(Repository.Root, "Chirps.Tests", "Architecture", "PublicApi.expected.txt");
         var released = ReleasedVersion.All[0].Blocks("api.txt").DistinctBy(one => one.Title).ToDictionary(one => one.Title, one => one.Below);
-        var gained = ApiText.TypesOf(typeof(NodeId).Assembly).Concat(ApiText.TypesOf(typeof(IMeshGrain).Assembly))
+        var gained = ApiText.Assemblies.SelectMany(ApiText.TypesOf)
             .Select(type => (Title: ApiText.Title(type), Lines: ApiText.Lines(type).Except(released.GetValueOrDefault(ApiText.Title(type)) ?? []).ToArray()))
             .Where(type => type.Lines.Length > 0 || !released.ContainsKey(type.Title));
         var actual = string.Concat(gained.Select(type => $"{type.Title}\n{string.Concat(type.Lines.Select(line => $"    {line}\n"))}"));

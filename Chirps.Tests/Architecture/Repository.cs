@@ -1,9 +1,28 @@
+using System.Xml.Linq;
+
 namespace Chirps.Tests.Architecture;
 
 /// <summary>Finds the checkout from which the tests were built.</summary>
 internal static class Repository
 {
     public static string Root { get; } = Find(AppContext.BaseDirectory);
+
+    /// <summary>The project files of the solution.</summary>
+    public static IReadOnlyList<string> Projects { get; } =
+    [
+        .. File.ReadAllText(Path.Combine(Root, "Chirps.Orleans.sln")).Split('"')
+            .Where(static word => word.EndsWith(".csproj", StringComparison.Ordinal))
+            .Select(static project => Path.GetFullPath(Path.Combine(Root, project.Replace('\\', '/')))),
+    ];
+
+    /// <summary>The projects that become library packages, by name.</summary>
+    public static IReadOnlyList<string> Libraries { get; } = [.. Projects.Where(IsLibrary).OrderBy(Path.GetFileNameWithoutExtension, StringComparer.Ordinal)];
+
+    private static bool IsLibrary(string project)
+    {
+        var file = XDocument.Load(project);
+        return file.Descendants("IsPackable").Any(static one => one.Value == "true") && !file.Descendants("PackAsTool").Any();
+    }
 
     private static string Find(string directory)
         => File.Exists(Path.Combine(directory, "Chirps.Orleans.sln"))

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Chirps.Tests.Architecture;
 
 namespace Chirps.Tests.Released;
 
@@ -12,9 +13,8 @@ internal static class ApiText
 {
     private const BindingFlags All = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;
 
-    /// <summary>The assemblies of the packages that programs reference.</summary>
-    public static IReadOnlyList<Assembly> Assemblies { get; } =
-        [.. new[] { "Abstractions", "Interfaces", "Engine", "Quic", "Node", "Iggy.Core", "Iggy", "Hosting", "Consensus", "Clustering", "Grains", "Testing", "Testing.Hosting" }.Select(static name => Assembly.Load($"Chirps.{name}"))];
+    /// <summary>The assemblies of all library packages.</summary>
+    public static IReadOnlyList<Assembly> Assemblies { get; } = [.. Repository.Libraries.Select(static project => Assembly.Load(Path.GetFileNameWithoutExtension(project)))];
 
     /// <summary>The public types of an assembly, without those that Orleans generates.</summary>
     public static IEnumerable<Type> TypesOf(Assembly assembly)

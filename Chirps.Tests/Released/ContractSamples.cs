@@ -40,7 +40,7 @@ internal static class ContractSamples
             new DurableEntry(_bytes, "topic", "key", _id, a, 1, 2, _at, new DurableDeadLetter("refused", "channel", 1, 2, "sub")), new RaftGroupMessage(b, _bytes, 3),
             new Order(a, [member, member], MessageProfile.Durable, new() { [b] = receipt }), new MemberBanned(5, member, _at, "why") { Observer = observer }, new Dictionary<NodeId, Chirps.MemberInfo[]> { [a] = [member] },
             .. later,
-            .. version is null ? (object[])[new KnownCluster("eu", [a, b], true), new ClusterCaller("eu", a), ClusterCallFailure.Lost] : [],
+            .. version is "0.1" or "0.2" ? [] : (object[])[new KnownCluster("eu", [a, b], true), new ClusterCaller("eu", a), ClusterCallFailure.Lost],
         ];
     }
 

@@ -10,8 +10,8 @@ namespace Chirps.Tests.Released;
 /// <summary>Describes the log as text: the numbers and names of events, their fields, and the categories for <c>Logging:LogLevel</c>.</summary>
 internal static partial class LogText
 {
-    /// <summary>The assemblies that log.</summary>
-    public static IReadOnlyList<Assembly> Assemblies { get; } = [.. new[] { "Quic", "Base", "Node", "Iggy.Core", "Iggy", "Grains", "Hosting", "Silo", "Consensus" }.Select(name => Assembly.Load($"Chirps.{name}"))];
+    /// <summary>The assemblies that can log: the libraries and the program.</summary>
+    public static IReadOnlyList<Assembly> Assemblies { get; } = [.. ApiText.Assemblies, Assembly.Load("Chirps.Silo")];
 
     /// <summary>Returns the declared log events of assemblies, with the names that programs see.</summary>
     public static IReadOnlyList<(LoggerMessageAttribute Event, string Name)> Events(IEnumerable<Assembly> assemblies) =>

@@ -46,10 +46,7 @@ public sealed class ReleasedCommandTests
     public async Task Every_command_has_the_same_exit_code_and_all_fields_of_its_JSON()
     {
         await using var silos = new Silos();
-        await silos.StartAsync("a");
-        await silos.StartAsync("b");
-        silos.Subscribe(1, "orders");
-        await silos.StartDurableServerAsync();
+        await RecordedSilos.StartAsync(silos);
         var directory = Directory.CreateDirectory(Path.Combine(silos.Directory, "commands")).FullName;
         var problems = ReleasedVersion.All.ToDictionary(version => version, _ => new List<string>());
         var recorded = new List<TextBlock>();

@@ -1,6 +1,4 @@
-using System.Formats.Tar;
 using System.Globalization;
-using System.IO.Compression;
 using System.Text;
 using System.Threading.Channels;
 using Chirps.Engine.Membership;
@@ -69,10 +67,12 @@ public sealed class ReleasedDataTests : IAsyncLifetime
     }
 
     /// <summary>The reader had processed everything up to <c>order-12</c>.</summary>
-    [Fact]
-    public async Task A_named_reader_of_a_grain_resumes_where_it_stopped()
+    [Theory]
+    [InlineData("0.2")]
+    [InlineData("0.3")]
+    public async Task A_named_reader_of_a_grain_resumes_where_it_stopped(string version)
     {
-        await UnpackAsync("0.2");
+        await UnpackAsync(version);
         var host = await StartAsync("n1");
         await using var silo = await SiloUnderTest.StartAsync("reader", Data, $"--Chirps:Mesh:Seeds:Nodes:0={host.Membership.Self.Address}");
         var orders = silo.Services.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
@@ -111,9 +111,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
     private async Task<ReleasedVersion> UnpackAsync(string version)
     {
         var released = ReleasedVersion.Of(version);
-        await using var file = File.OpenRead(released.PathOf("data/data.tar.gz"));
-        await using var archive = new GZipStream(file, CompressionMode.Decompress);
-        await TarFile.ExtractToDirectoryAsync(archive, _mesh.Directory, overwriteFiles: false);
+        await released.UnpackAsync("data/data.tar.gz", _mesh.Directory);
         return released;
     }
 

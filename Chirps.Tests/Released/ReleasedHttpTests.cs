@@ -3,7 +3,6 @@ using System.Net.ServerSentEvents;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Chirps.Engine.Membership;
 using Chirps.Tests.Node;
 using Chirps.Tests.Operations;
 
@@ -17,15 +16,7 @@ public sealed class ReleasedHttpTests : IAsyncLifetime
     private readonly Silos _silos = new();
     private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, ResponseDrainTimeout = TimeSpan.Zero }) { Timeout = MeshFixture.Patience };
 
-    public async Task InitializeAsync()
-    {
-        await _silos.StartAsync("a");
-        await _silos.StartAsync("b");
-        _silos.Subscribe(1, "orders");
-        await _silos.Nodes[1].SetStateAsync("role", "reader"u8.ToArray());
-        await MeshFixture.Eventually("a has the key-values of b", () => _silos.Nodes[0].ClusterState.Any(one => one.Owner == MemberId.Parse("b") && one.Entries.Count > 0));
-        await _silos.StartDurableServerAsync();
-    }
+    public Task InitializeAsync() => RecordedSilos.StartAsync(_silos);
 
     public async Task DisposeAsync()
     {

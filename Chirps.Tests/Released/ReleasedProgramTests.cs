@@ -36,6 +36,17 @@ public sealed class ReleasedProgramTests : IDisposable
             "done: tea by a", "failed: System.ArgumentOutOfRangeException", "Delivered: a jobs milk False", "0 others, Written, 3, True", "Written, 1 alive", "True: 3 False False", "health: Healthy", "member: Alive");
     }
 
+    [Fact]
+    public async Task A_compiled_silo_with_leases_groups_and_byte_streams_runs()
+    {
+        var printed = await RunAsync("Bank.dll", "--Chirps:Mesh:NodeId=a", "--urls=http://127.0.0.1:0", $"--SiloPort={FreePort.Take()}", $"--GatewayPort={FreePort.Take()}");
+
+        AssertPrinted(
+            printed,
+            "grain: 5 in eu", "lease: nightly a True 0 True False", "leader: True", "revoked: True", "value: True False 100 True", "owner: a 3", "answer: a 3 True",
+            "consumed: 5 ann 2 0", "replayed: ann True", "stream: a echo tea", "refused: NotListening", "http: a");
+    }
+
     private static void AssertPrinted(string[] printed, params string[] expected)
         => Assert.True(!expected.Except(printed).Any(), $"missing: {string.Join(" | ", expected.Except(printed))}\n{string.Join('\n', printed)}");
 

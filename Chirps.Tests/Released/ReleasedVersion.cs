@@ -1,11 +1,12 @@
+using System.Formats.Tar;
+using System.IO.Compression;
 using Chirps.Tests.Architecture;
 
 namespace Chirps.Tests.Released;
 
 /// <summary>
 /// The promises of a released version, as text files in a folder next to this file. The files are recorded once, from the release itself, and never change afterwards.
-/// To record a release, copy the folder of the last one, replace the two packages, add requests for new HTTP routes and new commands, and run these tests on the release with <c>CHIRPS_RELEASE</c>
-/// set to its name.
+/// <c>CONTRIBUTING.md</c> has the steps that record a release.
 /// </summary>
 internal sealed class ReleasedVersion
 {
@@ -35,6 +36,13 @@ internal sealed class ReleasedVersion
     public string PathOf(string file) => Path.Combine(Folder, file);
 
     public string[] Lines(string file) => File.ReadAllLines(PathOf(file));
+
+    /// <summary>Unpacks an archive with data that this version stored.</summary>
+    public async Task UnpackAsync(string file, string directory)
+    {
+        await using var archive = new GZipStream(File.OpenRead(PathOf(file)), CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(archive, directory, overwriteFiles: false);
+    }
 
     /// <summary>Returns the unindented lines of a file, each with the indented lines below it.</summary>
     public IEnumerable<TextBlock> Blocks(string file)

@@ -1,0 +1,115 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Chirps.Consensus;
+using Chirps.Engine.Membership;
+using Chirps.Hosting;
+using Chirps.Iggy.Durable;
+using Chirps.Node;
+using Chirps.Node.Credentials;
+using Chirps.Quic;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Chirps.Tests.Released;
+
+/// <summary>
+/// Opens the leases, agreed values, group progress and invited certificates that 0.3.0 stored. <c>s1</c> is a single node. <c>c1</c> signs certificates with
+/// the authority in <c>certs</c>; <c>c2</c> and <c>c3</c> joined with an invitation, and <c>c3</c> was revoked.
+/// </summary>
+public sealed class ReleasedStateTests : IAsyncLifetime
+{
+    private const long LastFence = 1798247247774600;
+    private const long LimitsVersion = 1798247247774603;
+
+    private readonly MeshFixture _mesh = new();
+    private IHost? _host;
+
+    public Task InitializeAsync() => ReleasedVersion.Of("0.3").UnpackAsync("data/consensus-and-certificates.tar.gz", _mesh.Directory);
+
+    public async Task DisposeAsync()
+    {
+        if (_host is not null)
+        {
+            await _host.StopAsync();
+            _host.Dispose();
+        }
+
+        await _mesh.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task The_next_holder_of_a_lease_gets_a_higher_fence_from_the_stored_group()
+    {
+        var services = await StartSingleNodeAsync();
+
+        await using var lease = await services.GetRequiredService<ILeases>().AcquireAsync("nightly").WaitAsync(MeshFixture.Patience);
+
+        // A new group would begin at the current time in microseconds, far above this range.
+        Assert.InRange(lease.Fence, LastFence + 1, LastFence + 1000);
+    }
+
+    [Fact]
+    public async Task An_agreed_value_keeps_its_content_and_its_version()
+    {
+        var services = await StartSingleNodeAsync();
+
+        var (value, version) = await services.GetRequiredService<IAgreedValues>().ReadAsync("limits").WaitAsync(MeshFixture.Patience);
+
+        Assert.Equal(("""{"größe":200}""", LimitsVersion), (Encoding.UTF8.GetString(value.Span), version));
+    }
+
+    /// <summary>The group had handled 17 of 20 messages, and was stopped while it retried <c>job-7</c>.</summary>
+    [Fact]
+    public async Task A_group_gets_only_its_unfinished_messages_and_continues_to_count_attempts()
+    {
+        var services = await StartSingleNodeAsync();
+        var handled = new ConcurrentQueue<(string Job, bool IsRetry)>();
+
+        using var workers = services.GetRequiredService<IMesh>().Consume<string>("jobs", "workers", (job, message, _) =>
+        {
+            handled.Enqueue((job, message.Attempt > 1));
+            return default;
+        });
+
+        var channels = services.GetRequiredService<IDurableChannels>();
+        await MeshFixture.Eventually("three jobs are handled", () => handled.Count >= 3);
+        await MeshFixture.Eventually("the group has no lag", async () => (await channels.LagAsync("jobs")).Any(static reader => reader.Consumer.Contains("workers", StringComparison.Ordinal) && reader.Lag == 0));
+        Assert.Equal([("job-7", true), ("job-12", false), ("job-17", false)], handled);
+    }
+
+    [Fact]
+    public async Task An_invited_node_joins_with_its_stored_certificate_and_a_revoked_one_stays_refused()
+    {
+        var signing = Options("c1");
+        signing.Tls.CaKeyPath = Path.Combine(_mesh.Directory, "certs", "ca.key");
+        var signer = await _mesh.StartAsync(signing);
+
+        var invited = await _mesh.StartAsync(Options("c2", signer.Membership.Self.Address.ToString()));
+
+        await MeshFixture.Eventually("c2 is a member", () => signer.Membership.Count(MemberStatus.Alive) == 2);
+        using var revoked = new RawPeer(StoredCredentials.Read(StoredCredentials.PathOf(Path.Combine(_mesh.Directory, "c3"), "c3"))!);
+        revoked.Dial(signer);
+        Assert.Equal(PeerRefusal.Revoked, (await revoked.Closed).Refusal);
+        Assert.True(invited.Material.Revoked.ContainsKey("c3"));
+    }
+
+    private MeshOptions Options(string name, params string[] seeds)
+    {
+        var options = _mesh.Options(name, seeds);
+        options.Mesh.DataDirectory = Path.Combine(_mesh.Directory, name);
+
+        // The addresses of its former members may belong to other programs on this machine.
+        File.Delete(Path.Combine(options.Mesh.DataDirectory, $"members-{name}"));
+        return options;
+    }
+
+    private async Task<IServiceProvider> StartSingleNodeAsync()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddChirps(Options("s1")).AddChirpsConsensus();
+        _host = builder.Build();
+        await _host.StartAsync();
+        return _host.Services;
+    }
+}
