@@ -7,7 +7,7 @@ limit=3
 signs='(?i)\b(whoever|nobody|somebody|anew|(goes|going) on|under way|of its own|(?<!there )is no(?! longer)|any more|mind|why not'
 signs+='|behaviours?|neighbour(s|ing)?|colour(s|ed)?|honour(s|ed)?|dial(led|ling)|cancell(ed|ing)|cent(re|red)|recognis(e|es|ed)|towards)\b'
 
-files() { git ls-files -- "$@" | grep -E '\.(cs|md|sh|js|html)$' | grep -vE '^released/|/Released/[0-9]|^eng/wording\.sh$'; }
+files() { git ls-files -- "$@" | grep -E '\.(cs|md|sh|js|html)$' | grep -vE '^test/released/|/Released/[0-9]|^eng/wording\.sh$'; }
 
 # Tests use some of the words as data: there, only comments count.
 find_signs() {
@@ -22,7 +22,7 @@ if [ "${1:-}" = --list ]; then
 fi
 
 phrases=0 comments=0
-for folder in Chirps.*/ samples eng docs; do
+for folder in Chirps.*/ src/*/ test/Chirps.*/ samples eng docs; do
   lines=$(files "$folder" | xargs -d '\n' cat | grep -cE '^ *//|[;{}] // ' || true)
   found=$(find_signs "$folder" | wc -l)
   printf '%-24s %6d lines of comments %5d with such phrases\n' "${folder%/}" "$lines" "$found"

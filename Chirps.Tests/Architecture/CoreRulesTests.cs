@@ -26,7 +26,7 @@ public sealed class CoreRulesTests
     [InlineData("lock (")]
     [InlineData("async ")]
     public void Core_sources_use_neither_locks_nor_tasks(string forbidden) => Assert.DoesNotContain(
-        Sources("Chirps.Engine").Concat(Sources("Chirps.Simulation")).Concat(Sources("Chirps.Consensus/Raft")),
+        Sources("src/Chirps.Engine").Concat(Sources("test/Chirps.Simulation")).Concat(Sources("src/Chirps.Consensus/Raft")),
         file => File.ReadAllText(file).Contains(forbidden, StringComparison.Ordinal));
 
     [Fact]
@@ -36,7 +36,7 @@ public sealed class CoreRulesTests
 
         Assert.NotEmpty(samples);
         Assert.All(samples, sample => Assert.All(References(sample), reference => Assert.True(
-            Repository.Libraries.Contains(reference) || samples.Contains(reference), $"{Path.GetFileName(sample)} references {Path.GetFileName(reference)}")));
+            Repository.Libraries.Contains(reference) || Path.GetFileName(reference) == "DemoTools.csproj", $"{Path.GetFileName(sample)} references {Path.GetFileName(reference)}")));
 
         static IEnumerable<string> References(string project) => XDocument.Load(project).Descendants("ProjectReference")
             .Select(reference => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(project)!, reference.Attribute("Include")!.Value)));
