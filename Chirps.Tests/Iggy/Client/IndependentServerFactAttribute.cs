@@ -2,10 +2,7 @@ using Chirps.Tests.Architecture;
 
 namespace Chirps.Tests.Iggy.Client;
 
-/// <summary>
-/// A test against an independent small server of protocol 0.12, which works with an official client. The server is stored beside
-/// the checkout; without it, the test is skipped and says why.
-/// </summary>
+/// <summary>A test against the imitation of an Iggy server of protocol 0.12, which shares no code with Chirps and works with an official client.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class IndependentServerFactAttribute : FactAttribute
 {
@@ -13,15 +10,11 @@ public sealed class IndependentServerFactAttribute : FactAttribute
 
     public IndependentServerFactAttribute()
     {
-        if (!File.Exists(Script))
+        if (!File.Exists(Python) || !Directory.Exists("/usr/lib/python3/dist-packages/xxhash"))
         {
-            Skip = $"The server is not there: {Script}";
-        }
-        else if (!File.Exists(Python) || !Directory.Exists("/usr/lib/python3/dist-packages/xxhash"))
-        {
-            Skip = "The server needs the Debian package python3-xxhash.";
+            Skip = "The server needs Python with xxhash: apt install python3-xxhash";
         }
     }
 
-    public static string Script { get; } = Path.GetFullPath(Path.Combine(Repository.Root, "..", "shared", "trials", "iggy-0.12", "server.py"));
+    public static string Script { get; } = Path.Combine(Repository.Root, "test", "peers", "iggy", "server.py");
 }

@@ -1,12 +1,11 @@
 using System.Runtime.InteropServices;
-using Chirps.Tests.Architecture;
 using Chirps.Tests.Operations;
 
 namespace Chirps.Tests.Iggy.Embedded;
 
 /// <summary>
-/// A test that runs a program built with an official client of protocol 0.12. The program is stored beside the checkout; without
-/// it, the test is skipped and says why.
+/// A test that runs a program built with an official client of protocol 0.12. The repository has no source of that program, so the test
+/// runs only with a prepared copy.
 /// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class OfficialClientFactAttribute : FactAttribute
@@ -15,7 +14,7 @@ public sealed class OfficialClientFactAttribute : FactAttribute
     {
         if (!File.Exists(Archive))
         {
-            Skip = $"The official client is not there: {Archive}";
+            Skip = "It needs a program built with the Rust SDK of Iggy, as peers/iggy-client-0.12.xz in the folder that CHIRPS_PREPARED names.";
         }
         else if (!OperatingSystem.IsLinux() || RuntimeInformation.OSArchitecture != System.Runtime.InteropServices.Architecture.X64)
         {
@@ -27,5 +26,5 @@ public sealed class OfficialClientFactAttribute : FactAttribute
         }
     }
 
-    public static string Archive { get; } = Path.GetFullPath(Path.Combine(Repository.Root, "..", "shared", "peers", "iggy-client-0.12.xz"));
+    public static string Archive { get; } = Path.Combine(Environment.GetEnvironmentVariable("CHIRPS_PREPARED") ?? "", "peers", "iggy-client-0.12.xz");
 }

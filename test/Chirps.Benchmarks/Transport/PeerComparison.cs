@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using Chirps.Benchmarks.Loopback;
@@ -7,7 +6,7 @@ using Chirps.Benchmarks.Network;
 namespace Chirps.Benchmarks.Transport;
 
 /// <summary>Compares Chirps.Quic with other QUIC libraries and with TLS over TCP, in alternating rounds.</summary>
-/// <remarks>The programs of the others are not part of this repository. They are expected in <c>shared/peers/quic</c> beside the checkout, compressed with xz.</remarks>
+/// <remarks><c>test/peers/quic/build.sh</c> builds the programs of the others.</remarks>
 internal static class PeerComparison
 {
     private const int RoundCount = 3;
@@ -37,17 +36,18 @@ internal static class PeerComparison
     public static async Task<int> RunAsync(IReadOnlyCollection<string> names)
     {
         Machine.Print();
-        if (FindPrograms() is not { } programs)
+        var programs = Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..", "..", "..", "peers")); // artifacts/peers
+        if (_others.Select(other => Path.Combine(programs, other.File)).FirstOrDefault(static program => !File.Exists(program)) is { } missing)
         {
-            Console.WriteLine("The programs to compare with were not found. They are expected in shared/peers/quic beside the checkout.");
-            return 0;
+            await Console.Error.WriteLineAsync($"{missing} is missing. test/peers/quic/build.sh builds it, with cargo and go.");
+            return 2;
         }
 
         var directory = Directory.CreateTempSubdirectory("chirps-peers-").FullName;
         try
         {
             Certificates.Create(directory);
-            Contender[] contenders = [new Ours(directory, inline: true), new Ours(directory, inline: false), .. _others.Select(other => new Other(directory, Unpack(programs, other.File, directory), other.Title))];
+            Contender[] contenders = [new Ours(directory, inline: true), new Ours(directory, inline: false), .. _others.Select(other => new Other(directory, Path.Combine(programs, other.File), other.Title))];
             var table = new GoalTable();
             foreach (var figure in _figures.Where(figure => names.Count == 0 || names.Contains(figure.Name)))
             {
@@ -63,28 +63,6 @@ internal static class PeerComparison
         {
             Directory.Delete(directory, recursive: true);
         }
-    }
-
-    private static string? FindPrograms()
-    {
-        for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder != null; folder = folder.Parent)
-        {
-            var programs = Path.Combine(folder.FullName, "shared", "peers", "quic");
-            if (Directory.Exists(programs))
-            {
-                return programs;
-            }
-        }
-
-        return null;
-    }
-
-    private static string Unpack(string programs, string name, string directory)
-    {
-        var program = Path.Combine(directory, name);
-        using var unpack = Process.Start("sh", ["-c", """xz -dc "$1" >"$2" && chmod +x "$2" """, "sh", Path.Combine(programs, $"{name}.xz"), program]);
-        unpack.WaitForExit();
-        return unpack.ExitCode == 0 ? program : throw new InvalidOperationException($"{name}.xz cannot be unpacked.");
     }
 
     /// <param name="Name">The name on the command line.</param>
