@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Chirps.Hosting.Http;
 using Chirps.Node;
+using Chirps.Quic;
 using Chirps.Silo.Commands;
 using DemoTools;
 
@@ -20,6 +21,9 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
     private readonly CancellationTokenSource _watching = new();
     private readonly DemoProcess _process = new(name, Path.Combine(directory, $"{name}.log"), typeof(DemoNode).Assembly.Location, RunCommand.ReadyMark);
     private HttpClient _http = new();
+
+    /// <summary>Whether the nodes use QUIC. Without the native library they use TCP.</summary>
+    public static bool HasQuic => QuicTransport.IsProviderSupported(TransportProvider.Ngtcp2);
 
     public string Name { get; } = name;
 
@@ -199,6 +203,11 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
             ["Silo:SiloPort"] = $"{FreePort.Take()}",
             ["Silo:GatewayPort"] = $"{FreePort.Take()}",
         };
+        if (!HasQuic)
+        {
+            settings["Backends:Quic:Provider"] = nameof(TransportProvider.Tcp);
+        }
+
         if (seed is not null)
         {
             settings["Mesh:Seeds:Nodes:0"] = seed;

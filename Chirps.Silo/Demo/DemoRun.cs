@@ -27,6 +27,11 @@ internal sealed partial class DemoRun(IReadOnlyList<DemoNode> nodes, DemoDisplay
             .Select(number => $"node-{number}")
             .Select(name => new DemoNode(name, directory, authority.IssueFiles(Cluster, name)))
             .ToList();
+        if (!DemoNode.HasQuic)
+        {
+            Console.WriteLine("The nodes use TCP with TLS instead of QUIC, because this build has no QUIC library that runs on this system.");
+        }
+
         using var display = DemoDisplay.Create(DemoRow.Columns, () => nodes.Select(DemoRow.Cells));
         try
         {
