@@ -34,7 +34,7 @@ public sealed class DemoProcess(string name, string logPath, string program, str
         process.BeginErrorReadLine();
         _process?.Dispose();
         _process = process;
-        return (await ready.Task.WaitAsync(_startTimeout, cancellationToken))[readyMark.Length..]
+        return (await ready.Task.WaitAsync(_startTimeout, cancellationToken).ConfigureAwait(false))[readyMark.Length..]
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Select(field => field.Split('=', 2))
             .ToDictionary(pair => pair[0], pair => pair[1], StringComparer.Ordinal);
@@ -44,14 +44,14 @@ public sealed class DemoProcess(string name, string logPath, string program, str
     public async Task KillAsync(CancellationToken cancellationToken)
     {
         _process!.Kill();
-        await _process.WaitForExitAsync(cancellationToken);
+        await _process.WaitForExitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Freezes the process with SIGSTOP: its connections stay open, but it does not answer. Fails on systems without this signal.</summary>
     public async Task FreezeAsync()
     {
         using var signal = Process.Start("kill", ["-STOP", $"{_process!.Id}"]);
-        await signal.WaitForExitAsync();
+        await signal.WaitForExitAsync().ConfigureAwait(false);
     }
 
     public void Dispose()

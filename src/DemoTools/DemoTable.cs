@@ -39,7 +39,7 @@ public sealed class DemoTable : DemoDisplay
     {
         Refresh();
         _finished.TrySetResult();
-        await _live;
+        await _live.ConfigureAwait(false);
     }
 
     public override void Dispose()

@@ -49,7 +49,7 @@ public sealed partial class RaftNode<TState>
     {
         try
         {
-            await _snapshotting.WaitAsync(_stopping.Token);
+            await _snapshotting.WaitAsync(_stopping.Token).ConfigureAwait(false);
             try
             {
                 replica.Files.Write(index, state);
@@ -95,7 +95,7 @@ public sealed partial class RaftNode<TState>
             {
                 var progress = new Forward(_ => Post(now => replica.Core.SnapshotProgressed(now, outbound.To)));
                 var offer = new RaftSnapshotOffer(id, content.Length, writer.Written);
-                await replica.Transport.SendSnapshotAsync(outbound.To.Node, offer, content, progress, _stopping.Token);
+                await replica.Transport.SendSnapshotAsync(outbound.To.Node, offer, content, progress, _stopping.Token).ConfigureAwait(false);
             }
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

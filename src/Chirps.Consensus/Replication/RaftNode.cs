@@ -210,7 +210,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     /// <summary>Stops without notifying the other voters, which elect a new leader after a timeout.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync();
+        await _stopping.CancelAsync().ConfigureAwait(false);
         _wake.Set();
         _thread.Join();
         foreach (var replica in _replicas.Values)
@@ -412,7 +412,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     {
         try
         {
-            while (await _peers.NextAsync(_stopping.Token) is { } hint)
+            while (await _peers.NextAsync(_stopping.Token).ConfigureAwait(false) is { } hint)
             {
                 if (!hint.IsUp)
                 {

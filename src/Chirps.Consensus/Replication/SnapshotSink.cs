@@ -18,7 +18,7 @@ internal sealed class SnapshotSink<TState>(RaftNode<TState> node, Replica<TState
     {
         if (_file is not null)
         {
-            await _file.DisposeAsync();
+            await _file.DisposeAsync().ConfigureAwait(false);
             _file = null;
         }
 
@@ -44,7 +44,7 @@ internal sealed class SnapshotSink<TState>(RaftNode<TState> node, Replica<TState
 
     public async ValueTask WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
-        await _file!.WriteAsync(bytes, cancellationToken);
+        await _file!.WriteAsync(bytes, cancellationToken).ConfigureAwait(false);
         _unsynced += bytes.Length;
         if (_unsynced >= SyncBytes)
         {
@@ -55,11 +55,11 @@ internal sealed class SnapshotSink<TState>(RaftNode<TState> node, Replica<TState
 
     public async ValueTask<bool> CompleteAsync(MemberId from, RaftSnapshotOffer offer, CancellationToken cancellationToken)
     {
-        await _file!.DisposeAsync();
+        await _file!.DisposeAsync().ConfigureAwait(false);
         _file = null;
         return TryRead(from, offer, out var voter, out var message)
             && replica.Files.Keep(offer.Id, message.Index) is { } state
-            && await node.InstallAsync(replica, voter, message, state);
+            && await node.InstallAsync(replica, voter, message, state).ConfigureAwait(false);
     }
 
     private bool TryRead(MemberId from, RaftSnapshotOffer offer, out VoterId voter, out RaftMessage message)
