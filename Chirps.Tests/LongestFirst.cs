@@ -1,5 +1,8 @@
+using Chirps.Tests.Hosting;
 using Chirps.Tests.Network;
-using Chirps.Tests.Simulation;
+using Chirps.Tests.Page;
+using Chirps.Tests.Raft;
+using Chirps.Tests.Released;
 using Xunit.Abstractions;
 
 [assembly: TestCollectionOrderer("Chirps.Tests.LongestFirst", "Chirps.Tests")]
@@ -9,8 +12,8 @@ namespace Chirps.Tests;
 /// <summary>Runs the slowest test classes first. At the end of a run, they would keep only one core busy.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
-    private static readonly Type[] _longest = [typeof(HealingTests), typeof(FigureTests)];
+    private static readonly string[] _longest = [BrowserTests.Name, PackedTests.Name, nameof(HealingTests), nameof(ReleasedNodeTests), nameof(RaftSimulationTests)];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections)
-        => testCollections.OrderByDescending(static collection => Array.Exists(_longest, type => collection.DisplayName.EndsWith(type.FullName!, StringComparison.Ordinal)));
+        => testCollections.OrderByDescending(static collection => Array.Exists(_longest, name => collection.DisplayName.EndsWith(name, StringComparison.Ordinal)));
 }

@@ -15,6 +15,9 @@ internal static class TestEnvironment
     {
         Environment.SetEnvironmentVariable("DOTNET_TieredPGO", "0");
         Environment.SetEnvironmentVariable("DOTNET_TC_CallCountingDelayMs", "3E8"); // hexadecimal
+        Environment.SetEnvironmentVariable("DOTNET_TC_CallCountThreshold", "3E8");
+        Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
+        Environment.SetEnvironmentVariable("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0");
     }
 
     /// <summary>A directory on a real disk, for tests of the disk itself.</summary>

@@ -11,8 +11,8 @@ files() { git ls-files -- "$@" | grep -E '\.(cs|md|sh|js|html)$' | grep -vE '^te
 
 # Tests use some of the words as data: there, only comments count.
 find_signs() {
-  files "$@" | grep -v '^Chirps.Tests/' | xargs -rd '\n' grep -HnP "$signs" || true
-  files "$@" | grep '^Chirps.Tests/' | xargs -rd '\n' grep -HnP "//.*$signs" || true
+  files "$@" | grep -vE '^[^ ]*Tests[^/]*/' | xargs -rd '\n' grep -HnP "$signs" || true
+  files "$@" | grep -E '^[^ ]*Tests[^/]*/' | xargs -rd '\n' grep -HnP "//.*$signs" || true
 }
 
 if [ "${1:-}" = --list ]; then

@@ -5,7 +5,7 @@ namespace Chirps.Silo.Commands;
 /// <summary>Commands that need a source checkout. The script <c>chirps</c> there runs them; the program itself only points to it.</summary>
 internal static class CheckoutCommands
 {
-    public static Command MakeTest() => Make("test", "Build and run all tests (from a checkout: ./chirps test)");
+    public static Command MakeTest() => Make("test", "Build and run the tests (from a checkout: ./chirps test)");
 
     public static Command MakeBench() => Make("bench", "Build and run the benchmarks (from a checkout: ./chirps bench)");
 

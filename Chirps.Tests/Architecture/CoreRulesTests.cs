@@ -36,11 +36,22 @@ public sealed class CoreRulesTests
 
         Assert.NotEmpty(samples);
         Assert.All(samples, sample => Assert.All(References(sample), reference => Assert.True(
-            Repository.Libraries.Contains(reference) || Path.GetFileName(reference) == "DemoTools.csproj", $"{Path.GetFileName(sample)} references {Path.GetFileName(reference)}")));
-
-        static IEnumerable<string> References(string project) => XDocument.Load(project).Descendants("ProjectReference")
-            .Select(reference => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(project)!, reference.Attribute("Include")!.Value)));
+            Repository.Libraries.Contains(reference) || Path.GetFileName(reference) == "DemoTools.csproj" || samples.Contains(reference), $"{Path.GetFileName(sample)} references {Path.GetFileName(reference)}")));
     }
+
+    [Fact]
+    public void The_program_and_the_libraries_reference_neither_samples_nor_tests() => Assert.DoesNotContain(
+        Repository.Libraries.Append(Path.Combine(Repository.Root, "Chirps.Silo", "Chirps.Silo.csproj")).SelectMany(References),
+        static reference => Path.GetRelativePath(Repository.Root, reference).Split(Path.DirectorySeparatorChar)[0] is "samples" or "test");
+
+    /// <summary>Chirps.Base has no public types.</summary>
+    [Fact]
+    public void The_root_of_a_library_has_only_files_with_public_types() => Assert.DoesNotContain(
+        Repository.Libraries.Where(static project => Path.GetFileName(project) != "Chirps.Base.csproj").SelectMany(static project => Directory.GetFiles(Path.GetDirectoryName(project)!, "*.cs")),
+        static file => !File.ReadLines(file).Any(static line => line.StartsWith("public ", StringComparison.Ordinal)));
+
+    private static IEnumerable<string> References(string project) => XDocument.Load(project).Descendants("ProjectReference")
+        .Select(reference => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(project)!, reference.Attribute("Include")!.Value)));
 
     private static IEnumerable<string> Sources(string folder) => Directory
         .EnumerateFiles(Path.Combine(Repository.Root, folder), "*.cs", SearchOption.AllDirectories)

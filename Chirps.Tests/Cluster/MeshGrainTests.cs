@@ -172,6 +172,7 @@ public sealed class MeshGrainTests : IAsyncLifetime
     }
 
     [Fact]
+    [NeedsQuic]
     public async Task The_node_grain_knows_the_peers_state_history_and_link()
     {
         var (a, b) = await StartPair();

@@ -15,6 +15,7 @@ public sealed class AuthorityStoreTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
+    [NeedsLinux]
     public void Issued_certificates_have_names_a_lifetime_and_a_key_file_that_only_the_owner_can_read()
     {
         var files = Create().IssueFiles([Request("node-1") with { Extra = new ExtraNames(["a.example"], [IPAddress.Parse("10.0.0.1")]) }], replace: false)[0];
@@ -132,6 +133,7 @@ public sealed class AuthorityStoreTests : IDisposable
         => Assert.Contains("'chirps certs issue node-9'", Assert.Throws<AuthorityException>(() => Create().Reissue(["node-9"], null)).Message, StringComparison.Ordinal);
 
     [Fact]
+    [NeedsLinux]
     public void The_report_lists_warnings()
     {
         var store = Create();

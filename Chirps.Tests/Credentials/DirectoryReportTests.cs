@@ -43,6 +43,7 @@ public sealed class DirectoryReportTests : IDisposable
     }
 
     [Fact]
+    [NeedsLinux]
     public async Task A_mounted_secret_takes_effect_when_its_link_is_swapped()
     {
         var mount = _files.Directory;

@@ -4,6 +4,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Deploy;
 
 /// <summary>The container image, built and run as documented.</summary>
+[Trait("Group", "deploy")]
 public sealed class ContainerTests
 {
     [MinimalRootFact]

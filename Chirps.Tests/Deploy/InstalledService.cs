@@ -11,7 +11,7 @@ public sealed class InstalledService : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (MinimalRoot.Missing is not null)
+        if (!TestGroups.IsSelected("deploy") || MinimalRoot.Missing is not null)
         {
             return;
         }

@@ -46,9 +46,9 @@ internal static partial class MinimalRoot
 
     private static string? FindMissing()
     {
-        if (Environment.GetEnvironmentVariable("CHIRPS_DEPLOY") != "1")
+        if (!TestGroups.IsSelected("deploy") && !TestGroups.IsSelected("toolchains"))
         {
-            return "It installs a node as an administrator does, which takes minutes: ./chirps test deploy";
+            return TestGroups.SkipUnless("deploy");
         }
 
         if (!OperatingSystem.IsLinux() || Environment.UserName != "root")

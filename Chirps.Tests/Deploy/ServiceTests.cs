@@ -1,6 +1,7 @@
 namespace Chirps.Tests.Deploy;
 
 /// <summary>A node that was installed as a systemd service.</summary>
+[Trait("Group", "deploy")]
 public sealed class ServiceTests(InstalledService service) : IClassFixture<InstalledService>
 {
     [MinimalRootFact]

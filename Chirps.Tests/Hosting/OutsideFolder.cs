@@ -1,9 +1,9 @@
 using System.Diagnostics;
+using System.IO.Compression;
 using System.Reflection;
 using Chirps.Tests.Architecture;
 using Chirps.Tests.Node;
 using Chirps.Tests.Operations;
-using Chirps.Tests.Quic;
 using Chirps.Tests.Released;
 
 namespace Chirps.Tests.Hosting;
@@ -20,11 +20,34 @@ public sealed class OutsideFolder : IAsyncLifetime, IDisposable
 
     public async Task InitializeAsync()
     {
-        var configuration = typeof(OutsideFolder).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
-        await RunAsync(Repository.Root, "pack", "Chirps.Orleans.sln", "--configuration", configuration, "--no-build", "--nologo", "--output", Path.Combine(_directory, "feed"), $"-p:NativeProcessors={string.Join('+', SmokeFactAttribute.Built)}"); // another build would take minutes
+        // xunit also creates the fixture of skipped tests.
+        if (!TestGroups.IsSelected("packages") && !TestGroups.IsSelected("publish"))
+        {
+            return;
+        }
+
+        await RunAsync(Repository.Root, Pack("Chirps.Orleans.sln", Path.Combine(_directory, "feed"), "x64+arm64"));
     }
 
     public Task DisposeAsync() => Task.CompletedTask;
+
+    /// <summary>Packs the transport on a machine that has the native library of one processor.</summary>
+    /// <returns>The files of the package, and the output of the command.</returns>
+    public async Task<(string[] Files, string Output)> PackTransportAsync(string built, string processors)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(_directory, $"transport-{processors}")).FullName;
+        foreach (var file in (string[])["native/libchirps_quic.so", "licenses/openssl.txt", "sources.txt"])
+        {
+            var path = Path.Combine(folder, $"linux-{built}", file);
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            await File.WriteAllTextAsync(path, file);
+        }
+
+        var (code, output) = await TryAsync(Repository.Root, [.. Pack("src/Chirps.Quic", folder, processors), $"-p:NativesFolder={folder}/"]);
+        Assert.True(code == 0, output);
+        using var archive = await ZipFile.OpenReadAsync(Path.Combine(folder, $"Chirps.Quic.{Version}.nupkg"));
+        return ([.. archive.Entries.Select(static entry => entry.FullName)], output);
+    }
 
     /// <summary>Returns the file of a Chirps package.</summary>
     public string PackageOf(string name) => Assert.Single(Directory.GetFiles(Path.Combine(_directory, "feed"), $"{name}.{Version}.nupkg"));
@@ -98,6 +121,13 @@ public sealed class OutsideFolder : IAsyncLifetime, IDisposable
         return new OutsideProgram(_directory, Path.Combine(_directory, "tools", "chirps"));
     }
 
+    /// <summary>Returns the arguments that pack what is already built. Another build would take minutes.</summary>
+    private static string[] Pack(string project, string output, string processors) =>
+    [
+        "pack", project, "--configuration", typeof(OutsideFolder).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration,
+        "--no-build", "--nologo", "--output", output, "-p:BuildNatives=false", $"-p:NativeProcessors={processors}",
+    ];
+
     private static async Task RunAsync(string directory, params string[] arguments)
     {
         var (code, output) = await TryAsync(directory, arguments);
@@ -116,6 +146,7 @@ public sealed class OutsideFolder : IAsyncLifetime, IDisposable
 
 /// <summary>The tests that share the packages.</summary>
 [CollectionDefinition(Name)]
+[Trait("Group", "packages")]
 public sealed class PackedTests : ICollectionFixture<OutsideFolder>
 {
     public const string Name = "Outside";

@@ -9,6 +9,7 @@ namespace Chirps.Tests.Hosting;
 
 /// <summary>The samples as a new user runs them: copied into a new folder, built from packages, started twice.</summary>
 [Collection(PackedTests.Name)]
+[NeedsLinux]
 public sealed class OutsideTests(OutsideFolder outside)
 {
     [Fact]

@@ -4,6 +4,8 @@ namespace Chirps.Tests.Hosting;
 
 /// <summary>The program of the README with a typed message, published trimmed and with native AOT.</summary>
 [Collection(PackedTests.Name)]
+[Trait("Group", "publish")]
+[NeedsLinux]
 public sealed class PublishTests(OutsideFolder outside)
 {
     private const string Context = """
@@ -15,7 +17,7 @@ public sealed class PublishTests(OutsideFolder outside)
         sealed partial class Messages : System.Text.Json.Serialization.JsonSerializerContext;
         """;
 
-    [PublishTheory]
+    [Theory]
     [InlineData("PublishTrimmed")]
     [InlineData("PublishAot")]
     public async Task A_trimmed_program_finds_other_nodes_and_exchanges_typed_messages(string how)
@@ -34,12 +36,5 @@ public sealed class PublishTests(OutsideFolder outside)
         Assert.Equal("hello", await first.WordAfterAsync(" says "));
         Assert.Equal((0, ""), await second.StopAsync());
         Assert.Equal((0, ""), await first.StopAsync());
-    }
-
-    /// <summary>Runs only with <c>CHIRPS_PUBLISH=1</c>, because publishing takes minutes and downloads additional packages.</summary>
-    [AttributeUsage(AttributeTargets.Method)]
-    private sealed class PublishTheoryAttribute : TheoryAttribute
-    {
-        public PublishTheoryAttribute() => Skip = Environment.GetEnvironmentVariable("CHIRPS_PUBLISH") == "1" ? null : "It takes minutes: run it with ./chirps test publish.";
     }
 }

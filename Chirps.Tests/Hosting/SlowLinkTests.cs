@@ -8,7 +8,7 @@ namespace Chirps.Tests.Hosting;
 public sealed class SlowLinkTests
 {
     [Theory]
-    [InlineData(TransportProvider.Ngtcp2)]
+    [InlineData(TransportProvider.Auto)]
     [InlineData(TransportProvider.Tcp)]
     public async Task No_round_trip_over_a_slow_link_is_shorter_than_its_two_delays(TransportProvider provider)
     {

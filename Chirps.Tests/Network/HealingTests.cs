@@ -4,6 +4,9 @@ namespace Chirps.Tests.Network;
 
 /// <summary>Real processes in separate network namespaces. Messages flow again after any fault of the path or of a process.</summary>
 /// <remarks>Only checks that they flow again, because other tests run at the same time. <c>./chirps bench network</c> checks the goal of 3 s.</remarks>
+[Trait("Group", "faults")]
+[NeedsLinux]
+[NeedsQuic]
 public sealed class HealingTests
 {
     [NetworkTheory]

@@ -4,14 +4,14 @@ using Chirps.Node;
 namespace Chirps.Tests.Node;
 
 [Collection(nameof(Alone))]
-[Trait(Alone.Kind, Alone.Value)]
+[Trait("Group", TestGroups.Allocations)]
 public sealed class AllocationTests
 {
     private const int Messages = 20_000;
     private const int SubscriberObject = 80;
     private const int SmallestObject = 24;
 
-    [AloneFact]
+    [Fact]
     public async Task A_control_message_allocates_only_one_small_object_for_its_subscriber()
     {
         await using var mesh = new MeshFixture();

@@ -54,6 +54,7 @@ public sealed class DeliveryAttackTests : IAsyncLifetime
     }
 
     [Fact]
+    [NeedsQuic]
     public async Task A_peer_that_accepts_no_streams_makes_the_node_buffer_only_a_few_messages()
     {
         var node = await _mesh.StartAsync(_mesh.Options("a"));

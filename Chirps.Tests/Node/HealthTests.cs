@@ -16,6 +16,7 @@ public sealed class HealthTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
+    [NeedsQuic]
     public async Task A_node_whose_seed_does_not_answer_works_but_is_not_ready()
     {
         var node = await _mesh.StartAsync(_mesh.Options("a", "127.0.0.1:9"));

@@ -10,6 +10,7 @@ public sealed class NodeIdentityTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
+    [NeedsLinux]
     public void A_generated_name_is_stable_and_only_its_owner_can_read_it()
     {
         var first = MadeUp();
@@ -19,6 +20,7 @@ public sealed class NodeIdentityTests : IDisposable
     }
 
     [Fact]
+    [NeedsLinux]
     public void The_reset_secret_is_created_once_per_name_and_only_its_owner_can_read_it()
     {
         var first = NodeIdentity.ResetSecret(_directory, MemberId.Parse("a"));

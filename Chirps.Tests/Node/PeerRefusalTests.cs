@@ -53,6 +53,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     }
 
     [Fact]
+    [NeedsQuic]
     public async Task A_refusal_is_logged_as_one_warning_by_the_refusing_node()
     {
         var member = await _mesh.StartAsync(_mesh.Options("a"));

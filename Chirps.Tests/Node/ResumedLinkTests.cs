@@ -20,6 +20,7 @@ public sealed class ResumedLinkTests : IAsyncLifetime
     [InlineData(Resumption.EarlyData, "early")]
     [InlineData(Resumption.Tickets, "resumed")]
     [InlineData(Resumption.None, "full")]
+    [NeedsQuic]
     public async Task A_reconnect_resumes_as_configured(Resumption resumption, string kind)
     {
         var nodes = await _mesh.StartAsync(Options("a", resumption), Options("b", resumption));

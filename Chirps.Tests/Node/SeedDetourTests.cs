@@ -6,6 +6,7 @@ namespace Chirps.Tests.Node;
 public sealed class SeedDetourTests
 {
     [Fact]
+    [NeedsQuic]
     public async Task A_node_that_reaches_itself_through_the_only_seed_still_finds_the_others()
     {
         await using var fixture = new MeshFixture();

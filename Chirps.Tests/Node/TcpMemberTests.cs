@@ -10,6 +10,7 @@ namespace Chirps.Tests.Node;
 public sealed class TcpMemberTests
 {
     [Fact]
+    [NeedsQuic]
     public async Task A_member_without_QUIC_reaches_all_others_and_they_report_the_transport()
     {
         await using var mesh = new MeshFixture();

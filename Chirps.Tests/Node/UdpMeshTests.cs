@@ -215,6 +215,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     }
 
     [Fact]
+    [NeedsLinux]
     public async Task A_file_of_keys_that_others_can_read_stops_the_start()
     {
         KeyFile.Create(_today).Save(KeyPath);

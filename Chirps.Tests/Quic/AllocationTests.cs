@@ -3,6 +3,7 @@ using Chirps.Quic;
 namespace Chirps.Tests.Quic;
 
 /// <summary>Transfers do not allocate in the steady state. Allocations are counted on the threads of both endpoints, which do all the work, and on a writer's thread.</summary>
+[NeedsQuic]
 public sealed class AllocationTests
 {
     private const int Rounds = 10_000;

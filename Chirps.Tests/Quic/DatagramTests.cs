@@ -2,6 +2,7 @@ using Chirps.Quic;
 
 namespace Chirps.Tests.Quic;
 
+[NeedsQuic]
 public sealed class DatagramTests
 {
     /// <summary>Maximum overhead of a packet with one datagram.</summary>

@@ -5,6 +5,7 @@ using Chirps.Quic;
 namespace Chirps.Tests.Quic;
 
 /// <summary>Unauthenticated senders cannot disturb connected peers or use up all handshakes.</summary>
+[NeedsQuic]
 public sealed class FloodTests
 {
     private const int RoundTrips = 300;

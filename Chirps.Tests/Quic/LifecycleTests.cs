@@ -3,6 +3,7 @@ using Chirps.Quic;
 
 namespace Chirps.Tests.Quic;
 
+[NeedsQuic]
 public sealed class LifecycleTests
 {
     [Fact]

@@ -6,6 +6,7 @@ using Chirps.Quic;
 namespace Chirps.Tests.Quic;
 
 /// <summary>Tickets, early data (0-RTT), and what an attacker cannot do with them.</summary>
+[NeedsQuic]
 public sealed class ResumptionTests
 {
     [Fact]

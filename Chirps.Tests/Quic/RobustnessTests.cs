@@ -5,6 +5,7 @@ using Chirps.Tests.Fuzzing;
 
 namespace Chirps.Tests.Quic;
 
+[NeedsQuic]
 public sealed class RobustnessTests
 {
     [Fact]

@@ -2,6 +2,7 @@ using Chirps.Quic;
 
 namespace Chirps.Tests.Quic;
 
+[NeedsQuic]
 public sealed class StreamTests
 {
     [Theory]

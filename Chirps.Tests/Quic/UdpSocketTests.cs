@@ -7,6 +7,7 @@ using Chirps.Quic.Native;
 namespace Chirps.Tests.Quic;
 
 /// <summary>Groups of packets that the kernel refuses to send.</summary>
+[NeedsLinux]
 public sealed unsafe class UdpSocketTests : IDisposable
 {
     private const int PacketBytes = 100;

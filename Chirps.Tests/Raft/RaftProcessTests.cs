@@ -15,6 +15,7 @@ public sealed class RaftProcessTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
+    [Trait("Group", "faults")]
     public async Task Killed_processes_lose_no_acknowledged_write_and_their_history_is_linearizable()
     {
         var processes = RaftDemo.Make(_directory, count: 3, groups: 2);

@@ -43,6 +43,7 @@ public sealed class ReleasedCommandTests
         => ReleasedVersion.Of(version).AssertKept(Released(version).Single(one => one.Title == ExitCodes).Below, Codes());
 
     [Fact]
+    [NeedsLinux]
     public async Task Every_command_has_the_same_exit_code_and_all_fields_of_its_JSON()
     {
         await using var silos = new Silos();

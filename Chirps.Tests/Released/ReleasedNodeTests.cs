@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
 using Chirps.Engine.Membership;
@@ -11,6 +10,9 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Released;
 
 /// <summary>Nodes of released versions and of today's version in one mesh: real processes on loopback, with the data directories of the old ones.</summary>
+[Trait("Group", "releases")]
+[NeedsQuic]
+[NeedsReleasedPrograms]
 public sealed class ReleasedNodeTests : IDisposable
 {
     private const string FreePort = "127.0.0.1:0";
@@ -28,14 +30,15 @@ public sealed class ReleasedNodeTests : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    /// <summary>Tests all three versions in one mesh, because each node process takes seconds to start.</summary>
-    [ReleasedNodeTheory]
+    /// <summary>Tests three versions in one mesh, because each node process takes seconds to start.</summary>
+    [Theory]
     [InlineData("0.1", "0.2")]
+    [InlineData("0.3", "0.3")]
     public async Task A_mesh_works_while_it_is_upgraded_node_by_node(string hostVersion, string lastVersion)
     {
         // An old node hosts the durable messages; a new one joins.
-        var host = await StartAsync("host", FreePort, null, await UnpackAsync(hostVersion));
-        var program = await UnpackAsync(lastVersion);
+        var host = await StartAsync("host", FreePort, null, ReleasedVersion.Of(hostVersion).Program);
+        var program = ReleasedVersion.Of(lastVersion).Program;
         var others = await Task.WhenAll(StartAsync("new", FreePort, host.Mesh), StartAsync("last", FreePort, host.Mesh, program));
         var (joined, last) = (others[0], others[1]);
         await TalkAsync(host, "host", joined, "new");
@@ -61,12 +64,13 @@ public sealed class ReleasedNodeTests : IDisposable
         Assert.Equal(_published, await last.ReplayAsync("orders"));
     }
 
-    [ReleasedNodeTheory]
+    [Theory]
     [InlineData("0.1", "0.2")]
+    [InlineData("0.2", "0.3")]
     public async Task Orleans_clusters_call_each_other_in_a_mesh_with_old_nodes(string firstVersion, string lastVersion)
     {
-        var first = await StartAsync("first", FreePort, null, await UnpackAsync(firstVersion));
-        var last = await StartAsync("last", FreePort, first.Mesh, await UnpackAsync(lastVersion));
+        var first = await StartAsync("first", FreePort, null, ReleasedVersion.Of(firstVersion).Program);
+        var last = await StartAsync("last", FreePort, first.Mesh, ReleasedVersion.Of(lastVersion).Program);
         await using var clusters = new ClusterPair { Seed = first.Mesh, DataDirectory = _directory };
         await clusters.StartPairAsync();
 
@@ -74,11 +78,11 @@ public sealed class ReleasedNodeTests : IDisposable
         await Task.WhenAll(AwaitMemberAsync(first, "eu-0", static member => State(member) == "Alive"), AwaitMemberAsync(last, "eu-0", static member => State(member) == "Alive"));
     }
 
-    [ReleasedNodeTheory]
+    [Theory]
     [InlineData("0.1")]
     public async Task A_new_node_gets_the_signed_key_values_of_a_dead_node_from_an_old_one(string version)
     {
-        var program = await UnpackAsync(version);
+        var program = ReleasedVersion.Of(version).Program;
         var old = await StartAsync("old", FreePort, null, program);
         var owner = await StartAsync("owner", FreePort, old.Mesh);
         await AwaitMemberAsync(old, "owner", member => State(member) == "Alive");
@@ -96,11 +100,11 @@ public sealed class ReleasedNodeTests : IDisposable
             state => state.Owner.ToString() == "owner" && state.IsOwnWord && state.Find("position") is { } position && position.Value.Span.SequenceEqual("42"u8)));
     }
 
-    [ReleasedNodeTheory]
+    [Theory]
     [InlineData("0.1")]
     public async Task In_a_mesh_with_an_old_node_an_inbox_keeps_its_messages_until_its_owner_returns(string version)
     {
-        var program = await UnpackAsync(version);
+        var program = ReleasedVersion.Of(version).Program;
         var old = await StartAsync("old", FreePort, null, program);
         await using var mesh = new DurableMesh();
         var options = mesh.Options("new");
@@ -118,12 +122,12 @@ public sealed class ReleasedNodeTests : IDisposable
     }
 
     /// <summary>A node that was started alone joins a mesh that already has a host for durable messages. The node's store is the older one. One side has version 0.2, in which the older store wins.</summary>
-    [ReleasedNodeTheory]
+    [Theory]
     [InlineData("0.2", true)]
     [InlineData("0.2", false)]
     public async Task A_mesh_keeps_its_host_when_a_single_node_joins(string version, bool isSingleReleased)
     {
-        var program = await UnpackAsync(version);
+        var program = ReleasedVersion.Of(version).Program;
         var single = await StartAsync("single", FreePort, null, isSingleReleased ? program : null);
         await PublishAsync(single, "apart");
         var host = await StartAsync("z-host", FreePort, null, isSingleReleased ? null : program);
@@ -139,11 +143,11 @@ public sealed class ReleasedNodeTests : IDisposable
         Assert.Equal(["after", "apart", "before"], (await other.ReplayAsync("orders")).Order());
     }
 
-    [ReleasedNodeTheory]
+    [Theory]
     [InlineData("0.2")]
     public async Task A_stream_to_an_old_node_is_refused_with_the_reason(string version)
     {
-        var old = await StartAsync("old", FreePort, null, await UnpackAsync(version));
+        var old = await StartAsync("old", FreePort, null, ReleasedVersion.Of(version).Program);
         await using var mesh = new MeshFixture();
         var options = mesh.Options("new", old.Mesh);
         options.Mesh.DataDirectory = _directory;
@@ -156,6 +160,38 @@ public sealed class ReleasedNodeTests : IDisposable
         Assert.Equal(Outcome.Rejected, (await node.SendAsync(MemberId.Parse("old"), default, Profile.Control, "files")).Outcome); // messages are still routed there
     }
 
+    [Theory]
+    [InlineData("0.3")]
+    public async Task Voters_keep_their_group_while_they_are_upgraded_one_by_one(string version)
+    {
+        string[] names = ["v1", "v2", "v3"];
+        string[] voters = [.. names.Select(static (name, index) => $"--Chirps:Consensus:Voters:{index}={name}")];
+        var program = ReleasedVersion.Of(version).Program;
+        var first = await StartAsync(names[0], MeshFixture.ReservedAddress(), null, program, voters);
+        SiloProcess[] nodes = [first, .. await Task.WhenAll(names[1..].Select(name => StartAsync(name, MeshFixture.ReservedAddress(), first.Mesh, program, voters)))];
+        var fences = new List<long> { await FenceAsync(first) };
+
+        for (var index = 0; index < nodes.Length; index++)
+        {
+            await Task.WhenAll(nodes.Select(static node => node.AwaitAsync("/api/leases", static reply => reply.GetProperty("voters").GetArrayLength() == 3)));
+            await nodes[index].StopAsync();
+            nodes[index] = await StartAsync(names[index], nodes[index].Mesh, nodes[(index + 1) % nodes.Length].Mesh, null, voters);
+            fences.Add(await FenceAsync(nodes[index]));
+        }
+
+        // A new group would begin at the current time in microseconds, seconds later.
+        Assert.All(fences.Zip(fences.Skip(1)), static pair => Assert.InRange(pair.Second - pair.First, 1, 100_000));
+    }
+
+    /// <summary>Takes a lease through a node, and releases it.</summary>
+    private static async Task<long> FenceAsync(SiloProcess node)
+    {
+        await using var stream = await node.FollowAsync("/api/leases/hold?name=nightly");
+        using var timeout = new CancellationTokenSource(MeshFixture.Patience);
+        var held = await SseParser.Create(stream).EnumerateAsync(timeout.Token).FirstAsync(static one => one.EventType == "held", timeout.Token);
+        return JsonDocument.Parse(held.Data).RootElement.GetProperty("fence").GetInt64();
+    }
+
     private static async Task PublishAsync(SiloProcess node, string text)
     {
         _ = await node.PublishAsync("first", text, Guid.NewGuid()); // starts the server
@@ -163,18 +199,9 @@ public sealed class ReleasedNodeTests : IDisposable
         Assert.Equal("Persisted", await node.PublishAsync("orders", text, Guid.NewGuid()));
     }
 
-    /// <returns>The path of the program.</returns>
-    private async Task<string> UnpackAsync(string version)
+    private async Task<SiloProcess> StartAsync(string name, string listen, string? seed, string? program = null, params string[] more)
     {
-        var folder = Directory.CreateDirectory(Path.Combine(_directory, $"program-{version}")).FullName;
-        using var unpacking = Process.Start("tar", ["xJf", ReleasedNodeTheoryAttribute.ArchiveOf(version), "-C", folder]);
-        await unpacking.WaitForExitAsync();
-        return Path.Combine(folder, "node", "Chirps.Silo.dll");
-    }
-
-    private async Task<SiloProcess> StartAsync(string name, string listen, string? seed, string? program = null)
-    {
-        var node = await SiloProcess.StartAsync(_directory, name, listen, seed, program);
+        var node = await SiloProcess.StartAsync(_directory, name, listen, seed, program, more);
         lock (_nodes)
         {
             _nodes.Add(node);

@@ -28,6 +28,9 @@ internal sealed class ReleasedVersion
 
     public string Folder { get; }
 
+    /// <summary>The program <c>chirps</c> of this version, once <c>test/released/prepare.sh</c> has built it.</summary>
+    public string Program => Path.Combine(Repository.Root, "artifacts", "released", Name, "Chirps.Silo.dll");
+
     /// <summary>Whether this run records the files of this version instead of comparing with them.</summary>
     public bool IsRecording { get; }
 

@@ -20,4 +20,16 @@ public sealed class DemoTests : IDisposable
         Assert.True(code == 0, demo.Printed);
         Assert.Contains("control 6000/6000 delivered", demo.Printed, StringComparison.Ordinal);
     }
+
+    [Fact]
+    [Trait("Group", "faults")]
+    public async Task Without_the_QUIC_library_the_demo_runs_over_TCP_and_says_so()
+    {
+        using var demo = new ProgramProcess(_directory, new Dictionary<string, string?> { ["CHIRPS_QUIC_NATIVES"] = $"{_directory}/none.so" }, "demo");
+
+        var code = await demo.ExitCodeAsync(TimeSpan.FromMinutes(10));
+
+        Assert.True(code == 0, demo.Printed);
+        Assert.StartsWith("The nodes use TCP with TLS instead of QUIC", demo.Printed, StringComparison.Ordinal);
+    }
 }

@@ -56,6 +56,7 @@ public sealed class HttpOptionsTests : IDisposable
     public void An_invalid_option_prevents_the_start_and_names_its_key(string argument, string key) => Assert.Equal(key, Problem(argument));
 
     [Fact]
+    [NeedsLinux]
     public void A_token_file_that_all_users_can_read_prevents_the_start()
     {
         var file = Path.Combine(_directory, "token");

@@ -29,6 +29,7 @@ public sealed class KeysCommandTests : IDisposable
     }
 
     [Fact]
+    [NeedsLinux]
     public void Only_the_owner_can_read_the_key_file()
     {
         Run("new");

@@ -5,6 +5,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Silo;
 
 /// <summary>The commands for leases: <c>chirps lock</c> for programs, <c>chirps leases</c> for operators.</summary>
+[NeedsLinux]
 public sealed class LeaseCommandTests : IAsyncLifetime
 {
     private readonly RunningSilo _silo = new();

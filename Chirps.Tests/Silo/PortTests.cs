@@ -79,6 +79,7 @@ public sealed class PortTests
 
     /// <summary>Silos of tests, samples and demos get their ports before they start. Until then, the system must not assign the ports to other sockets.</summary>
     [Fact]
+    [NeedsLinux]
     public void A_free_port_is_outside_of_the_ephemeral_range()
     {
         const string Range = "/proc/sys/net/ipv4/ip_local_port_range";

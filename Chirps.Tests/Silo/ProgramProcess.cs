@@ -23,7 +23,9 @@ internal sealed class ProgramProcess : IDisposable
     public ProgramProcess(string program, string directory, IReadOnlyDictionary<string, string?>? environment, IReadOnlyList<string> arguments)
     {
         // In the background of a shell, tests ignore SIGINT, and their children would inherit that.
-        var start = new ProcessStartInfo("env", ["--default-signal=INT", Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet", program, .. arguments])
+        string[] launcher = OperatingSystem.IsLinux() ? ["env", "--default-signal=INT"] : [];
+        string[] command = [.. launcher, Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet", program, .. arguments];
+        var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

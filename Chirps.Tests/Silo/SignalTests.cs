@@ -8,6 +8,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Silo;
 
 /// <summary>How the process ends after a signal.</summary>
+[NeedsLinux]
 public sealed class SignalTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-signal-").FullName;

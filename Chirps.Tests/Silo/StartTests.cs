@@ -13,6 +13,7 @@ public sealed class StartTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
+    [NeedsQuic]
     public async Task A_healthy_node_logs_little_and_only_warns_about_its_certificate()
     {
         using var node = new ProgramProcess(_directory, null, "run", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--Chirps:Silo:Dashboard=false");
@@ -28,6 +29,8 @@ public sealed class StartTests : IDisposable
     [InlineData("a", "", "Chirps:Mesh:NodeId: another process runs node 'a' ")]
     [InlineData("b", "Chirps:Mesh:ListenAddress", "Chirps:Mesh:ListenAddress: cannot listen on ")]
     [InlineData("b", "Chirps:Silo:HttpAddress", "Chirps:Silo:HttpAddress: cannot listen on ")]
+    [NeedsLinux]
+    [NeedsQuic]
     public async Task A_resource_used_by_another_process_is_reported_in_one_line(string name, string taken, string problem)
     {
         using var first = new ProgramProcess(_directory, null, ["run", .. SiloUnderTest.Arguments("a", _directory)]);
@@ -65,6 +68,7 @@ public sealed class StartTests : IDisposable
 
     /// <summary>For example, when a container runtime or a pager stops reading.</summary>
     [Fact]
+    [NeedsLinux]
     public async Task A_node_responds_although_its_log_is_not_read()
     {
         using var process = Process.Start(new ProcessStartInfo("dotnet", [typeof(CommandTree).Assembly.Location, "run", .. SiloUnderTest.Arguments("a", _directory), "--Logging:LogLevel:Default=Trace", "--Chirps:Http:RequestBurst=100000"])

@@ -6,6 +6,7 @@ namespace Chirps.Tests.Silo;
 public sealed class VersionTests
 {
     [Fact]
+    [NeedsQuic]
     public async Task The_version_shows_the_program_and_then_the_native_libraries()
     {
         using var program = new ProgramProcess(Path.GetTempPath(), null, "--version");
@@ -21,6 +22,7 @@ public sealed class VersionTests
     [InlineData("machine", "CHIRPS_QUIC_NATIVES is 'machine'; it takes bundled, system or the path of libchirps_quic.so.")]
     [InlineData("system", "ngtcp2")]
     [InlineData("bundled", "ngtcp2")]
+    [NeedsQuic]
     public async Task The_environment_variable_selects_the_native_library(string choice, string expected)
     {
         using var program = new ProgramProcess(Path.GetTempPath(), new Dictionary<string, string?> { ["CHIRPS_QUIC_NATIVES"] = choice }, "--version");

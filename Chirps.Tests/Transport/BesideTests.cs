@@ -23,7 +23,7 @@ public sealed class BesideTests : IDisposable
         _secondClient = new Recorder(_provider.Beat);
     }
 
-    public static TheoryData<TransportProvider> Providers => [TransportProvider.Auto, TransportProvider.Ngtcp2, TransportProvider.Tcp];
+    public static TheoryData<TransportProvider> Providers => [.. new[] { TransportProvider.Auto, TransportProvider.Ngtcp2, TransportProvider.Tcp }.Where(QuicTransport.IsProviderSupported)];
 
     public void Dispose() => _provider.Dispose();
 
@@ -102,6 +102,7 @@ public sealed class BesideTests : IDisposable
     }
 
     [Fact]
+    [NeedsQuic]
     public async Task The_second_endpoint_can_be_closed_and_opened_again_and_the_port_stays_taken()
     {
         using var server = Open(TransportProvider.Ngtcp2, TestPki.Server, _server);

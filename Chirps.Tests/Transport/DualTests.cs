@@ -30,6 +30,7 @@ public sealed class DualTests : IDisposable
     public void Dispose() => _provider.Dispose();
 
     [Fact]
+    [NeedsQuic]
     public async Task A_peer_with_QUIC_is_reached_over_it()
     {
         using var server = Open(TransportProvider.Auto, TestPki.Server, _server);
@@ -42,6 +43,7 @@ public sealed class DualTests : IDisposable
     }
 
     [Fact]
+    [NeedsQuic]
     public async Task A_peer_without_QUIC_is_reached_over_TCP()
     {
         using var server = Open(TransportProvider.Tcp, TestPki.Server, _server);
@@ -54,6 +56,7 @@ public sealed class DualTests : IDisposable
     }
 
     [SystemQuicFact]
+    [NeedsQuic]
     public async Task A_peer_on_System_Net_Quic_and_one_on_ngtcp2_use_TCP()
     {
         using var server = new DualEndpoint(Pair.Options(TestPki.Server), _server, NullLogger.Instance, static (options, side, _) => QuicTransport.Open(options with { Provider = TransportProvider.System }, side));
@@ -68,6 +71,7 @@ public sealed class DualTests : IDisposable
     }
 
     [Fact]
+    [NeedsQuic]
     public async Task When_UDP_works_again_the_pair_returns_to_QUIC()
     {
         using var server = Open(TransportProvider.Tcp, TestPki.Server, _server, FreePort.Take());
@@ -83,6 +87,7 @@ public sealed class DualTests : IDisposable
     }
 
     [Fact]
+    [NeedsQuic]
     public async Task A_port_whose_TCP_side_is_in_use_still_serves_QUIC()
     {
         var port = FreePort.Take();

@@ -49,7 +49,8 @@ public sealed class TransportConnectTests
 
         await pair.Until(() => !pair.Client.Closes.IsEmpty, "the client gave up");
         Assert.Equal(CloseKind.HandshakeTimeout, pair.Client.Close.Kind);
-        Assert.Equal(provider == nameof(TransportProvider.Auto) ? 2 : 1, pair.ClientEndpoint.GetStatistics().HandshakesTimedOut);
+        var triesBoth = provider == nameof(TransportProvider.Auto) && (QuicTransport.IsProviderSupported(TransportProvider.Ngtcp2) || QuicTransport.IsProviderSupported(TransportProvider.System));
+        Assert.Equal(triesBoth ? 2 : 1, pair.ClientEndpoint.GetStatistics().HandshakesTimedOut);
     }
 
     [Theory]

@@ -238,6 +238,7 @@ public sealed class TransportStreamTests
     }
 
     [Fact]
+    [NeedsQuic]
     public async Task Data_sent_after_a_pause_is_not_considered_lost()
     {
         const int Bytes = 60_000;
@@ -266,6 +267,7 @@ public sealed class TransportStreamTests
     }
 
     [Fact]
+    [NeedsQuic]
     public async Task A_response_also_acknowledges_the_request()
     {
         const int Tries = 10; // other packets can come in between

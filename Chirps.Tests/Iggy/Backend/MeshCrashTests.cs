@@ -5,6 +5,8 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>The host of durable messages and the publisher are killed while messages are published. CHIRPS_CRASH_ROUNDS sets the number of rounds, and CHIRPS_SEED repeats one.</summary>
+[Trait("Group", "faults")]
+[NeedsLinux]
 public sealed class MeshCrashTests
 {
     private const int Messages = 400;

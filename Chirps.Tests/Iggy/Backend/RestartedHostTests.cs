@@ -5,6 +5,8 @@ using Xunit.Abstractions;
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>The seed of the cluster, which also hosts durable messages, is killed and restarted.</summary>
+[Trait("Group", "faults")]
+[NeedsLinux]
 public sealed class RestartedHostTests(ITestOutputHelper output)
 {
     /// <summary>A very long timeout, because the recovery must not depend on the timeout of connections to the killed process.</summary>

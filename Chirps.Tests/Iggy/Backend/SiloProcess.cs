@@ -1,7 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json;
 using Chirps.Silo.Commands;
-using Chirps.Tests.Released;
 using Chirps.Tests.Silo;
 using DemoTools;
 
@@ -40,8 +39,8 @@ internal sealed class SiloProcess : IDisposable
             $"--Chirps:Limits:ControlDeadline={_patience}", $"--Chirps:Backends:Iggy:SendTimeout={_patience}",
         ];
 
-        // Released versions use the QUIC libraries of the machine, which may be missing.
-        var environment = new Dictionary<string, string?> { ["LD_LIBRARY_PATH"] = program is null ? null : await ReleasedLibraries.FolderAsync() };
+        // Versions before 0.3 load ngtcp2 and GnuTLS from the machine. The folder of their program has copies.
+        var environment = new Dictionary<string, string?> { ["LD_LIBRARY_PATH"] = program is null ? null : Path.Combine(Path.GetDirectoryName(program)!, "natives") };
         var process = new ProgramProcess(program ?? typeof(CommandTree).Assembly.Location, directory, environment, [.. arguments, .. more, .. seed is null ? (string[])[] : [$"--Chirps:Mesh:Seeds:Nodes:0={seed}"]]);
         var fields = await process.ReadyAsync();
         return new SiloProcess(process, fields["mesh"], fields["http"]);

@@ -10,14 +10,14 @@ namespace Chirps.Tests.Iggy.Client;
 
 /// <summary>Measures allocations of the whole process, so no other test may run at the same time.</summary>
 [Collection(nameof(Alone))]
-[Trait(Alone.Kind, Alone.Value)]
+[Trait("Group", TestGroups.Allocations)]
 public sealed class AllocationTests
 {
     private const int Sends = 10_000;
     private const int Polls = 100;
     private const int MessagesInPoll = 1000;
 
-    [AloneFact]
+    [Fact]
     public async Task Sending_allocates_nothing_per_message()
     {
         using var server = new CountingServer(Vectors.EmptyOk);
@@ -30,7 +30,7 @@ public sealed class AllocationTests
         Assert.InRange(perMessage, 0, 16);
     }
 
-    [AloneFact]
+    [Fact]
     public async Task Polling_allocates_nothing_per_message()
     {
         using var server = new CountingServer(PollAnswer());

@@ -3,9 +3,8 @@ using Chirps.Quic;
 using Chirps.Simulation;
 using Chirps.Simulation.Transport;
 using Chirps.Tests.Quic;
-using Chirps.Tests.Transport;
 
-namespace Chirps.Tests.Simulation;
+namespace Chirps.Tests.Transport;
 
 public sealed class SimTransportTests
 {

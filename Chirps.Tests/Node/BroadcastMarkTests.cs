@@ -2,10 +2,9 @@ using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Node;
 using Chirps.Node.Links;
-using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Chirps.Tests.Messaging;
+namespace Chirps.Tests.Node;
 
 /// <summary>Messages to all nodes are marked with one bit, which is omitted for nodes that do not support it.</summary>
 public sealed class BroadcastMarkTests

@@ -31,7 +31,7 @@ internal static class Simulate
             catch (Exception failure)
             {
                 throw new SeedFailedException(
-                    $"Seed {seed} failed. Replay: CHIRPS_SEED={seed} dotnet test --filter {test}\n{failure.Message}\n{world.Trace.Tail()}", failure);
+                    $"Seed {seed} failed. Replay: CHIRPS_SEED={seed} CHIRPS_TEST_GROUPS=all dotnet test --filter {test}\n{failure.Message}\n{world.Trace.Tail()}", failure);
             }
         }
     }

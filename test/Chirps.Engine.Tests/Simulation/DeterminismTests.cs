@@ -16,7 +16,7 @@ public sealed class DeterminismTests
         var failure = Assert.Throws<SeedFailedException>(() => Simulate.EachWorld(
             3, seed => new SimWorld(seed, 1), world => Assert.NotEqual(2UL, world.Start(0).Seed)));
 
-        Assert.StartsWith("Seed 2 failed. Replay: CHIRPS_SEED=2 dotnet test --filter A_failing_seed_says_how_to_replay_it", failure.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Seed 2 failed. Replay: CHIRPS_SEED=2 CHIRPS_TEST_GROUPS=all dotnet test --filter A_failing_seed_says_how_to_replay_it", failure.Message, StringComparison.Ordinal);
         Assert.Contains("node-0 starts as", failure.Message, StringComparison.Ordinal);
     }
 

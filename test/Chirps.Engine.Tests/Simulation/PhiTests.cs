@@ -12,8 +12,13 @@ public sealed class PhiTests(ITestOutputHelper output)
     [Theory]
     [InlineData(3)]
     [InlineData(30)]
-    [InlineData(100)]
-    public void Missing_heartbeats_lead_to_a_death_on_every_node(int nodes)
+    public void Missing_heartbeats_lead_to_a_death_on_every_node(int nodes) => MissHeartbeats(nodes);
+
+    [Fact]
+    [Trait("Group", "scale")]
+    public void Missing_heartbeats_lead_to_a_death_on_a_hundred_nodes() => MissHeartbeats(100);
+
+    private void MissHeartbeats(int nodes)
     {
         var durations = new List<double>();
         Simulate.EachWorld(

@@ -1,0 +1,15 @@
+using Chirps.Quic;
+
+namespace Chirps.Tests;
+
+/// <summary>Needs the native QUIC library.</summary>
+public sealed class NeedsQuicAttribute : RequirementAttribute
+{
+    public override string? Missing => QuicTransport.WhyProviderUnsupported(TransportProvider.Ngtcp2);
+}
+
+/// <summary>Needs signals, file modes, a shell or <c>/proc</c>.</summary>
+public sealed class NeedsLinuxAttribute : RequirementAttribute
+{
+    public override string? Missing => OperatingSystem.IsLinux() ? null : "It uses signals, file modes or programs of Linux.";
+}
