@@ -38,6 +38,23 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_backlog_is_consumed_without_a_report_of_missing_messages()
+    {
+        var host = await _hosts.StartHostAsync("a", services => services.AddSingleton<ILoggerFactory>(_warnings), static options => options.Backends.Iggy.Partitions = 1);
+        var mesh = host.Services.GetRequiredService<IMesh>();
+        var handled = new ConcurrentQueue<(string Node, int Job)>();
+        await ReachesServerAsync(mesh);
+        await PublishAsync(mesh, 0, 50);
+
+        await using (Work(mesh, handled))
+        {
+            await MeshFixture.Eventually("all is handled", () => handled.Count == 50);
+        }
+
+        Assert.Equal(0, _warnings.Count(3253));
+    }
+
+    [Fact]
     public async Task The_work_of_a_dead_member_moves_to_the_others()
     {
         var meshes = await _hosts.StartAsync("a", "b", "c");

@@ -253,12 +253,12 @@ internal sealed class PartitionConsumer : IAsyncDisposable
         }
 
         using var messages = polled;
-        var first = from;
+        ulong? first = null;
         lock (_gate)
         {
             foreach (var message in polled)
             {
-                first = first == from ? message.Offset : first;
+                first ??= message.Offset;
                 DurableHeader? header = DurableCodec.TryRead(message.UserHeaders, out var read, out _) ? read : null;
                 Work.Add(new ConsumedMessage(_partition, message.Offset, IggyTime.ToInstant(message.BrokerMicroseconds), message.Id, header, message.Payload.ToArray()), Now);
             }
@@ -267,7 +267,7 @@ internal sealed class PartitionConsumer : IAsyncDisposable
         // While a note is being worked off, only single messages are requested. Those in between are processed, not missing.
         if (first > from && count > 1)
         {
-            ChannelReader.LogMissing(_backend.Log, from, first - 1, _partition, _channel);
+            ChannelReader.LogMissing(_backend.Log, from, first.Value - 1, _partition, _channel);
         }
 
         _arrived();
