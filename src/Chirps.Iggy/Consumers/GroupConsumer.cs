@@ -301,7 +301,8 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         var consumers = _held.Values.ToArray();
         for (var tried = 0; tried < consumers.Length; tried++)
         {
-            var consumer = consumers[_turn++ % consumers.Length];
+            _turn = (_turn + 1) % consumers.Length;
+            var consumer = consumers[_turn];
             if (consumer.Ending is null && consumer.Work.TryStart(Now) is { } item)
             {
                 return (consumer, item);
