@@ -19,6 +19,7 @@ internal sealed class FaultyServer : IAsyncDisposable
     private readonly Task _accepting;
     private volatile string? _unreadable;
     private volatile byte[]? _unwritable;
+    private int _refusedSends;
 
     public FaultyServer(ServerKit server)
     {
@@ -37,6 +38,12 @@ internal sealed class FaultyServer : IAsyncDisposable
         get => _unreadable;
         set => _unreadable = value;
     }
+
+    /// <summary>The status with which <see cref="Refuse"/> answers. Set it before.</summary>
+    public IggyStatus Refusal { get; set; } = IggyStatus.TransientNotAccepted;
+
+    /// <summary>The number of sends that were refused.</summary>
+    public int RefusedSends => Volatile.Read(ref _refusedSends);
 
     /// <summary>Refuses new messages to a partition, like a server with a full disk. <see langword="null"/> accepts all messages again.</summary>
     public void Refuse(string channel, uint? partition)
@@ -103,9 +110,15 @@ internal sealed class FaultyServer : IAsyncDisposable
     private IggyStatus StatusOf(ReadOnlySpan<byte> request) => (IggyCommand)BinaryPrimitives.ReadUInt32LittleEndian(request) switch
     {
         IggyCommand.PollMessages when _unreadable is { } channel && request.IndexOf(Encoding.UTF8.GetBytes(channel)) >= 0 => IggyStatus.InvalidOffset,
-        IggyCommand.SendMessages when _unwritable is { } target && request.IndexOf(target) >= 0 => IggyStatus.TransientNotAccepted,
+        IggyCommand.SendMessages when _unwritable is { } target && request.IndexOf(target) >= 0 => RefuseSend(),
         _ => IggyStatus.Ok,
     };
+
+    private IggyStatus RefuseSend()
+    {
+        Interlocked.Increment(ref _refusedSends);
+        return Refusal;
+    }
 
     private static async Task AnswerAsync(Stream server, Stream client, ConcurrentQueue<IggyStatus> refused)
     {

@@ -1,5 +1,6 @@
 using System.Text;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Protocol;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
@@ -200,6 +201,39 @@ public sealed class OutboxTests : IAsyncLifetime
         Assert.Equal(Enumerable.Range(0, Stuck + 1).Select(number => $"{number}"), await StoredAsync(channels, "stuck"));
     }
 
+    [Theory]
+    [InlineData(89)] // the server is not the primary of the partition
+    [InlineData(10006)] // it could not write to its disk
+    [InlineData(77777)] // a status of a later version
+    public async Task A_refusal_that_is_not_about_the_message_keeps_it_in_the_outbox(uint status)
+    {
+        await using var server = await ServerKit.StartAsync();
+        await using var faulty = new FaultyServer(server) { Refusal = (IggyStatus)status };
+        var channels = await ChannelsAtAsync(faulty);
+        faulty.Refuse("orders", partition: 0);
+
+        Assert.Equal(Outcome.Queued, await PublishAsync(channels, "orders", "tea"));
+        var refused = faulty.RefusedSends;
+        await MeshFixture.Eventually("the outbox is refused, and tries again", () => faulty.RefusedSends >= refused + 2);
+        await MeshFixture.Eventually("the refusal is reported", () => channels.Status.Problem is not null);
+        faulty.Refuse("orders", partition: null);
+
+        await MeshFixture.Eventually("the outbox is empty", () => channels.Status.Outbox.Messages == 0);
+        Assert.Equal(["tea"], await StoredAsync(channels, "orders"));
+    }
+
+    [Fact]
+    public async Task A_message_that_is_too_large_for_the_server_is_rejected()
+    {
+        await using var server = await ServerKit.StartAsync();
+        await using var faulty = new FaultyServer(server) { Refusal = IggyStatus.PayloadTooBig };
+        var channels = await ChannelsAtAsync(faulty);
+        faulty.Refuse("orders", partition: 0);
+
+        Assert.Equal(Outcome.Rejected, await PublishAsync(channels, "orders", "tea"));
+        Assert.Equal(0, channels.Status.Outbox.Messages);
+    }
+
     [Fact]
     public async Task Messages_reach_a_channel_that_was_created_again_with_fewer_partitions()
     {
@@ -216,6 +250,17 @@ public sealed class OutboxTests : IAsyncLifetime
         Assert.Equal(Enumerable.Repeat("after", 8), await StoredAsync(channels, "orders"));
 
         Task<Outcome[]> Publish(string text) => Task.WhenAll(Enumerable.Range(0, 8).Select(key => PublishAsync(channels, "orders", text, $"{key}")));
+    }
+
+    /// <summary>Starts a node whose channels have one partition.</summary>
+    private async Task<IDurableChannels> ChannelsAtAsync(FaultyServer server)
+    {
+        var options = _mesh.Options("a");
+        options.Backends.Iggy.Url = server.Url;
+        options.Backends.Iggy.Partitions = 1;
+        var node = await _mesh.StartAsync(options);
+        await _mesh.ReachesServer(node);
+        return _mesh.Channels(node);
     }
 
     private static async Task<Outcome> PublishAsync(IDurableChannels channels, string channel, string text, string key = "k")

@@ -31,12 +31,10 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
     public static bool IsMissing(IggyException exception)
         => exception.Status is IggyStatus.StreamNotFound or IggyStatus.StreamNameNotFound or IggyStatus.TopicNotFound or IggyStatus.TopicNameNotFound or IggyStatus.ResourceNotFound;
 
-    /// <summary>Whether the server has rejected a message for good. After other errors the same request may succeed later, for example when its disk is full, it is shutting down, or a login is missing.</summary>
+    /// <summary>Whether the server has rejected a message because of the message itself, so that it will never store it.</summary>
+    /// <remarks>A queued message is deleted after such an error. So every other status, also an unknown one, makes the message wait: a primary may have moved, or a disk may be full.</remarks>
     public static bool IsFinal(IggyException exception)
-        => exception is { Failure: IggyFailure.Refused, MayHaveTakenEffect: false }
-            && exception.Status is not (IggyStatus.TransientNotAccepted or IggyStatus.Disconnected or IggyStatus.StaleClient or IggyStatus.Unauthenticated or IggyStatus.Unauthorized
-                or IggyStatus.InvalidCredentials or IggyStatus.ConnectionClosed or IggyStatus.PartitionNotFound or IggyStatus.TopicNotFound or IggyStatus.TopicNameNotFound
-                or IggyStatus.StreamNotFound or IggyStatus.StreamNameNotFound);
+        => exception is { Failure: IggyFailure.Refused, MayHaveTakenEffect: false, Status: IggyStatus.PayloadTooBig or IggyStatus.HeadersTooBig or IggyStatus.TooSmallMessage };
 
     /// <summary>Sends messages in order. Does not throw.</summary>
     /// <param name="channel">The channel.</param>

@@ -205,10 +205,6 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         {
             partitions = await _link.PartitionsAsync(channel, _stopping.Token).ConfigureAwait(false);
         }
-        catch (IggyException refusal) when (ChannelWriter.IsFinal(refusal))
-        {
-            return [new SentPart(OutboxChangeKind.Refused, messages, Failure: null) { Why = refusal }];
-        }
         catch (Exception exception) when (exception is IggyException or ObjectDisposedException or OperationCanceledException)
         {
             return [new SentPart(null, messages, exception)];
