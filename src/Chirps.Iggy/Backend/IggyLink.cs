@@ -231,8 +231,8 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
         _begunAt = isLate ? _time.GetTimestamp() : null;
         if (Options.Url.Length > 0)
         {
+            var options = ReadUrl();
             _looking = SayAsync(ServerUser.None);
-            var options = IggyClientOptions.FromUrl(Options.Url);
             _note = new ServerNote(Path.Combine(_node.Options.Mesh.DataDirectory, "outbox", _node.Membership.Self.Id.ToString(), "server"), $"{options.Host}:{options.Port}");
             _server = new Server(default, $"{options.Host}:{options.Port}", new IggyClient(options with
             {
@@ -264,6 +264,18 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
 
     /// <summary>Checks whether a missing stream may be created. After an upgrade to a version that cannot read the old files, that would delete them.</summary>
     /// <exception cref="IggyException">An operator must confirm it first.</exception>
+    private IggyClientOptions ReadUrl()
+    {
+        try
+        {
+            return IggyClientOptions.FromUrl(Options.Url);
+        }
+        catch (FormatException exception)
+        {
+            throw new MeshConfigurationException("Chirps:Backends:Iggy:Url", exception.Message, exception);
+        }
+    }
+
     private void CheckNotReplaced(Server server)
     {
         if (server.Client.Protocol is { } protocol && _note?.FormerProtocol(protocol) is { } former)

@@ -105,7 +105,9 @@ internal static class MeshOptionsValidator
 
     private static IEnumerable<(string, string)> Iggy(IggyOptions iggy)
     {
-        if (iggy.Url.Length > 0 && !(Uri.TryCreate(iggy.Url, UriKind.Absolute, out var url) && url.Scheme is "iggy" or "iggy+tls"))
+        // Only the scheme is checked here. The client of Iggy parses the rest.
+        var scheme = iggy.Url.TrimStart().Split("://")[0].ToLowerInvariant();
+        if (iggy.Url.Length > 0 && scheme is not ("iggy" or "iggy+tls"))
         {
             yield return ("Chirps:Backends:Iggy:Url", "is not the address of an Iggy server: use iggy://user:password@host:8090 or iggy+tls://…");
         }
