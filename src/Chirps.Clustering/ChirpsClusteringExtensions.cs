@@ -1,7 +1,9 @@
+using System.Net;
 using Chirps.Consensus;
 using Chirps.Hosting;
 using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
@@ -30,14 +32,15 @@ public static class ChirpsClusteringExtensions
         return silo;
     }
 
-    /// <summary>Finds the gateways of the silos by host name. A name can resolve to several addresses, and is resolved again every minute.</summary>
+    /// <summary>Finds the gateways of the silos by host name. A name can resolve to several addresses, and is resolved again every minute. Names that do not resolve are skipped.</summary>
     /// <param name="client">A client outside the mesh.</param>
     /// <param name="gateways">The gateways, each as <c>host:port</c>, for example <c>silos.default.svc:30000</c>.</param>
     /// <exception cref="ArgumentException">A gateway is not <c>host:port</c>.</exception>
     public static IClientBuilder UseChirpsClustering(this IClientBuilder client, params string[] gateways)
     {
         ArgumentNullException.ThrowIfNull(client);
-        client.Services.AddSingleton<IGatewayListProvider>(new NamedGateways(gateways));
+        var names = NamedGateways.Parse(gateways);
+        client.Services.AddSingleton<IGatewayListProvider>(services => new NamedGateways(names, Dns.GetHostAddressesAsync, TimeProvider.System, services.GetRequiredService<ILogger<NamedGateways>>()));
         return client;
     }
 }
