@@ -1,54 +1,62 @@
 using System.ComponentModel;
+using System.Globalization;
+using Chirps.Grains.Nodes;
 using Chirps.Node;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 
 namespace Chirps.Grains;
 
-/// <summary>Gives access to the mesh node of the same silo. Always runs on the caller's silo, and calls never wait for each other.</summary>
+/// <summary>Passes calls to the node of this silo, or to the node that the key names. Always runs on the caller's silo, and calls never wait for each other.</summary>
 [StatelessWorker, Reentrant]
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MeshGrain : Grain, IMeshGrain
+public sealed class MeshGrain(IMeshNode node) : Grain, IMeshGrain, IAddressedMeshGrain, IMeshGrainState
 {
-    private readonly IMeshNode _node;
-
-    /// <summary>Called by Orleans, for callers outside the silo.</summary>
-    public MeshGrain(IMeshNode node) => _node = node;
-
-    /// <summary>Called by <see cref="LocalMeshGrain"/>, for callers inside the silo: without an activation.</summary>
-    internal MeshGrain(IMeshNode node, IGrainContext? none)
-        : base(none!) => _node = node;
+    private IMeshOperations _node = new LocalNode(node);
 
     /// <inheritdoc />
-    public Task<MemberInfo> Self()
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        var view = _node.Membership;
-        return Task.FromResult(view.Self.ToInfo(view.Since(view.Self)));
+        var key = GrainContext.GrainId.Key;
+        if (NodeKey.HasPrefix(key))
+        {
+            _node = new AddressedNode(key, ServiceProvider.GetRequiredService<NodeLocator>());
+        }
+
+        return Task.CompletedTask;
     }
 
     /// <inheritdoc />
-    public Task<IReadOnlyList<MemberInfo>> Members() => Task.FromResult(_node.Membership.ToInfos());
+    public Task<MemberInfo> Self() => _node.Self();
+
+    /// <inheritdoc />
+    public Task<IReadOnlyList<MemberInfo>> Members() => _node.Members();
 
     /// <inheritdoc />
     public Task<SendReceipt> SendTo(NodeId target, ReadOnlyMemory<byte> payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
-        => ReceiptTask.Send(_node, target, new EncodedValue(payload), profile, topic, options, cancellationToken);
+        => _node.SendTo(target, payload, profile, topic, options, cancellationToken);
 
     /// <inheritdoc />
-    public async Task<BroadcastReceipt> Broadcast(ReadOnlyMemory<byte> payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
-        => (await _node.BroadcastAsync(payload, profile.ToProfile(), topic, options.ToSettings(), cancellationToken)).ToReceipt();
+    public Task<BroadcastReceipt> Broadcast(ReadOnlyMemory<byte> payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
+        => _node.Broadcast(payload, profile, topic, options, cancellationToken);
 
     /// <inheritdoc />
-    public async Task Join(IReadOnlyList<string> seeds, CancellationToken cancellationToken) => await _node.JoinAsync(seeds, cancellationToken);
+    public Task Join(IReadOnlyList<string> seeds, CancellationToken cancellationToken) => _node.Join(seeds, cancellationToken);
 
     /// <inheritdoc />
-    public async Task Leave(CancellationToken cancellationToken) => await _node.LeaveAsync(cancellationToken);
+    public Task Leave(CancellationToken cancellationToken) => _node.Leave(cancellationToken);
 
     /// <inheritdoc />
-    public async Task<StateOutcome> SetState(string key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive)
-        => (await _node.SetStateAsync(key, value, timeToLive)).ToOutcome();
+    public Task<StateOutcome> SetState(string key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive) => _node.SetState(key, value, timeToLive);
 
     /// <inheritdoc />
-    public async Task<StateOutcome> DeleteState(string key) => (await _node.DeleteStateAsync(key)).ToOutcome();
+    public Task<StateOutcome> DeleteState(string key) => _node.DeleteState(key);
 
     /// <inheritdoc />
-    public Task<MeshStatus> Status() => Task.FromResult(_node.Report().ToStatus(_node.Membership));
+    public Task<MeshStatus> Status() => _node.Status();
+
+    async Task<Dictionary<string, string>> IMeshGrainState.GetState()
+        => (await _node.Members()).OrderBy(static member => member.Id).ToDictionary(
+            static member => member.Id.Value,
+            static member => string.Create(CultureInfo.InvariantCulture, $"{member.State} since {member.Since:u}, at {member.Address}"));
 }

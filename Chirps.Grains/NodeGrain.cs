@@ -1,35 +1,70 @@
 using System.ComponentModel;
 using Chirps.Engine.Membership;
+using Chirps.Grains.Cluster;
+using Chirps.Grains.Nodes;
 using Chirps.Node;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
+using Orleans.Placement;
 
 namespace Chirps.Grains;
 
-/// <summary>One peer, as the mesh node of this silo tracks it.</summary>
-[Reentrant]
+/// <summary>One member of the mesh. The grain is active while the member is known, on the silo that reports on it. Until it has moved there, it forwards its calls.</summary>
+[Reentrant, KeepAlive, Immovable]
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeGrain(IMeshNode node) : Grain, INodeGrain
+public sealed class NodeGrain(IMeshNode node) : Grain, INodeGrain, INodeGrainState
 {
-    private MemberId Id => MemberId.Parse(this.GetPrimaryKeyString());
+    private NodeId Member => MemberId.Parse(this.GetPrimaryKeyString()).ToNodeId();
+
+    private NodeLocator Locator => field ??= ServiceProvider.GetRequiredService<NodeLocator>();
+
+    private NodeGrainReconciler Reconciler => field ??= ServiceProvider.GetRequiredService<NodeGrainReconciler>();
 
     /// <inheritdoc />
-    public Task<MemberInfo?> Info()
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        var view = node.Membership;
-        return Task.FromResult(view.TryGet(Id, out var member) ? member.ToInfo(view.Since(member)) : null);
+        Reconciler.Add(GrainContext);
+        return Task.CompletedTask;
     }
 
     /// <inheritdoc />
-    public Task<IReadOnlyList<MembershipEvent>> History()
-        => Task.FromResult<IReadOnlyList<MembershipEvent>>(node.History(Id).Select(record => record.ToEvent()).ToArray());
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        Reconciler.Remove(GrainContext);
+        return Task.CompletedTask;
+    }
 
     /// <inheritdoc />
-    public async Task<MemberEvidence?> Evidence() => (await node.EvidenceAsync(Id))?.ToEvidence();
+    public Task<MemberInfo?> Info() => Locator.QueriesOf(FindReporter()).Info(Member);
 
     /// <inheritdoc />
-    public Task<LinkStatistics?> Link() => Task.FromResult(node.Link(Id)?.ToStatistics());
+    public Task<IReadOnlyList<MembershipEvent>> History() => Locator.QueriesOf(FindReporter()).History(Member);
 
     /// <inheritdoc />
-    public Task<IReadOnlyList<StateItem>> State()
-        => Task.FromResult(node.StateOf(Id));
+    public Task<MemberEvidence?> Evidence() => Locator.QueriesOf(FindReporter()).Evidence(Member);
+
+    /// <inheritdoc />
+    public Task<LinkStatistics?> Link() => Locator.QueriesOf(FindReporter()).Link(Member);
+
+    /// <inheritdoc />
+    public Task<IReadOnlyList<StateItem>> State() => Locator.QueriesOf(FindReporter()).State(Member);
+
+    async Task<MemberSummary?> INodeGrainState.GetState()
+    {
+        var reporter = FindReporter();
+        var queries = Locator.QueriesOf(reporter);
+        var info = await queries.Info(Member);
+        return info is null ? null : MemberSummary.Of(info, await queries.Evidence(Member), await queries.State(Member), reporter.Node);
+    }
+
+    private SiloCard FindReporter()
+    {
+        var reporter = Locator.Reporters()(Member);
+        if (reporter.Node != node.Membership.Self.Id.ToNodeId())
+        {
+            Reconciler.Recheck();
+        }
+
+        return reporter;
+    }
 }

@@ -1,16 +1,22 @@
+using Chirps.Grains.Nodes;
 using Orleans.Concurrency;
 
 namespace Chirps;
 
 /// <summary>
-/// The mesh node of the silo that serves the call. Key: <see cref="LocalKey"/>. Calls run concurrently and
-/// never wait for each other.
+/// A mesh node of this Orleans cluster: with the key <see cref="KeyOf"/>, the node of that name; with <see cref="LocalKey"/> or any other key,
+/// the node of the silo that receives the call. Calls run concurrently and never wait for each other.
 /// </summary>
 [Alias("Chirps.IMeshGrain")]
 public interface IMeshGrain : IGrainWithStringKey
 {
-    /// <summary>The key of the grain.</summary>
+    /// <summary>The key of the caller's own node. For a client, that is the node of any silo, and it may change between calls.</summary>
     const string LocalKey = "local";
+
+    /// <summary>Returns the key of one node, <c>chirps.node/</c> and its name.</summary>
+    /// <remarks>Calls with this key throw <see cref="NodeNotFoundException"/> if no silo of this Orleans cluster hosts the node.</remarks>
+    /// <exception cref="ArgumentException"><paramref name="node"/> is the default value.</exception>
+    static string KeyOf(NodeId node) => NodeKey.Of(node);
 
     /// <summary>Returns this node as a member.</summary>
     [AlwaysInterleave, Alias("Self")]

@@ -8,10 +8,10 @@ namespace Chirps.Grains.Cluster;
 internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable subscriptions, IMeshNode node, ClusterServiceClient client, NodeQuestion question, ILogger<ClusterLink> log) : IDisposable
 {
     /// <summary>How long another silo may take to answer.</summary>
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Longer, because the order of a stream is lost if the wait is given up.</summary>
-    private static readonly TimeSpan _flushPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _flushTimeout = TimeSpan.FromSeconds(10);
 
     private const int FlushesMax = 30;
 
@@ -47,7 +47,7 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
     public async Task StartAsync()
     {
         // Greets first: without the other silos' answers, this one would consider itself the observer.
-        await Task.WhenAll(view.Unmet.Select(GreetAsync));
+        await GreetNewSilosAsync();
         view.OrderChanged += Claim;
         view.Reconsider();
         _synced.TrySetResult();
@@ -63,6 +63,9 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
         await _stopping.CancelAsync();
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
+
+    /// <summary>Asks the active silos that have not reported their node yet.</summary>
+    public Task GreetNewSilosAsync() => Task.WhenAll(view.Unmet.Select(GreetAsync));
 
     /// <summary>Handles another silo's report of the messages that it has published.</summary>
     public void OnPassedOn(Guid[] ids) => PassedOnByOther?.Invoke(ids.ToHashSet());
@@ -107,7 +110,7 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
     public async Task FlushAsync(SiloAddress silo, StreamId stream)
     {
         // Each answer takes a second at most. A silo of 0.2.0 answers at once, and one that does not answer is not asked again.
-        for (var asked = 0; asked < FlushesMax && await AskAsync(silo, async service => (bool?)await service.Deliver(stream, []), _flushPatience) == false; asked++)
+        for (var asked = 0; asked < FlushesMax && await AskAsync(silo, async service => (bool?)await service.Deliver(stream, []), _flushTimeout) == false; asked++)
         {
         }
     }
@@ -131,7 +134,7 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
         using var timer = new PeriodicTimer(_period);
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            await Task.WhenAll(view.Unmet.Select(GreetAsync));
+            await GreetNewSilosAsync();
             await CatchUpAsync();
             view.Reconsider();
             timer.Period = view.Others.Length + view.Unmet.Length > 0 ? _period : _alonePeriod;
@@ -150,7 +153,7 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
         {
             Take(answer);
         }
-        else if (await question.LacksNodeAsync(other, _patience))
+        else if (await question.LacksNodeAsync(other, _timeout))
         {
             view.AddBare(other);
         }
@@ -209,11 +212,11 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
         }
     }
 
-    private async Task<TAnswer?> AskAsync<TAnswer>(SiloAddress silo, Func<IClusterService, Task<TAnswer>> question, TimeSpan? patience = null)
+    private async Task<TAnswer?> AskAsync<TAnswer>(SiloAddress silo, Func<IClusterService, Task<TAnswer>> question, TimeSpan? timeout = null)
     {
         try
         {
-            return await question(client.At(silo)).WaitAsync(patience ?? _patience);
+            return await question(client.At(silo)).WaitAsync(timeout ?? _timeout);
         }
         catch (Exception exception)
         {

@@ -97,6 +97,15 @@ internal sealed partial class ClusterView(ILocalSiloDetails silo, IClusterMember
             ? member.IsPresent
             : silos.CurrentSnapshot.GetSiloStatus(card.Silo) == SiloStatus.Active);
 
+    /// <summary>Returns the live silos like <see cref="Order"/>, including those that have reported their node since the last <see cref="Reconsider"/>.</summary>
+    public SiloCard[] LiveSilos()
+    {
+        lock (_gate)
+        {
+            return [.. _others.Values.Where(IsAlive).Append(Self).OrderBy(card => card != _observer).ThenBy(Rank)];
+        }
+    }
+
     /// <summary>Adds a silo that has reported its node.</summary>
     public void Add(SiloCard card)
     {

@@ -6,7 +6,7 @@ namespace Chirps.Grains.Cluster;
 internal sealed class NodeQuestion(IGrainFactory grains, IClusterManifestProvider manifests, IServiceProvider services)
 {
     /// <summary>Returns whether a silo certainly has no node.</summary>
-    public async Task<bool> LacksNodeAsync(SiloAddress silo, TimeSpan patience)
+    public async Task<bool> LacksNodeAsync(SiloAddress silo, TimeSpan timeout)
     {
         if (!manifests.Current.Silos.TryGetValue(silo, out var manifest))
         {
@@ -22,7 +22,7 @@ internal sealed class NodeQuestion(IGrainFactory grains, IClusterManifestProvide
         RequestContext.Set(IPlacementDirector.PlacementHintKey, silo);
         try
         {
-            _ = await grains.GetGrain<INodeGrain>($"question-{Guid.NewGuid():N}").Info().WaitAsync(patience);
+            _ = await grains.GetGrain<INodeGrain>($"question-{Guid.NewGuid():N}").Info().WaitAsync(timeout);
             return false;
         }
         catch (InvalidOperationException)

@@ -1,10 +1,11 @@
+using Chirps.Grains.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Runtime.Placement;
 
 namespace Chirps.Grains.Cluster;
 
-/// <summary>Places grains that need a mesh node on silos that have one. Among those, Orleans' default strategy decides.</summary>
+/// <summary>Places grains that need a mesh node on silos that have one: a <see cref="NodeGrain"/> on the silo that reports on its member, others by Orleans' default strategy.</summary>
 internal sealed class NodeSiloPlacement : PlacementStrategy
 {
     /// <summary>Orleans' grain with the subscriptions of a stream. Its storage exists only on silos with a node.</summary>
@@ -36,9 +37,21 @@ internal sealed class NodeSiloPlacement : PlacementStrategy
     {
         public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
         {
+            if (ReporterOf(target) is { } reporter && context.GetCompatibleSilos(target).Contains(reporter))
+            {
+                return Task.FromResult(reporter);
+            }
+
             var usual = services.GetRequiredService<PlacementStrategy>();
             return services.GetRequiredService<PlacementDirectorResolver>().GetPlacementDirector(usual)
                 .OnAddActivation(usual, target, NeedsNode(target) ? new NodeSilos(context, services.GetRequiredService<ClusterView>()) : context);
+        }
+
+        private SiloAddress? ReporterOf(in PlacementTarget target)
+        {
+            var key = target.GrainIdentity.Key.ToString();
+            var isMember = target.GrainIdentity.Type != _rendezvous && NeedsNode(target) && NodeId.IsValid(key);
+            return isMember ? services.GetRequiredService<NodeLocator>().Reporters()(new NodeId(key!)).Silo : null;
         }
 
         /// <summary>Whether the grain needs a node. Not when the caller names the silo, as <see cref="NodeQuestion"/> does to find out whether that silo has one.</summary>

@@ -7,9 +7,9 @@ using Orleans.Streams;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>The adapter of durable streams: publishes, and creates the parts with which Orleans reads.</summary>
-internal sealed class DurableAdapter(string name, DurableStreamOptions options, DurableStreamMetrics metrics, ILoggerFactory loggers) : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache
+internal sealed class DurableAdapter(string name, DurableStreamOptions options, DurableStreamMetrics metrics, SilentClients silentClients, ILoggerFactory loggers) : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache
 {
-    private static readonly TimeSpan _lookPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _lookTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _lookPause = TimeSpan.FromMilliseconds(5);
 
     private readonly HashRingBasedStreamQueueMapper _mapper = new(new HashRingStreamQueueMapperOptions { TotalQueueCount = options.Queues }, name);
@@ -33,7 +33,7 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
     public IStreamQueueMapper GetStreamQueueMapper() => _mapper;
 
     public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) => Task.FromResult<IStreamFailureHandler>(
-        new DurableFailureHandler(() => _caches.GetValueOrDefault(queueId), options, metrics, loggers.CreateLogger<DurableFailureHandler>()));
+        new DurableFailureHandler(() => _caches.GetValueOrDefault(queueId), silentClients, options, metrics, loggers.CreateLogger<DurableFailureHandler>()));
 
     public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => new DurableReceiver(_caches[queueId], _watch, _mapper, queueId, loggers.CreateLogger<DurableReceiver>());
 
@@ -42,19 +42,8 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
     /// <exception cref="ArgumentException">The stream is not durable, an event is not a <see cref="DurableEntry"/>, there is a token, or a name is too long.</exception>
     public Task QueueMessageBatchAsync<T>(StreamId streamId, IEnumerable<T> events, StreamSequenceToken? token, Dictionary<string, object>? requestContext)
     {
-        ArgumentNullException.ThrowIfNull(events);
-        if (token is not null || streamId.GetNamespace() != ChirpsStreams.DurableNamespace)
-        {
-            throw new ArgumentException($"Events can be published only to streams of namespace {ChirpsStreams.DurableNamespace}, and without a token.", nameof(token));
-        }
-
-        var entries = new List<DurableEntry>();
-        foreach (var item in events)
-        {
-            entries.Add(item as DurableEntry ?? throw new ArgumentException($"A durable stream takes {nameof(DurableEntry)}, not {typeof(T)}.", nameof(events)));
-        }
-
-        return entries.Count == 0 ? Task.CompletedTask : WriteAsync(streamId.GetKeyAsString()!, entries);
+        var entries = DurableEvents.ToEntries(streamId, events, token);
+        return entries.Length == 0 ? Task.CompletedTask : WriteAsync(streamId.GetKeyAsString()!, entries);
     }
 
     /// <summary>Stops delivering, because the silo stops and deliveries would fail for that reason.</summary>
@@ -66,7 +55,7 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
         }
     }
 
-    private async Task WriteAsync(string channel, List<DurableEntry> entries)
+    private async Task WriteAsync(string channel, DurableEntry[] entries)
     {
         await LookedAsync(channel);
         await _writer.WriteAsync(channel, entries);
@@ -91,7 +80,7 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
         var since = Environment.TickCount64;
         while (options.Server.Client is { } client
             && _caches.Values.Any(cache => !cache.HasLooked(client))
-            && Environment.TickCount64 - since < _lookPatience.TotalMilliseconds)
+            && Environment.TickCount64 - since < _lookTimeout.TotalMilliseconds)
         {
             await Task.Delay(_lookPause);
         }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Chirps.Grains.Delivery;
 using Orleans.Streams;
 
@@ -12,6 +13,7 @@ namespace Chirps.Grains.DurableStream;
 internal sealed class DurableCall : StreamCall
 {
     private readonly DurableMessage[] _messages;
+    private long _attemptStart;
 
     /// <param name="stream">The stream.</param>
     /// <param name="messages">Messages that a cursor has taken.</param>
@@ -29,11 +31,33 @@ internal sealed class DurableCall : StreamCall
 
     public override StreamSequenceToken SequenceToken => Token;
 
+    /// <summary>The duration of the last attempt, once Orleans has given up the call.</summary>
+    public TimeSpan FailedAfter { get; private set; }
+
+    /// <summary>Why the last attempt failed, once Orleans has given up the call. A handler that was still running then may change <see cref="StreamCall.Outcome"/> later.</summary>
+    public DeadLetterReason Reason { get; private set; }
+
+    /// <summary>Whether the message is delivered again although Orleans has given up the call.</summary>
+    public bool IsRepeated { get; set; }
+
+    public override bool ImportRequestContext()
+    {
+        _attemptStart = Stopwatch.GetTimestamp();
+        return base.ImportRequestContext();
+    }
+
+    /// <summary>Records that Orleans has given up the call, and keeps only the message at which it failed.</summary>
+    public void Fail()
+    {
+        (Reason, FailedAfter) = (Outcome, Stopwatch.GetElapsedTime(_attemptStart));
+        Isolate();
+    }
+
     /// <summary>Returns the first unfinished message, in the form for another process.</summary>
     public DurableBatch ToBatch()
     {
         Isolate();
-        return new DurableBatch(StreamId, _messages[First]);
+        return new DurableBatch(StreamId, _messages[First].Entry, _messages[First].At);
     }
 
     protected override Tuple<T, StreamSequenceToken>? EventAt<T>(int index)

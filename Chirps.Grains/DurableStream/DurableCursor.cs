@@ -79,7 +79,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     {
         if (_current is { } call)
         {
-            call.Isolate();
+            call.Fail();
             cache.Failed(call);
         }
     }
@@ -94,11 +94,12 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         }
     }
 
-    /// <summary>Completes the last call: its messages were delivered or given up.</summary>
+    /// <summary>Completes the last call: its messages were delivered or given up, unless it is repeated.</summary>
     private void FinishCurrent()
     {
-        if (_current is not { } delivered)
+        if (_current is not { IsRepeated: false } delivered)
         {
+            _current = null;
             return;
         }
 

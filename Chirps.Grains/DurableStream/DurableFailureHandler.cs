@@ -7,7 +7,7 @@ using Orleans.Streams;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>Copies a message that could not be delivered to one subscription into the dead letters, and lets the subscription continue. Other subscriptions get the message.</summary>
-internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, DurableStreamOptions options, DurableStreamMetrics metrics, ILogger log) : IStreamFailureHandler
+internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, SilentClients silentClients, DurableStreamOptions options, DurableStreamMetrics metrics, ILogger log) : IStreamFailureHandler
 {
     private static readonly IggyConsumer _reader = IggyConsumer.Of("chirps.dead-letters");
 
@@ -21,8 +21,20 @@ internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, D
             return;
         }
 
+        if (present.TakeFailed(token) is not { } call)
+        {
+            // The subscription has ended during the attempts. Its progress stays before the message.
+            return;
+        }
+
+        if (await silentClients.ExplainsAsync(call, subscriptionId))
+        {
+            call.IsRepeated = true;
+            return;
+        }
+
         var channel = streamIdentity.GetKeyAsString()!;
-        var reason = present.ReasonOf(token);
+        var reason = call.Reason;
         if (channel.EndsWith(ChirpsStreams.DeadLetterSuffix, StringComparison.Ordinal))
         {
             // It is a dead letter already.

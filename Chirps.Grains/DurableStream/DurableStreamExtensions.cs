@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Orleans.Runtime.Providers;
+using Orleans.Streams;
 
 namespace Chirps.Grains.DurableStream;
 
@@ -29,14 +30,22 @@ public static class DurableStreamExtensions
         });
     }
 
-    /// <summary>Adds provider <see cref="ChirpsStreams.DurableProvider"/> to a client, which publishes directly to the server and reads through the silo.</summary>
+    /// <summary>Adds provider <see cref="ChirpsStreams.DurableProvider"/> to a client, which publishes directly to the server and reads through the silo. <c>AddChirpsStreams</c> alone publishes through the silo, and needs no options.</summary>
     /// <param name="client">The client.</param>
     /// <param name="options">Creates the options when the provider starts.</param>
     public static IClientBuilder AddChirpsDurableStreams(this IClientBuilder client, Func<IServiceProvider, DurableStreamOptions> options)
     {
         ArgumentNullException.ThrowIfNull(client);
         Register(client.Services, options);
-        return client.AddPersistentStreams(ChirpsStreams.DurableProvider, Create, static _ => { });
+        UnreadBatchFilter.AddTo(client.Services);
+        if (!client.HasDurableProvider())
+        {
+            return client.AddPersistentStreams(ChirpsStreams.DurableProvider, Create, static _ => { });
+        }
+
+        // AddChirpsStreams has added the provider. The last registration of its adapter wins.
+        client.Services.AddKeyedSingleton<IQueueAdapterFactory>(ChirpsStreams.DurableProvider, static (services, name) => Create(services, (string)name!));
+        return client;
     }
 
     private static void Register(IServiceCollection services, Func<IServiceProvider, DurableStreamOptions> options)
@@ -54,5 +63,5 @@ public static class DurableStreamExtensions
     }
 
     private static DurableAdapter Create(IServiceProvider services, string name) => new(
-        name, services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>(), services.GetService<RepeatedWarnings>() ?? services.GetRequiredService<ILoggerFactory>());
+        name, services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>(), new SilentClients(services, name), services.GetService<RepeatedWarnings>() ?? services.GetRequiredService<ILoggerFactory>());
 }

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Chirps.Node;
+using Chirps.Grains.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.GrainReferences;
 using Orleans.Metadata;
@@ -37,32 +37,35 @@ internal sealed class LocalMeshGrain(IServiceProvider services) : IGrainReferenc
 
     private sealed class Activator(GrainReferenceShared shared) : IGrainReferenceActivator
     {
-        private readonly Lazy<MeshGrain> _grain = new(() => new MeshGrain(shared.ServiceProvider.GetRequiredService<IMeshNode>(), none: null));
+        // Lazy, because references can be created before the node starts.
+        private readonly Lazy<IMeshOperations> _local = new(shared.ServiceProvider.GetRequiredService<LocalNode>);
 
-        public GrainReference CreateReference(GrainId grainId) => new Reference(shared, grainId.Key, _grain);
+        public GrainReference CreateReference(GrainId grainId) => new Reference(shared, grainId.Key, NodeKey.HasPrefix(grainId.Key) ? Addressed(grainId.Key) : _local);
+
+        private Lazy<IMeshOperations> Addressed(IdSpan key) => new(() => new AddressedNode(key, shared.ServiceProvider.GetRequiredService<NodeLocator>()));
     }
 
     /// <summary>Private, because Orleans' code generator treats every visible class with a grain interface as a grain class.</summary>
-    private sealed class Reference(GrainReferenceShared shared, IdSpan key, Lazy<MeshGrain> grain) : GrainReference(shared, key), IMeshGrain
+    private sealed class Reference(GrainReferenceShared shared, IdSpan key, Lazy<IMeshOperations> node) : GrainReference(shared, key), IMeshGrain
     {
-        public Task<MemberInfo> Self() => grain.Value.Self();
+        public Task<MemberInfo> Self() => node.Value.Self();
 
-        public Task<IReadOnlyList<MemberInfo>> Members() => grain.Value.Members();
+        public Task<IReadOnlyList<MemberInfo>> Members() => node.Value.Members();
 
         public Task<SendReceipt> SendTo(NodeId target, ReadOnlyMemory<byte> payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
-            => grain.Value.SendTo(target, payload, profile, topic, options, cancellationToken);
+            => node.Value.SendTo(target, payload, profile, topic, options, cancellationToken);
 
         public Task<BroadcastReceipt> Broadcast(ReadOnlyMemory<byte> payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
-            => grain.Value.Broadcast(payload, profile, topic, options, cancellationToken);
+            => node.Value.Broadcast(payload, profile, topic, options, cancellationToken);
 
-        public Task Join(IReadOnlyList<string> seeds, CancellationToken cancellationToken) => grain.Value.Join(seeds, cancellationToken);
+        public Task Join(IReadOnlyList<string> seeds, CancellationToken cancellationToken) => node.Value.Join(seeds, cancellationToken);
 
-        public Task Leave(CancellationToken cancellationToken) => grain.Value.Leave(cancellationToken);
+        public Task Leave(CancellationToken cancellationToken) => node.Value.Leave(cancellationToken);
 
-        public Task<StateOutcome> SetState(string key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive) => grain.Value.SetState(key, value, timeToLive);
+        public Task<StateOutcome> SetState(string key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive) => node.Value.SetState(key, value, timeToLive);
 
-        public Task<StateOutcome> DeleteState(string key) => grain.Value.DeleteState(key);
+        public Task<StateOutcome> DeleteState(string key) => node.Value.DeleteState(key);
 
-        public Task<MeshStatus> Status() => grain.Value.Status();
+        public Task<MeshStatus> Status() => node.Value.Status();
     }
 }

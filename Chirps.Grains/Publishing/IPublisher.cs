@@ -1,6 +1,6 @@
 namespace Chirps.Grains;
 
-/// <summary>Publishes events of the node to Orleans streams.</summary>
+/// <summary>Publishes events of the node to Orleans, as streams or as grains.</summary>
 internal interface IPublisher
 {
     /// <summary>Runs until <paramref name="stopping"/> is canceled, or until the node ends its queue.</summary>

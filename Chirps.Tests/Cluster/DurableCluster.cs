@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Chirps.Engine.Membership;
+using Chirps.Grains;
 using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Embedded;
@@ -18,14 +19,17 @@ internal sealed class DurableCluster : IAsyncDisposable
     public const string Channel = "orders";
 
     private const string ServerKey = "ChirpsTest:Server";
+    private const string TriesKey = "ChirpsTest:TriesMax";
     private static readonly ConcurrentDictionary<string, SwitchedServer> _servers = new();
 
     private readonly string _id = Guid.NewGuid().ToString();
     private readonly int _partitions;
+    private readonly int _triesMax;
     private TestCluster _cluster = null!;
 
-    private DurableCluster(ServerKit kit, int partitions)
+    private DurableCluster(ServerKit kit, int partitions, int triesMax)
     {
+        _triesMax = triesMax;
         Kit = kit;
         _partitions = partitions;
         _servers[_id] = Server;
@@ -39,9 +43,9 @@ internal sealed class DurableCluster : IAsyncDisposable
 
     public DurableStreamMetrics Metrics => Silo.GetRequiredService<DurableStreamMetrics>();
 
-    public static async Task<DurableCluster> StartAsync(int partitions = 1, bool isServerKnown = true, Func<EmbeddedIggyOptions, EmbeddedIggyOptions>? server = null)
+    public static async Task<DurableCluster> StartAsync(int partitions = 1, bool isServerKnown = true, Func<EmbeddedIggyOptions, EmbeddedIggyOptions>? server = null, int triesMax = 3)
     {
-        var cluster = new DurableCluster(await ServerKit.StartAsync(server), partitions);
+        var cluster = new DurableCluster(await ServerKit.StartAsync(server), partitions, triesMax);
         if (isServerKnown)
         {
             cluster.FindServer();
@@ -56,7 +60,7 @@ internal sealed class DurableCluster : IAsyncDisposable
     public async Task StartSiloAsync()
     {
         var builder = new TestClusterBuilder(1);
-        builder.ConfigureHostConfiguration(configuration => configuration.AddInMemoryCollection(new Dictionary<string, string?> { [ServerKey] = _id }));
+        builder.ConfigureHostConfiguration(configuration => configuration.AddInMemoryCollection(new Dictionary<string, string?> { [ServerKey] = _id, [TriesKey] = $"{_triesMax}" }));
         builder.AddSiloBuilderConfigurator<SiloSide>();
         builder.AddClientBuilderConfigurator<ClientSide>();
         _cluster = builder.Build();
@@ -109,7 +113,7 @@ internal sealed class DurableCluster : IAsyncDisposable
     {
         Server = _servers[configuration[ServerKey]!],
         Node = static () => MemberId.Parse("a"),
-        TriesMax = 3,
+        TriesMax = configuration.GetValue<int>(TriesKey),
     };
 
     private sealed class SiloSide : ISiloConfigurator
@@ -127,7 +131,7 @@ internal sealed class DurableCluster : IAsyncDisposable
         public void Configure(IConfiguration configuration, IClientBuilder clientBuilder)
         {
             var options = Options(configuration);
-            clientBuilder.AddChirpsDurableStreams(_ => options);
+            clientBuilder.AddChirpsStreams().AddChirpsDurableStreams(_ => options);
         }
     }
 }

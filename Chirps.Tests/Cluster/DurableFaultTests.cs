@@ -1,6 +1,10 @@
 using Chirps.Iggy.Channels;
 using Chirps.Tests.Iggy.Embedded;
+using Chirps.Tests.Node;
 using Chirps.Tests.Quic;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Streams;
 
 namespace Chirps.Tests.Cluster;
@@ -56,6 +60,40 @@ public sealed class DurableFaultTests
         var dead = await cluster.SubscribeAsync(DurableToken.Beginning, channel: DurableCluster.Channel + ChirpsStreams.DeadLetterSuffix);
         await dead.Until(1);
         Assert.Equal([300], dead.Numbers);
+    }
+
+    [Fact]
+    public async Task A_message_is_not_given_up_while_deliveries_to_a_client_time_out()
+    {
+        await using var cluster = await DurableCluster.StartAsync();
+        var attempts = 0;
+        var client = await cluster.SubscribeAsync(DurableToken.Resume("shop"), poison: _ => ++attempts <= 10);
+
+        // Orleans has read this option at its start. From now on, only Chirps uses it, and counts every failed delivery as a timeout.
+        cluster.Silo.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ResponseTimeout = TimeSpan.FromTicks(1);
+        await cluster.PublishAsync(0, 2);
+        await client.Until(2);
+
+        Assert.Equal([0, 1], client.Numbers);
+        Assert.Equal(0, cluster.Metrics.DeadLetters);
+    }
+
+    [Fact]
+    public async Task A_reader_in_a_client_misses_nothing_when_it_unsubscribes_during_deliveries()
+    {
+        await using var cluster = await DurableCluster.StartAsync(triesMax: int.MaxValue);
+        var unsubscribed = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
+        DurableObserver first = null!;
+        first = await cluster.SubscribeAsync(DurableToken.Resume("shop"), poison: number => number == 5 && !unsubscribed.TrySetResult(first.Handle!.UnsubscribeAsync()));
+        await cluster.PublishAsync(0, 100);
+        await await unsubscribed.Task.WaitAsync(MeshFixture.Patience);
+        await cluster.StopSiloAsync(); // stores the progress
+        await cluster.StartSiloAsync();
+
+        var second = await cluster.SubscribeAsync(DurableToken.Resume("shop"));
+        await second.Until(static numbers => numbers.Contains(99));
+
+        Assert.Equal(Enumerable.Range(0, 100), first.Numbers.Union(second.Numbers));
     }
 
     [Fact]

@@ -20,7 +20,7 @@ internal sealed class SiloCluster : IAsyncDisposable
     private Action<ISiloBuilder>? _nextBare;
     private string _seed = "";
 
-    private SiloCluster(int silos, Action<ISiloBuilder>? before, Action<ISiloBuilder>? after)
+    private SiloCluster(int silos, Action<ISiloBuilder>? before, Action<ISiloBuilder>? after, Action<MeshOptions>? configure)
     {
         var builder = new InProcessTestClusterBuilder((short)silos);
         _after = after;
@@ -33,7 +33,9 @@ internal sealed class SiloCluster : IAsyncDisposable
             }
 
             before?.Invoke(orleans);
-            orleans.AddChirps(_mesh.Options(silo.SiloName.ToLowerInvariant().Replace('_', '-'), _seed));
+            var options = _mesh.Options(silo.SiloName.ToLowerInvariant().Replace('_', '-'), _seed);
+            configure?.Invoke(options);
+            orleans.AddChirps(options);
             _after?.Invoke(orleans);
         });
         builder.ConfigureClient(static client => client.AddChirpsStreams());
@@ -48,19 +50,33 @@ internal sealed class SiloCluster : IAsyncDisposable
 
     public IClusterClient Client => _cluster.Client;
 
-    public static async Task<SiloCluster> StartAsync(int silos = 3, Action<ISiloBuilder>? before = null, Action<ISiloBuilder>? after = null)
+    /// <param name="silos">The number of silos.</param>
+    /// <param name="before">Configures each silo before <c>AddChirps</c>.</param>
+    /// <param name="after">Configures each silo after it.</param>
+    /// <param name="options">Changes the options of all nodes.</param>
+    /// <param name="storing">The durable backend of the outside node, which hosts the server of the mesh if it has one.</param>
+    public static async Task<SiloCluster> StartAsync(int silos = 3, Action<ISiloBuilder>? before = null, Action<ISiloBuilder>? after = null, Action<MeshOptions>? options = null, IBackendFactory? storing = null)
     {
-        var cluster = new SiloCluster(silos, before, after);
-        cluster.Outside = await cluster._mesh.StartAsync(cluster._mesh.Options("outside"));
+        var cluster = new SiloCluster(silos, before, after, options);
+        var outside = cluster._mesh.Options("outside");
+        options?.Invoke(outside);
+        cluster.Outside = await cluster._mesh.StartAsync(outside, storing);
         cluster._seed = cluster.Outside.Membership.Self.Address.ToString();
         await cluster._cluster.DeployAsync();
         await cluster.AgreeAsync();
         return cluster;
     }
 
+    /// <summary>Keeps slow nodes from being declared dead, which would change the observer. For tests in which no node crashes.</summary>
+    public static void WithoutDeaths(MeshOptions options) => options.Swim.SuspicionMin = TimeSpan.FromMinutes(1);
+
     public static MeshNode Node(InProcessSiloHandle silo) => silo.ServiceProvider.GetRequiredService<MeshNode>();
 
     public static ClusterView View(InProcessSiloHandle silo) => silo.ServiceProvider.GetRequiredService<ClusterView>();
+
+    public static NodeId IdOf(InProcessSiloHandle silo) => View(silo).Self.Node;
+
+    public static IGrainFactory Grains(InProcessSiloHandle silo) => silo.ServiceProvider.GetRequiredService<IGrainFactory>();
 
     public async Task<InProcessSiloHandle> AddAsync()
     {

@@ -10,7 +10,7 @@ namespace Chirps.Grains.DurableStream;
 [GenerateSerializer, Immutable, Alias("Chirps.DurableBatch")]
 internal sealed class DurableBatch : IBatchContainer
 {
-    public DurableBatch(StreamId stream, DurableMessage message) => (StreamId, Token, Entry, At) = (stream, message.At.Behind(), message.Entry, message.At);
+    public DurableBatch(StreamId stream, DurableEntry entry, DurableToken at) => (StreamId, Token, Entry, At) = (stream, at.Behind(), entry, at);
 
     private DurableBatch(StreamId stream, DurableToken news) => (StreamId, Token, At) = (stream, news, news);
 
@@ -28,11 +28,19 @@ internal sealed class DurableBatch : IBatchContainer
     [Id(3)]
     public DurableToken At { get; private set; }
 
+    /// <summary>Whether a subscriber has taken the message from this copy of the batch.</summary>
+    [field: NonSerialized]
+    public bool WasRead { get; private set; }
+
     public StreamSequenceToken SequenceToken => Token;
 
     public static DurableBatch News(StreamId stream, DurableToken token) => new(stream, token);
 
-    public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>() => Entry is T entry ? [Tuple.Create<T, StreamSequenceToken>(entry, At)] : [];
+    public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
+    {
+        WasRead = true;
+        return Entry is T entry ? [Tuple.Create<T, StreamSequenceToken>(entry, At)] : [];
+    }
 
     public bool ImportRequestContext() => false;
 }

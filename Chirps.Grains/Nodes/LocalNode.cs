@@ -1,0 +1,47 @@
+using Chirps.Node;
+
+namespace Chirps.Grains.Nodes;
+
+/// <summary>Translates the calls of grains for the mesh node of this silo. Any thread.</summary>
+internal sealed class LocalNode(IMeshNode node) : IMeshOperations, IMemberQueries
+{
+    public Task<MemberInfo> Self()
+    {
+        var view = node.Membership;
+        return Task.FromResult(view.Self.ToInfo(view.Since(view.Self)));
+    }
+
+    public Task<IReadOnlyList<MemberInfo>> Members() => Task.FromResult(node.Membership.ToInfos());
+
+    public Task<SendReceipt> SendTo(NodeId target, ReadOnlyMemory<byte> payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
+        => ReceiptTask.Send(node, target, new EncodedValue(payload), profile, topic, options, cancellationToken);
+
+    public async Task<BroadcastReceipt> Broadcast(ReadOnlyMemory<byte> payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
+        => (await node.BroadcastAsync(payload, profile.ToProfile(), topic, options.ToSettings(), cancellationToken)).ToReceipt();
+
+    public async Task Join(IReadOnlyList<string> seeds, CancellationToken cancellationToken) => await node.JoinAsync(seeds, cancellationToken);
+
+    public async Task Leave(CancellationToken cancellationToken) => await node.LeaveAsync(cancellationToken);
+
+    public async Task<StateOutcome> SetState(string key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive)
+        => (await node.SetStateAsync(key, value, timeToLive)).ToOutcome();
+
+    public async Task<StateOutcome> DeleteState(string key) => (await node.DeleteStateAsync(key)).ToOutcome();
+
+    public Task<MeshStatus> Status() => Task.FromResult(node.Report().ToStatus(node.Membership));
+
+    public Task<MemberInfo?> Info(NodeId member)
+    {
+        var view = node.Membership;
+        return Task.FromResult(view.TryGet(member.ToMemberId(), out var found) ? found.ToInfo(view.Since(found)) : null);
+    }
+
+    public Task<IReadOnlyList<MembershipEvent>> History(NodeId member)
+        => Task.FromResult<IReadOnlyList<MembershipEvent>>(node.History(member.ToMemberId()).Select(static record => record.ToEvent()).ToArray());
+
+    public async Task<MemberEvidence?> Evidence(NodeId member) => (await node.EvidenceAsync(member.ToMemberId()))?.ToEvidence();
+
+    public Task<LinkStatistics?> Link(NodeId member) => Task.FromResult(node.Link(member.ToMemberId())?.ToStatistics());
+
+    public Task<IReadOnlyList<StateItem>> State(NodeId member) => Task.FromResult(node.StateOf(member.ToMemberId()));
+}
