@@ -10,7 +10,9 @@ internal static class MappedAccess
     private static readonly string[] _loopback = ["localhost", "127.0.0.1", "[::1]"];
 
     /// <summary>Returns why a request is rejected; <see langword="null"/> if it is allowed.</summary>
-    public static string? Problem(HttpContext context)
+    /// <param name="context">The request.</param>
+    /// <param name="mapping">The call that maps the endpoints, for the hint in the reason.</param>
+    public static string? Problem(HttpContext context, string mapping = "MapChirps()")
     {
         if (CrossSite.Problem(context.Request, isApi: true) is { } foreign && !IsPageOpened(context.Request))
         {
@@ -24,7 +26,7 @@ internal static class MappedAccess
             return null;
         }
 
-        return IsLocal(context) ? null : "only requests from this machine are allowed. To allow others, the program can call MapChirps().RequireAuthorization()";
+        return IsLocal(context) ? null : $"only requests from this machine are allowed. To allow others, the program can call {mapping}.RequireAuthorization()";
     }
 
     /// <summary>Whether the user has followed a link to the page. The other site cannot read the response.</summary>
