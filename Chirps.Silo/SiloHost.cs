@@ -13,6 +13,12 @@ namespace Chirps.Silo;
 /// <summary>Builds the application of a node: Orleans, the mesh node, HTTP.</summary>
 internal static class SiloHost
 {
+    /// <summary>The service id of Orleans.</summary>
+    public const string ServiceId = "chirps";
+
+    /// <summary>Returns the cluster id of Orleans for the name of a mesh.</summary>
+    public static string ClusterIdOf(string mesh) => $"chirps-{mesh}";
+
     /// <summary>Builds the application; nothing runs yet.</summary>
     /// <param name="args">Configuration from the command line: <c>--config chirps.toml</c>, <c>--Chirps:Mesh:NodeId=a</c>.</param>
     /// <exception cref="MeshConfigurationException">The configuration has unknown keys or invalid values.</exception>
@@ -42,7 +48,7 @@ internal static class SiloHost
         LazyDashboard? dashboard = null;
         builder.UseOrleans(orleans =>
         {
-            orleans.UseLocalhostClustering(silo.SiloPort, silo.GatewayPort, null, "chirps", $"chirps-{mesh.Mesh.Cluster}");
+            orleans.UseLocalhostClustering(silo.SiloPort, silo.GatewayPort, null, ServiceId, ClusterIdOf(mesh.Mesh.Cluster));
             orleans.AddChirps(mesh).UseChirpsFailover();
             // Continues the trace of a request through the grain to the member that receives the message.
             orleans.AddActivityPropagation();

@@ -34,6 +34,9 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
 
     public string Http { get; private set; } = "";
 
+    /// <summary>The port for Orleans clients; known once the process is started.</summary>
+    public int GatewayPort { get; private set; }
+
     public bool IsRunning => _process.IsRunning;
 
     /// <summary>The last list of members that the node returned.</summary>
@@ -50,6 +53,7 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
 
     private async Task StartAsync(string? seed, string address, CancellationToken cancellationToken)
     {
+        GatewayPort = FreePort.Take();
         var fields = await _process.StartAsync(Arguments(seed, address), cancellationToken);
         Mesh = fields["mesh"];
         Http = fields["http"];
@@ -201,7 +205,7 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
             ["Backends:Iggy:SendTimeout"] = "20s",
             ["Silo:HttpAddress"] = "127.0.0.1:0",
             ["Silo:SiloPort"] = $"{FreePort.Take()}",
-            ["Silo:GatewayPort"] = $"{FreePort.Take()}",
+            ["Silo:GatewayPort"] = $"{GatewayPort}",
         };
         if (!HasQuic)
         {

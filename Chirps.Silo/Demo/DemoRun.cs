@@ -51,7 +51,7 @@ internal sealed partial class DemoRun(IReadOnlyList<DemoNode> nodes, DemoDisplay
             Console.WriteLine("demo stopped");
             return 130;
         }
-        catch (Exception exception) when (exception is DemoException or TimeoutException or HttpRequestException)
+        catch (Exception exception) when (exception is DemoException or TimeoutException or HttpRequestException or OrleansException)
         {
             await display.FinishAsync();
             Console.WriteLine($"demo failed: {exception.Message} (logs: {directory})");
@@ -68,9 +68,14 @@ internal sealed partial class DemoRun(IReadOnlyList<DemoNode> nodes, DemoDisplay
         var joined = await StartAll(cancellationToken);
         var (control, ephemeral, pairs) = await SendAll(cancellationToken);
         var victim = nodes[^1];
+        await using var client = new DemoClient(Host);
+        await SendFromClient(client, victim, cancellationToken);
         var detected = await Crash(victim, cancellationToken);
+        await PrintEvents(client, victim, MemberState.Dead, cancellationToken);
         var stored = await StoreBroadcasts(victim, cancellationToken);
         var rejoined = await Restart(victim, cancellationToken);
+        await PrintEvents(client, victim, MemberState.Alive, cancellationToken);
+        await client.StopAsync(cancellationToken); // its silo is killed below
         var read = await ReadUnread(victim, cancellationToken);
         var replayed = await Replay(victim, stored, cancellationToken);
         var kept = await KillHost(victim, cancellationToken);
@@ -202,7 +207,7 @@ internal sealed partial class DemoRun(IReadOnlyList<DemoNode> nodes, DemoDisplay
     {
         foreach (var node in nodes.Where(node => node.IsRunning))
         {
-            Console.WriteLine($"{node.Name}: {node.Http}/membership  {node.Http}/metrics  {node.Http}/dashboard/  (log: {node.LogPath})");
+            Console.WriteLine($"{node.Name}: page {node.Http}/  Orleans dashboard {node.Http}/dashboard/  gateway 127.0.0.1:{node.GatewayPort}  log {node.LogPath}");
         }
 
         Console.WriteLine("The mesh keeps running. Press Ctrl-C to stop it.");

@@ -19,6 +19,8 @@ public sealed class DemoTests : IDisposable
 
         Assert.True(code == 0, demo.Printed);
         Assert.Contains("control 6000/6000 delivered", demo.Printed, StringComparison.Ordinal);
+        Assert.Contains("client: IMeshGrain.SendTo(node-3) returns Delivered", demo.Printed, StringComparison.Ordinal);
+        Assert.Contains("client: the stream reports node-3 Dead", demo.Printed, StringComparison.Ordinal);
     }
 
     [Fact]
