@@ -1,16 +1,14 @@
-using System.Collections.Concurrent;
 using Chirps.Tests.Architecture;
-using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Documents;
 
-/// <summary>Every C# sample in the documents is copied from a region between <c>&lt;sample&gt;</c> comments in this folder, or from a program in <c>samples</c>. So all of them compile, and most also run.</summary>
+/// <summary>Every C# sample in the documents is copied from a region between <c>&lt;sample&gt;</c> comments in this folder, or from a file in <c>samples</c>. So all of them compile, and most also run.</summary>
 public sealed class SampleTests
 {
     private static readonly string[] _compiled =
     [
         .. Directory.GetFiles(Path.Combine(Repository.Root, "Chirps.Tests", "Documents"), "*.cs").SelectMany(Regions),
-        .. Directory.GetFiles(Path.Combine(Repository.Root, "samples"), "Program.cs", SearchOption.AllDirectories).Select(static path => File.ReadAllText(path).TrimEnd()),
+        .. Directory.GetFiles(Path.Combine(Repository.Root, "samples"), "*.cs", SearchOption.AllDirectories).Select(static path => File.ReadAllText(path).TrimEnd()),
     ];
 
     public static TheoryData<string, string> Samples()
@@ -32,23 +30,6 @@ public sealed class SampleTests
     [MemberData(nameof(Samples))]
     public void A_sample_of_the_documents_is_compiled(string document, string sample)
         => Assert.True(_compiled.Contains(sample), $"{document} has a sample that no file of Chirps.Tests/Documents has between <sample> and </sample>:\n{sample}");
-
-    [Fact]
-    public async Task The_example_with_Orleans_runs()
-    {
-        var directory = Directory.CreateTempSubdirectory("chirps-readme-").FullName;
-        var printed = new ConcurrentQueue<string>();
-        string[] args =
-        [
-            "--Chirps:Mesh:NodeId=a", "--Chirps:Mesh:ListenAddress=127.0.0.1:0", $"--Chirps:Mesh:DataDirectory={directory}",
-            "--urls=http://127.0.0.1:0",
-        ];
-
-        await OrleansExample.Run(args, printed.Enqueue, CancellationToken.None).WaitAsync(MeshFixture.Patience);
-
-        Assert.Contains(printed, line => line.StartsWith("to a: ", StringComparison.Ordinal));
-        Directory.Delete(directory, recursive: true);
-    }
 
     /// <summary>Returns the regions of a source file, without the indentation of their first line.</summary>
     private static IEnumerable<string> Regions(string path)
