@@ -10,16 +10,16 @@ public sealed class SmokeFactAttribute : FactAttribute
     private static readonly string[] _processors = ["x64", "arm64"];
 
     /// <param name="processor"><c>x64</c> or <c>arm64</c>.</param>
-    /// <param name="runner">The emulator for another platform; none for this machine's platform.</param>
-    public SmokeFactAttribute(string processor, string? runner = null)
+    /// <param name="needs">The programs that the test needs, such as an emulator or a loader, by name or by path.</param>
+    public SmokeFactAttribute(string processor, params string[] needs)
     {
         if (!File.Exists(Path.Combine(FolderOf(processor), "smoke")))
         {
             Skip = $"The library was not built: eng/quic/build.sh {processor} {Path.GetRelativePath(Repository.Root, FolderOf(processor))}";
         }
-        else if (runner != null && !File.Exists(runner) && ExternalProgram.Find(runner) == null)
+        else if (needs.FirstOrDefault(static program => !File.Exists(program) && ExternalProgram.Find(program) == null) is { } missing)
         {
-            Skip = $"{runner} is not on this machine.";
+            Skip = $"{missing} is not on this machine.";
         }
     }
 

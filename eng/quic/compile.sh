@@ -1,8 +1,7 @@
 # Configures and compiles the sources for build.sh, which includes this file. The functions run in OpenSSL's source tree, and write to ../objects.
 
 # Without fortify, whose helpers musl lacks. Each function gets its own section, so that the linker can drop unused ones.
-flags='-std=gnu11 -w -pipe -fPIC -fvisibility=hidden -ffunction-sections -fdata-sections -U_FORTIFY_SOURCE -Wa,--noexecstack'
-[ "$processor" = arm64 ] || flags+=' -fstack-protector-strong'
+flags='-std=gnu11 -w -pipe -fPIC -fvisibility=hidden -ffunction-sections -fdata-sections -fstack-protector-strong -U_FORTIFY_SOURCE -Wa,--noexecstack'
 # ngtcp2 without its pools (NOMEMPOOL): they would add 12 KiB to the memory of an idle connection, both ends together.
 ngtcp2_options="-O3 -D_GNU_SOURCE -DHAVE_CONFIG_H -DBUILDING_NGTCP2 -DNOMEMPOOL $(echo -I../chirps -I../ngtcp2/{lib,crypto}{,/includes} -I. -Iinclude -Iproviders/{common,implementations}/include)"
 

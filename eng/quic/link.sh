@@ -31,8 +31,15 @@ link_library() {
       "${prefix}objcopy" --redefine-syms=replacements.txt objects.a &&
       $cc -shared -s -o "$library" -Wl,-soname,libchirps_quic.so,--version-script=exports.map,--gc-sections,--no-undefined,--build-id=sha1,-Map=map.txt \
         -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--whole-archive objects.a -Wl,--no-whole-archive,--as-needed -ldl -lpthread &&
-      $cc -rdynamic -o ../result/smoke ../chirps/smoke.c -I../ngtcp2/{lib,crypto}/includes -ldl
+      link_smoke
   } 2>build.log
+}
+
+# Links the test program for each loader. Without the stack protector, which on arm64 needs glibc's loader.
+link_smoke() {
+  $cc -fno-stack-protector -c ../chirps/smoke.c -I../ngtcp2/{lib,crypto}/includes &&
+    $cc -rdynamic -o ../result/smoke smoke.o -ldl &&
+    $cc -rdynamic -o ../result/smoke-musl smoke.o -ldl -Wl,--dynamic-linker="/lib/ld-musl-$machine.so.1"
 }
 
 # The imports decide where the library loads.

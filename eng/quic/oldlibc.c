@@ -16,4 +16,13 @@ int fstat(int file, struct stat *result) { return (int)syscall(SYS_newfstatat, f
 
 /* libgcc reads the processor's features through a private function of glibc, which musl lacks. */
 unsigned long __getauxval(unsigned long type) { return getauxval(type); }
+
+/* On arm64 the stack protector's guard is a variable of glibc's loader, which musl lacks, so the library has its own. It is set from the kernel's random
+   bytes before the other constructors run. Its first byte is zero, so that string functions can neither read nor write past it. */
+unsigned long __stack_chk_guard;
+
+__attribute__((constructor(101), no_stack_protector)) static void set_stack_guard(void) {
+  __builtin_memcpy(&__stack_chk_guard, (const void *)getauxval(AT_RANDOM), sizeof __stack_chk_guard);
+  __stack_chk_guard &= ~0xffUL;
+}
 #endif

@@ -171,6 +171,10 @@ static char *read_file(const char *name) {
 
 int main(int count, char **arguments) {
   CHECK(count == 4);
+  /* Started as `ld-musl-aarch64.so.1 smoke`, this program has a misaligned stack: the loader removes one argument, and glibc's entry code for arm64 does
+     not align the stack again. An emulator tolerates that, but aligned local variables then overlap others, and P-256 yields wrong points. Use smoke-musl. */
+  volatile uintptr_t frame = (uintptr_t)__builtin_frame_address(0);
+  CHECK(frame % 16 == 0);
   library = dlopen(arguments[1], RTLD_NOW | RTLD_LOCAL);
   if (!library) printf("%s\n", dlerror());
   CHECK(library);
