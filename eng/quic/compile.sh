@@ -5,7 +5,7 @@ flags='-std=gnu11 -w -pipe -fPIC -fvisibility=hidden -ffunction-sections -fdata-
 # ngtcp2 without its pools (NOMEMPOOL): they would add 12 KiB to the memory of an idle connection, both ends together.
 ngtcp2_options="-O3 -D_GNU_SOURCE -DHAVE_CONFIG_H -DBUILDING_NGTCP2 -DNOMEMPOOL $(echo -I../chirps -I../ngtcp2/{lib,crypto}{,/includes} -I. -Iinclude -Iproviders/{common,implementations}/include)"
 
-# Generates OpenSSL's headers and the table of its sources, and changes ngtcp2's BBR.
+# Generates OpenSSL's headers and the table of its sources, and applies the two changes to the sources.
 configure() {
   local switch features=() folder
   # Leaves out the switches of features that this version of OpenSSL does not have.
@@ -17,6 +17,9 @@ configure() {
       SOURCE_DATE_EPOCH=0 perl util/mkbuildinf.pl "$cc" "linux-$machine" >crypto/buildinf.h &&
       perl "$here/openssl.pl"
   } >configure.log 2>&1 || { tail -n 30 configure.log >&2; fail "OpenSSL cannot be configured."; }
+  # A ticket's age is obfuscated modulo 2^32 (RFC 8446 section 4.2.11.1). OpenSSL subtracts without the modulus, and so refuses the early data of one
+  # ticket in 1,200 after an hour.
+  perl -0pi -e 's/ossl_time_subtract\(ossl_ms2time\((ticket_agel)\),\s*ossl_ms2time\((sess->ext.tick_age_add)\)\)/ossl_ms2time((uint32_t)($1 - $2))/' ssl/statem/extensions_srvr.c
   perl "$here/bbr.pl" ../ngtcp2/lib || say "BBR is not changed in this version, so links that lose packets will be slow"
 }
 
