@@ -6,12 +6,14 @@ namespace Chirps.Tests.Deploy;
 
 /// <summary>
 /// Builds an image from its Dockerfile, line by line, without Docker. Unsupported lines are an error. A <see cref="MinimalRoot"/> replaces Debian's image,
-/// and this machine with its .NET replaces Microsoft's images.
+/// and with this machine's .NET also Microsoft's images.
 /// </summary>
 internal sealed partial class BuiltImage : IDisposable
 {
     /// <summary>Leaves out the SDK, which the runtime image does not have.</summary>
     private static readonly string[] _withoutSdk = ["--exclude=./sdk", "--exclude=./sdk-manifests", "--exclude=./packs", "--exclude=./templates", "--exclude=./metadata"];
+
+    private static readonly string _dotnet = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
 
     private readonly Dictionary<string, LayeredRoot> _stages = [];
     private readonly Dictionary<string, string> _environment = [];
@@ -75,7 +77,7 @@ internal sealed partial class BuiltImage : IDisposable
         switch (line.Keyword)
         {
             case "FROM":
-                _root = words[0].StartsWith("mcr.microsoft.com/dotnet/", StringComparison.Ordinal) ? new LayeredRoot("/")
+                _root = words[0] == "mcr.microsoft.com/dotnet/sdk:10.0" ? await CreateSdkRootAsync()
                     : words[0] == $"debian:{MinimalRoot.Release}-slim" ? await MinimalRoot.CreateAsync()
                     : throw new NotSupportedException($"There is nothing that stands in for the image {words[0]}.");
                 _stages.Add(words.Length == 3 ? words[2] : "", _root);
@@ -132,8 +134,26 @@ internal sealed partial class BuiltImage : IDisposable
         }
 
         Assert.Equal(("mcr.microsoft.com/dotnet/aspnet:10.0", "/usr/share/dotnet"), (image, source));
-        var dotnet = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
-        await _root.CopyAsync(null, dotnet, target, _withoutSdk);
+        await _root.CopyAsync(null, _dotnet, target, _withoutSdk);
+    }
+
+    /// <summary>Creates the replacement for the SDK image. Like that image, it has glibc 2.38 or newer and no compiler.</summary>
+    private static async Task<LayeredRoot> CreateSdkRootAsync()
+    {
+        // The machine's NuGet packages save the downloads, and its own authorities may be needed to reach its package source.
+        string[] borrowed = [_dotnet, Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget"), "/usr/local/share/ca-certificates"];
+        var root = await MinimalRoot.CreateAsync(MinimalRoot.Release, [.. borrowed.Where(Directory.Exists)]);
+        try
+        {
+            await root.InstallAsync("ca-certificates libstdc++6 '^libicu[0-9]+$'");
+            await root.RunAsync("ln", "-s", Path.Combine(_dotnet, "dotnet"), "/usr/bin/dotnet");
+            return root;
+        }
+        catch
+        {
+            root.Dispose();
+            throw;
+        }
     }
 
     /// <summary>Converts .dockerignore to options of tar.</summary>

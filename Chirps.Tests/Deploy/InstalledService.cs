@@ -22,7 +22,7 @@ public sealed class InstalledService : IAsyncLifetime
         var folder = steps[copying].Split(' ')[4];
 
         _files = await MinimalRoot.CreateAsync();
-        await _files.RunAsync("sh", "-ec", "apt-get update -qq; DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends systemd systemd-sysv");
+        await _files.InstallAsync("systemd systemd-sysv");
         using (var builder = new LayeredRoot("/"))
         {
             await builder.RunAsync("sh", "-ec", $"cd '{Repository.Root}'; rm -rf {folder}; {Commands(steps[..copying])}");

@@ -5,13 +5,19 @@ namespace Chirps.Tests.Deploy;
 
 /// <summary>A copy-on-write file system over another one. Programs run in it as in a container: mounts and processes end with the first process.</summary>
 /// <param name="lower">The folder below, which is not changed.</param>
-internal sealed class LayeredRoot(string lower) : IDisposable
+/// <param name="borrowed">Folders of the machine that appear at the same paths, and are not changed either.</param>
+internal sealed class LayeredRoot(string lower, params string[] borrowed) : IDisposable
 {
     /// <summary>Mounts the file system with the devices and the read-only kernel settings of a container, then executes the program.</summary>
     private const string Enter = """
         set -e
         mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/root"
         cd "$2/root"
+        echo "$4" | while read -r folder; do
+          [ -n "$folder" ] || continue
+          mkdir -p ".$folder" "$2/borrowed$folder/upper" "$2/borrowed$folder/work"
+          mount -t overlay overlay -o "lowerdir=$folder,upperdir=$2/borrowed$folder/upper,workdir=$2/borrowed$folder/work" ".$folder"
+        done
         if [ "$3" = own ]; then ip link set lo up; else cp -L --remove-destination /etc/resolv.conf etc/resolv.conf; fi
         mount -t proc proc proc
         mount --bind proc/sys proc/sys
@@ -27,7 +33,7 @@ internal sealed class LayeredRoot(string lower) : IDisposable
         touch dev/inside
         pivot_root . mnt
         umount -l /mnt
-        shift 3
+        shift 4
         exec "$@"
         """;
 
@@ -83,5 +89,5 @@ internal sealed class LayeredRoot(string lower) : IDisposable
 
     private Process StartBriefly(params string[] command) => ExternalProgram.Start("unshare", ["--mount", "--pid", "--fork", "--kill-child", .. Command("shared", command)]);
 
-    private string[] Command(string network, string[] command) => ["sh", "-c", Enter, "sh", lower, _layer, network, .. command];
+    private string[] Command(string network, string[] command) => ["sh", "-c", Enter, "sh", lower, _layer, network, string.Join('\n', borrowed), .. command];
 }
