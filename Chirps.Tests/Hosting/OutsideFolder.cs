@@ -59,6 +59,19 @@ public sealed class OutsideFolder : IAsyncLifetime, IDisposable
         return new OutsideProgram(_directory, Path.Combine(_directory, name, "out", $"{name}.dll"));
     }
 
+    /// <summary>Builds a program or a test project from source files and packages.</summary>
+    public async Task<OutsideProgram> BuildAsync(string name, string sdk, string[] files, params (string Package, string Version)[] packages)
+    {
+        var (project, build) = (Path.Combine(_directory, name), Prepare(name, sdk, "", packages));
+        Array.ForEach(files, file => File.Copy(file, Path.Combine(project, Path.GetFileName(file)), overwrite: true));
+        await RunAsync(project, build);
+        return new OutsideProgram(_directory, Path.Combine(project, "out", $"{name}.dll"));
+    }
+
+    /// <summary>Runs the tests of a project that was built.</summary>
+    /// <returns>The output.</returns>
+    public async Task<string> TestAsync(string name) => (await TryAsync(Path.Combine(_directory, name), "test", Path.Combine("out", $"{name}.dll"))).Output;
+
     /// <summary>Publishes a trimmed program.</summary>
     /// <param name="how">The MSBuild property that enables trimming, which is also the name of the program.</param>
     /// <param name="package">The package that the program uses.</param>
