@@ -192,10 +192,16 @@ public sealed class ReleasedNodeTests : IDisposable
         return JsonDocument.Parse(held.Data).RootElement.GetProperty("fence").GetInt64();
     }
 
+    /// <summary>Since 0.3, the server of durable messages starts with the first message.</summary>
+    private static async Task ReachServerAsync(SiloProcess node)
+    {
+        _ = await node.PublishAsync("first", "first", Guid.NewGuid());
+        await node.AwaitAsync("/api/channels", static reply => reply.GetProperty("server").GetProperty("connected").GetBoolean());
+    }
+
     private static async Task PublishAsync(SiloProcess node, string text)
     {
-        _ = await node.PublishAsync("first", text, Guid.NewGuid()); // starts the server
-        await node.AwaitAsync("/api/channels", static reply => reply.GetProperty("server").GetProperty("connected").GetBoolean());
+        await ReachServerAsync(node);
         Assert.Equal("Persisted", await node.PublishAsync("orders", text, Guid.NewGuid()));
     }
 
@@ -215,7 +221,7 @@ public sealed class ReleasedNodeTests : IDisposable
     {
         await AwaitMemberAsync(from, receiver, member => State(member) == "Alive");
         await AwaitMemberAsync(to, sender, member => State(member) == "Alive");
-        await from.AwaitAsync("/api/channels", reply => reply.GetProperty("server").GetProperty("connected").GetBoolean());
+        await ReachServerAsync(from);
         var topic = $"{sender}-{receiver}";
         await using var stream = await to.FollowAsync($"/api/subscribe?topic={topic}");
         using var patience = new CancellationTokenSource(5 * MeshFixture.Patience);
