@@ -1,6 +1,8 @@
 using System.Text;
+using Chirps.Consensus.Leases;
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
+using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
 using Chirps.Consensus.Voting;
 using Chirps.Node;
@@ -37,6 +39,26 @@ public sealed class LeaseTests : IAsyncLifetime
         Assert.True(second.Fence > first.Fence);
         Assert.False(first.IsHeld);
         Assert.True(first.Lost.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task Work_that_returns_because_its_lease_has_expired_runs_again()
+    {
+        var services = (await _mesh.StartAsync("a")).Services;
+        var client = services.GetRequiredService<ConsensusClient>();
+        var pausedTicks = 0L;
+        await using var holder = new SessionHolder(client, () => SteadyClock.Now() + TimeSpan.FromTicks(Volatile.Read(ref pausedTicks)));
+        var leases = new LeaseService(client, holder, services.GetRequiredService<IMesh>());
+        var fences = new List<long>();
+
+        await leases.LeadAsync("reports", (lease, _) =>
+        {
+            fences.Add(lease.Fence);
+            Volatile.Write(ref pausedTicks, TimeSpan.TicksPerHour); // pauses the process in the first run only
+            return Task.CompletedTask;
+        }, CancellationToken.None).WaitAsync(MeshFixture.Patience);
+
+        Assert.True(fences[^1] > fences[0], $"the work ran with the fences {string.Join(", ", fences)}");
     }
 
     [Fact]

@@ -54,7 +54,8 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
                 // The lease was lost: wait in line again.
             }
 
-            if (!lease.Lost.IsCancellationRequested || cancellationToken.IsCancellationRequested)
+            // After a pause of the process, IsHeld is false before Lost is canceled. Work that has returned because of it is not finished.
+            if (lease.IsHeld || cancellationToken.IsCancellationRequested)
             {
                 return;
             }
