@@ -73,6 +73,14 @@ internal sealed class DurableCluster : IAsyncDisposable
         await _cluster.DisposeAsync();
     }
 
+    /// <summary>Restarts the silo. It stops before the client, because it would wait 30 s for a delivery to a stopped client.</summary>
+    public async Task RestartSiloAsync()
+    {
+        await _cluster.StopSiloAsync(_cluster.Primary!);
+        await StopSiloAsync();
+        await StartSiloAsync();
+    }
+
     /// <summary>Ends the silo without closing its connection to the server, as in a crash.</summary>
     public async Task CrashSiloAsync()
     {

@@ -87,8 +87,7 @@ public sealed class DurableFaultTests
         first = await cluster.SubscribeAsync(DurableToken.Resume("shop"), poison: number => number == 5 && !unsubscribed.TrySetResult(first.Handle!.UnsubscribeAsync()));
         await cluster.PublishAsync(0, 100);
         await await unsubscribed.Task.WaitAsync(MeshFixture.Patience);
-        await cluster.StopSiloAsync(); // stores the progress
-        await cluster.StartSiloAsync();
+        await cluster.RestartSiloAsync(); // stores the progress
 
         var second = await cluster.SubscribeAsync(DurableToken.Resume("shop"));
         await second.Until(static numbers => numbers.Contains(99));
