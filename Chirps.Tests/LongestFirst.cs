@@ -1,7 +1,6 @@
+using Chirps.Tests.Cluster;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Network;
-using Chirps.Tests.Page;
-using Chirps.Tests.Raft;
 using Chirps.Tests.Released;
 using Xunit.Abstractions;
 
@@ -12,7 +11,7 @@ namespace Chirps.Tests;
 /// <summary>Runs the slowest test classes first. At the end of a run, they would keep only one core busy.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer
 {
-    private static readonly string[] _longest = [BrowserTests.Name, PackedTests.Name, nameof(HealingTests), nameof(ReleasedNodeTests), nameof(RaftSimulationTests)];
+    private static readonly string[] _longest = [PackedTests.Name, nameof(ReleasedNodeTests), nameof(HealingTests), nameof(SiloFailoverTests), nameof(DurableFaultTests)];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections)
         => testCollections.OrderByDescending(static collection => Array.Exists(_longest, name => collection.DisplayName.EndsWith(name, StringComparison.Ordinal)));

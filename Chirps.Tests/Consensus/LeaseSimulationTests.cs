@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 
 namespace Chirps.Tests.Consensus;
 
+[Trait("Group", "simulations")]
 public sealed class LeaseSimulationTests(ITestOutputHelper output)
 {
     [Fact]

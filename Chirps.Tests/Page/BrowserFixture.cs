@@ -63,6 +63,7 @@ public sealed class BrowserFixture : IAsyncLifetime
 
 /// <summary>The tests that share the browser. They run one at a time.</summary>
 [CollectionDefinition(Name)]
+[Trait("Group", "browser")]
 public sealed class BrowserTests : ICollectionFixture<BrowserFixture>
 {
     public const string Name = "Browser";

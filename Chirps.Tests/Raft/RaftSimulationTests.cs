@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 
 namespace Chirps.Tests.Raft;
 
+[Trait("Group", "simulations")]
 public sealed class RaftSimulationTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan _faulty = TimeSpan.FromSeconds(6);

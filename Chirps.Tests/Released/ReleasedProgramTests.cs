@@ -8,6 +8,7 @@ namespace Chirps.Tests.Released;
 /// Runs the programs in <c>released</c>, which were compiled against a released version, with today's libraries, as if a user had replaced only the libraries.
 /// The build of the solution checks that their sources still compile.
 /// </summary>
+[Trait("Group", "releases")]
 public sealed class ReleasedProgramTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-released-").FullName;

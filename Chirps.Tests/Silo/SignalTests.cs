@@ -9,6 +9,7 @@ namespace Chirps.Tests.Silo;
 
 /// <summary>How the process ends after a signal.</summary>
 [NeedsLinux]
+[Trait("Group", "faults")]
 public sealed class SignalTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-signal-").FullName;

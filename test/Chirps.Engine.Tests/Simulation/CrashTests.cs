@@ -13,7 +13,7 @@ public sealed class CrashTests(ITestOutputHelper output)
     public void Ten_nodes_declare_a_crash_everywhere_within_three_seconds() => Measure(10, 100, 2, TimeSpan.FromSeconds(3));
 
     [Fact]
-    [Trait("Group", "scale")]
+    [Trait("Group", "simulations")]
     public void A_hundred_nodes_declare_a_crash_everywhere_within_three_seconds() => Measure(100, 8, 10, TimeSpan.FromSeconds(3));
 
     [Fact]

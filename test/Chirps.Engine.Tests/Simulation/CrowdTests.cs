@@ -13,7 +13,7 @@ public sealed class CrowdTests(ITestOutputHelper output)
     [InlineData(40, 2, 2, 60)]
     [InlineData(100, 2, 5, 150)]
     [InlineData(200, 4, 3, 240)]
-    [Trait("Group", "scale")]
+    [Trait("Group", "simulations")]
     public void Starved_nodes_declare_no_live_member_dead(int nodes, int processors, int secondsBetweenGroups, int limit)
     {
         var world = Crowd(nodes, processors, secondsBetweenGroups);

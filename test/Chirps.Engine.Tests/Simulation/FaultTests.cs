@@ -30,7 +30,7 @@ public sealed class FaultTests
         });
 
     [Fact]
-    [Trait("Group", "scale")]
+    [Trait("Group", "simulations")]
     public void Five_percent_loss_among_a_hundred_nodes_causes_no_false_death() => Simulate.EachWorld(
         2,
         seed => new SimWorld(seed, 100),
@@ -135,7 +135,7 @@ public sealed class FaultTests
             .RunUntil(w => w.HasOneView, TimeSpan.FromMinutes(1)));
 
     [Fact]
-    [Trait("Group", "scale")]
+    [Trait("Group", "simulations")]
     public void Three_hundred_nodes_run_for_a_while() => Simulate.EachWorld(
         1,
         seed => new SimWorld(seed, 300),

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Chirps.Tests.Simulation;
 
 /// <summary>Measures and prints the figures that membership must meet. Each runs briefly by default; <c>CHIRPS_SIMULATE=20</c> repeats it twenty times as often.</summary>
-[Trait("Group", "scale")]
+[Trait("Group", "simulations")]
 public sealed class FigureTests(ITestOutputHelper output)
 {
     private static readonly SwimSettings _withoutLifeguard = SwimSettings.Lan with { LocalHealthMax = 1, SuspicionConfirmations = 0, SuspicionMaxMultiplier = 1 };

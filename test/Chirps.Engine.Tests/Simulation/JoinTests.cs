@@ -15,11 +15,11 @@ public sealed class JoinTests
     public void Twenty_nodes_find_each_other_through_one_seed() => Simulate.EachWorld(20, seed => new SimWorld(seed, 20), world => world.Form(4));
 
     [Fact]
-    [Trait("Group", "scale")]
+    [Trait("Group", "simulations")]
     public void Two_hundred_nodes_find_each_other_through_one_seed() => Simulate.EachWorld(1, seed => new SimWorld(seed, 200), world => world.Form(10));
 
     [Fact]
-    [Trait("Group", "scale")]
+    [Trait("Group", "simulations")]
     public void Three_hundred_nodes_find_each_other_where_large_tables_take_streams() => Simulate.EachWorld(
         1,
         seed => new SimWorld(seed, 300, settings: SwimSettings.Lan with { LargeTablesOnStreams = true, DatagramBytesMax = 600, State = new StateSettings { ValueBytesMax = 1_024, TransferBytesMax = 4_096 } }),

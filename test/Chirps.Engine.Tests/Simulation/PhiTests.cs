@@ -15,7 +15,7 @@ public sealed class PhiTests(ITestOutputHelper output)
     public void Missing_heartbeats_lead_to_a_death_on_every_node(int nodes) => MissHeartbeats(nodes);
 
     [Fact]
-    [Trait("Group", "scale")]
+    [Trait("Group", "simulations")]
     public void Missing_heartbeats_lead_to_a_death_on_a_hundred_nodes() => MissHeartbeats(100);
 
     private void MissHeartbeats(int nodes)

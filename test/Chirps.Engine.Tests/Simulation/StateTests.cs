@@ -32,7 +32,7 @@ public sealed class StateTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait("Group", "scale")]
+    [Trait("Group", "simulations")]
     public void A_newcomer_gets_a_thousand_keys_of_a_hundred_nodes_within_five_seconds()
     {
         Simulate.EachWorld(
