@@ -37,8 +37,9 @@ internal sealed class DurableWriter : IPublishRules
         if (stored < messages.Length)
         {
             var failure = messages.Select(message => message.Failure).OfType<Exception>().FirstOrDefault();
+            var cause = failure is null or OperationCanceledException ? "The durable server did not answer in time." : failure.Message;
             throw new DurablePublishException(
-                $"{messages.Length - stored} of {messages.Length} messages for channel {channel} were not confirmed to be stored: {failure?.Message}",
+                $"{messages.Length - stored} of {messages.Length} messages for channel {channel} were not confirmed to be stored: {cause}",
                 stored > 0 || results.Any(result => result.Outcome == Outcome.Unknown));
         }
     }

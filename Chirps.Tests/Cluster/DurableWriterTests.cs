@@ -29,17 +29,28 @@ public sealed class DurableWriterTests
         Assert.True(failure.MayHaveBeenStored);
     }
 
-    private sealed class Channel(IggyClient client) : IChannelServer
+    [Fact]
+    public async Task A_publish_that_waits_for_the_host_in_vain_names_the_cause()
     {
-        public IggyClient Client => client;
+        var writer = new DurableWriter(new DurableStreamOptions { Server = new Channel(null), Node = static () => MemberId.Parse("a") });
+
+        var failure = await Assert.ThrowsAsync<DurablePublishException>(() => writer.WriteAsync("c", [new DurableEntry("order"u8.ToArray())]));
+
+        Assert.EndsWith("The durable server did not answer in time.", failure.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Without a client, the wait for a server ends as it does after its timeout.</summary>
+    private sealed class Channel(IggyClient? client) : IChannelServer
+    {
+        public IggyClient? Client => client;
 
         public string Stream => "s";
 
-        public ValueTask<int> PartitionsAsync(string channel, CancellationToken cancellationToken) => ValueTask.FromResult(1);
+        public ValueTask<int> PartitionsAsync(string channel, CancellationToken cancellationToken) => client is null ? throw new TaskCanceledException() : ValueTask.FromResult(1);
 
         public void Forget(string channel)
         {
-            // There is always a server.
+            // The partitions are not cached.
         }
     }
 }
