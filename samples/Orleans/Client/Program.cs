@@ -40,9 +40,19 @@ var orders = durable.GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
 var invoices = await durable.GetStream<DurableEntry>(ChirpsStreams.Durable("invoices")).SubscribeAsync(
     (invoice, _) => Print(Text(invoice.Payload)), DurableToken.Resume("shop-client"));
 var stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-for (var number = 1; !stopping.IsCancellationRequested; number++)
+var (number, id) = (1, Guid.NewGuid());
+while (!stopping.IsCancellationRequested)
 {
-    await orders.OnNextAsync(new DurableEntry(Encoding.UTF8.GetBytes($"order {number}")));
+    try
+    {
+        await orders.OnNextAsync(new DurableEntry(Encoding.UTF8.GetBytes($"order {number}"), MessageId: id));
+        (number, id) = (number + 1, Guid.NewGuid());
+    }
+    catch (DurablePublishException exception)
+    {
+        await Print(exception.Message); // repeated with the same id, the order is stored once
+    }
+
     await Task.Delay(2000, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }
 
