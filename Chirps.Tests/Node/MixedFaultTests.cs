@@ -8,6 +8,7 @@ namespace Chirps.Tests.Node;
 public sealed class MixedFaultTests : IAsyncLifetime
 {
     private const int Count = 6000;
+    private const int FirstBatch = 100; // fits into the queues of the subscribers
     private const int LanesUsed = 3;
 
     private static readonly MemberId _b = MemberId.Parse("b");
@@ -35,6 +36,12 @@ public sealed class MixedFaultTests : IAsyncLifetime
         for (var number = 0; number < Count; number++)
         {
             sends.Add(Send(a, number, random, outcomes));
+            if (number == FirstBatch)
+            {
+                // On a busy machine, this loop could otherwise reach each restart before anything has arrived.
+                await Task.WhenAll(sends);
+            }
+
             if (random.Next(400) == 0)
             {
                 a.Connections.Link(_b).Session?.Connection.Close(77, "lost");
