@@ -17,7 +17,7 @@ internal sealed class RealProvider(TransportProvider provider) : IProviderUnderT
     private readonly TcpListener _silent = Listen();
     private volatile TaskCompletionSource _beat = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public IPEndPoint SilentAddress => provider == TransportProvider.Tcp ? (IPEndPoint)_silent.LocalEndpoint : (IPEndPoint)_deaf.Client.LocalEndPoint!;
+    public IPEndPoint SilentAddress => provider == TransportProvider.Tcp || !Providers.HasQuic ? (IPEndPoint)_silent.LocalEndpoint : (IPEndPoint)_deaf.Client.LocalEndPoint!;
 
     public ITransportEndpoint Open(QuicEndpointOptions options, ITransportHandler handler)
         => QuicTransport.Open(options with { Provider = provider }, handler);

@@ -49,7 +49,7 @@ public sealed class TransportConnectTests
 
         await pair.Until(() => !pair.Client.Closes.IsEmpty, "the client gave up");
         Assert.Equal(CloseKind.HandshakeTimeout, pair.Client.Close.Kind);
-        var triesBoth = provider == nameof(TransportProvider.Auto) && (QuicTransport.IsProviderSupported(TransportProvider.Ngtcp2) || QuicTransport.IsProviderSupported(TransportProvider.System));
+        var triesBoth = provider == nameof(TransportProvider.Auto) && Providers.HasQuic;
         Assert.Equal(triesBoth ? 2 : 1, pair.ClientEndpoint.GetStatistics().HandshakesTimedOut);
     }
 
