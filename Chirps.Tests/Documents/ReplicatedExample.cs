@@ -20,6 +20,11 @@ public sealed class Tally : IReplicatedState<Tally>
 
     public CommandResult Apply(ReadOnlyMemory<byte> command)
     {
+        if (command.Length != sizeof(long))
+        {
+            return new CommandResult(Code: 1); // an exception would stop every replica
+        }
+
         Sum += BitConverter.ToInt64(command.Span);
         return new CommandResult(Code: 0, Number: Sum);
     }
@@ -49,6 +54,7 @@ public sealed class ReplicatedExample
         await using (var raft = Start(host.Services.GetRequiredService<IRaftTransport>(), Path.Combine(directory, "tally"), [VoterId.Parse("a")], host.Services.GetRequiredService<ILogger<RaftNode<Tally>>>()))
         {
             await MeshFixture.Eventually("the node leads the group and applies a command", async () => await AddAsync(raft) is { Kind: AnswerKind.Applied, Result.Number: > 0 });
+            Assert.Equal(new Answer(AnswerKind.Applied, new CommandResult(Code: 1)), await raft.ProposeAsync(group: 1, "short"u8.ToArray()));
         }
 
         await host.StopAsync();

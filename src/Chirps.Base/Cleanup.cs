@@ -16,7 +16,7 @@ internal static partial class Cleanup
             }
             catch (Exception exception)
             {
-                LogFailed(log, exception);
+                LogFailed(log.Guarded(), exception);
             }
         }
     }
@@ -32,7 +32,7 @@ internal static partial class Cleanup
             }
             catch (Exception exception)
             {
-                LogFailed(log, exception);
+                LogFailed(log.Guarded(), exception);
             }
         }
     }

@@ -24,7 +24,7 @@ internal static partial class LoopGuard
             }
             catch (Exception exception) when (!stopping.IsCancellationRequested)
             {
-                Report(log, name, exception);
+                LogFailed(log.Guarded(), name, exception);
                 await Task.Delay(_pause, clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch
@@ -32,18 +32,6 @@ internal static partial class LoopGuard
                 // It was stopped.
                 return;
             }
-        }
-    }
-
-    private static void Report(ILogger log, string name, Exception failure)
-    {
-        try
-        {
-            LogFailed(log, name, failure);
-        }
-        catch
-        {
-            // A logging provider that fails, for example because standard output is closed, must not end the loop either.
         }
     }
 

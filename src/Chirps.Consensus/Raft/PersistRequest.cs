@@ -16,6 +16,9 @@ internal sealed class PersistRequest
     /// <summary>New entries. The first one replaces all stored entries from its index on.</summary>
     public IReadOnlyList<LogEntry> Entries { get; init; } = [];
 
+    /// <summary>Whether <see cref="Entries"/> are all entries after the snapshot, so that the group no longer needs older files of the log.</summary>
+    public bool HasAllEntries { get; init; }
+
     /// <summary>Messages to send when everything is on disk.</summary>
     public IReadOnlyList<Outbound> Then { get; init; } = [];
 

@@ -123,6 +123,9 @@ internal sealed partial class RaftCore
     /// <summary>Returns the term of an entry, if it is still in the log.</summary>
     public ulong? TermAt(ulong index) => _log.Term(index);
 
+    /// <summary>Returns the entries that the snapshot does not contain.</summary>
+    public LogEntry[] EntriesAfterSnapshot() => _log.Slice(_log.Snapshot.Index + 1, _log.Last, int.MaxValue);
+
     /// <summary>When <see cref="Advance"/> is due.</summary>
     public MeshInstant NextDeadline => Role == RaftRole.Leader ? (_heartbeatAt <= _quorumAt ? _heartbeatAt : _quorumAt) : _electionAt;
 

@@ -23,7 +23,7 @@ public enum AnswerKind : byte
     /// <summary>The requested change of the voters is not possible. The request had no effect.</summary>
     Refused,
 
-    /// <summary>The leader changed in the meantime. The command may or may not be applied. If it has a number, send it again with the same one.</summary>
+    /// <summary>The leader changed or stopped in the meantime. The command may or may not be applied. If it has a number, send it again with the same one.</summary>
     Unknown,
 }
 
@@ -32,4 +32,11 @@ public enum AnswerKind : byte
 /// <param name="Result">The result of an applied command.</param>
 /// <param name="Leader">The leader, if it is another replica and known.</param>
 /// <param name="Term">The term of that leader, with <see cref="AnswerKind.NotLeader"/>.</param>
-public readonly record struct Answer(AnswerKind Kind, CommandResult Result = default, MemberId Leader = default, ulong Term = 0);
+public readonly record struct Answer(AnswerKind Kind, CommandResult Result = default, MemberId Leader = default, ulong Term = 0)
+{
+    /// <summary>
+    /// Why this replica has stopped, as in <see cref="GroupStatus.Failure"/>; <see langword="null"/> while it runs. A stopped replica answers <see cref="AnswerKind.Unknown"/>
+    /// to the commands that were in progress, and <see cref="AnswerKind.NotLeader"/> to all other requests.
+    /// </summary>
+    public string? Failure { get; init; }
+}

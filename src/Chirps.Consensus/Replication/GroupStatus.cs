@@ -14,4 +14,8 @@ namespace Chirps.Consensus.Replication;
 /// <param name="Keys">The number of items in the state.</param>
 /// <param name="Voters">The voters, separated by commas.</param>
 /// <param name="Restored">How often a snapshot from another replica has replaced the state.</param>
-public sealed record GroupStatus(ulong Group, RaftRole Role, ulong Term, string Leader, ulong Commit, ulong Applied, ulong Last, ulong Snapshot, int Keys, string Voters, int Restored);
+public sealed record GroupStatus(ulong Group, RaftRole Role, ulong Term, string Leader, ulong Commit, ulong Applied, ulong Last, ulong Snapshot, int Keys, string Voters, int Restored)
+{
+    /// <summary>Which member of the state threw at which entry, if this replica has stopped for that reason; <see langword="null"/> while it runs.</summary>
+    public string? Failure { get; init; }
+}

@@ -2,7 +2,10 @@ namespace Chirps.Consensus.Replication;
 
 /// <summary>The state that a group of replicas agrees on. Only commands change it, and the same commands lead to the same state on every replica.</summary>
 /// <typeparam name="TSelf">The implementing type. A new instance must be the state before the first command.</typeparam>
-/// <remarks>Implementations must not use clocks, random numbers or anything else that differs between nodes. They need not be thread-safe.</remarks>
+/// <remarks>
+/// Implementations must not use clocks, random numbers or anything else that differs between nodes. They need not be thread-safe.
+/// An exception in any member stops the replica; see <see cref="GroupStatus.Failure"/>.
+/// </remarks>
 public interface IReplicatedState<TSelf>
     where TSelf : class, IReplicatedState<TSelf>, new()
 {
@@ -16,7 +19,7 @@ public interface IReplicatedState<TSelf>
     /// <returns>The state; <see langword="null"/> if the bytes are damaged.</returns>
     static abstract TSelf? Read(ReadOnlyMemory<byte> bytes);
 
-    /// <summary>Applies a committed command.</summary>
+    /// <summary>Applies a committed command. Reject an invalid one with a result: an exception would stop every replica, also after a restart.</summary>
     /// <param name="command">The bytes of the command. Copy the parts that the state keeps.</param>
     CommandResult Apply(ReadOnlyMemory<byte> command);
 

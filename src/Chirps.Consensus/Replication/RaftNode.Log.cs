@@ -13,4 +13,7 @@ public sealed partial class RaftNode<TState>
 
     [LoggerMessage(6013, LogLevel.Error, "Group {Group}: a message of {Bytes} bytes exceeds the limit of the mesh, so {Peer} falls behind. Set Chirps:Limits:ControlBytes at least as high as when the entry was created")]
     private partial void LogTooLarge(ulong group, VoterId peer, int bytes);
+
+    [LoggerMessage(6014, LogLevel.Critical, "Group {Group}: {Member} of the replicated state threw at entry {Index}. This replica has stopped; other groups continue")]
+    private partial void LogReplicaStopped(ulong group, string member, ulong index, Exception? exception);
 }

@@ -40,25 +40,45 @@ public sealed partial class RaftNode<TState>
             Send(replica, outbound);
         }
 
-        if (core.TakePersist() is { } request)
+        Persist(replica);
+        try
         {
-            _log.Post(replica.Group, request);
+            Apply(replica);
+            AnswerReads(replica);
+            SnapshotIfDue(replica);
+        }
+        catch (StateException failure)
+        {
+            Stop(replica, failure);
         }
 
-        Apply(replica);
-        AnswerReads(replica);
         if (replica.Resigning.Count > 0 && !core.IsResigning && !core.Leader.IsDefault)
         {
             replica.Resigning.ForEach(answer => Decline(replica, answer));
             replica.Resigning.Clear();
         }
+    }
 
+    private void Persist(Replica<TState> replica)
+    {
+        if (replica.Core.TakePersist() is { } request)
+        {
+            _log.Post(replica.Group, request);
+        }
+    }
+
+    private void SnapshotIfDue(Replica<TState> replica)
+    {
         // A large state is stored only after as many bytes of commands as it has itself. So snapshots never write more than the log does.
-        if (replica.AppliedBytes >= Math.Max(_options.SnapshotBytes, replica.State.Bytes) || (_log.Segments > _options.SegmentsMax && _log.Blocker == replica.Group))
+        var stateBytes = StateException.Wrap(nameof(replica.State.Bytes), replica.Applied, replica.State, static state => state.Bytes);
+        if (replica.AppliedBytes >= Math.Max(_options.SnapshotBytes, stateBytes) || BlocksLog(replica))
         {
             BeginSnapshot(replica);
         }
     }
+
+    /// <summary>Returns whether the log has too many files, and this replica needs the oldest one.</summary>
+    private bool BlocksLog(Replica<TState> replica) => _log.Segments > _options.SegmentsMax && _log.Blocker == replica.Group;
 
     private void Send(Replica<TState> replica, Outbound outbound)
     {
@@ -91,7 +111,9 @@ public sealed partial class RaftNode<TState>
         var entries = replica.Core.TakeCommitted();
         foreach (var entry in entries)
         {
-            var result = entry.Kind == EntryKind.Command ? replica.State.Apply(entry.Data) : default;
+            var result = entry.Kind == EntryKind.Command
+                ? StateException.Wrap(nameof(replica.State.Apply), entry.Index, (replica.State, entry.Data), static call => call.State.Apply(call.Data))
+                : default;
             replica.Applied = entry.Index;
             replica.AppliedBytes += entry.Data.Length;
             if (replica.Proposals.Remove(entry.Index, out var proposal))
@@ -132,8 +154,16 @@ public sealed partial class RaftNode<TState>
 
         foreach (var (_, read, answer) in replica.Confirmed.Where(one => one.Index <= replica.Applied))
         {
-            read(replica.State);
-            answer.TrySetResult(new Answer(AnswerKind.Value));
+            try
+            {
+                read(replica.State);
+                answer.TrySetResult(new Answer(AnswerKind.Value));
+            }
+            catch (Exception exception)
+            {
+                // A read changes nothing, so only its caller is affected.
+                answer.TrySetException(exception);
+            }
         }
 
         replica.Confirmed.RemoveAll(read => read.Index <= replica.Applied);
@@ -145,7 +175,7 @@ public sealed partial class RaftNode<TState>
         foreach (var index in replica.Proposals.Keys.Where(index => index <= upTo).ToArray())
         {
             replica.Proposals.Remove(index, out var proposal);
-            proposal.Answer.TrySetResult(new Answer(AnswerKind.Unknown));
+            proposal.Answer.TrySetResult(new Answer(AnswerKind.Unknown) { Failure = replica.Failure });
         }
 
         if (upTo < ulong.MaxValue)
@@ -153,7 +183,8 @@ public sealed partial class RaftNode<TState>
             return;
         }
 
-        foreach (var answer in replica.Reads.Values.Select(static read => read.Answer).Concat(replica.Resigning))
+        var reads = replica.Reads.Values.Select(static read => read.Answer).Concat(replica.Confirmed.Select(static read => read.Answer));
+        foreach (var answer in reads.Concat(replica.Resigning))
         {
             Decline(replica, answer);
         }
@@ -173,17 +204,36 @@ public sealed partial class RaftNode<TState>
             Abandon(replica, ulong.MaxValue - 1);
         }
 
-        Volatile.Write(ref _status, [.. _replicas.Values.Select(replica => new GroupStatus(
+        Volatile.Write(ref _status, [.. _replicas.Values.Select(StatusOf)]);
+    }
+
+    private GroupStatus StatusOf(Replica<TState> replica)
+    {
+        var count = 0;
+        try
+        {
+            count = replica.Failure is null ? StateException.Wrap(nameof(replica.State.Count), replica.Applied, replica.State, static state => state.Count) : 0;
+        }
+        catch (StateException failure)
+        {
+            Stop(replica, failure);
+        }
+
+        var isRunning = replica.Failure is null;
+        return new GroupStatus(
             replica.Group,
-            replica.Core.Role,
+            isRunning ? replica.Core.Role : RaftRole.Follower,
             replica.Core.Term,
-            replica.Core.Leader.ToString(),
+            isRunning ? replica.Core.Leader.ToString() : "",
             replica.Core.Commit,
             replica.Applied,
             replica.Core.Last,
             replica.Core.Snapshot.Index,
-            replica.State.Count,
+            count,
             replica.Core.Configuration.ToString(),
-            replica.Restored))]);
+            replica.Restored)
+        {
+            Failure = replica.Failure,
+        };
     }
 }

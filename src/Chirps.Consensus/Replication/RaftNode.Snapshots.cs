@@ -15,6 +15,12 @@ public sealed partial class RaftNode<TState>
         var taken = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         var isPosted = Post(now =>
         {
+            if (replica.Failure is not null)
+            {
+                taken.TrySetResult(false);
+                return;
+            }
+
             replica.Received = (message.Index, state);
             Touch(replica).Core.Receive(now, from, message);
             Settle(now, replica);
@@ -25,7 +31,7 @@ public sealed partial class RaftNode<TState>
     }
 
     /// <summary>Declines a snapshot that this replica does not need. The core replies with what it has.</summary>
-    internal void Decline(Replica<TState> replica, VoterId from, RaftMessage message) => Post(now =>
+    internal void Decline(Replica<TState> replica, VoterId from, RaftMessage message) => Post(replica, now =>
     {
         if (message.Index <= replica.Core.Commit)
         {
@@ -40,7 +46,8 @@ public sealed partial class RaftNode<TState>
             return;
         }
 
-        var (index, state) = (replica.Applied, replica.State.Copy());
+        var index = replica.Applied;
+        var state = StateException.Wrap(nameof(replica.State.Copy), index, replica.State, static state => state.Copy());
         (replica.IsSnapshotting, replica.AppliedBytes) = (true, 0);
         _ = Task.Run(() => StoreSnapshotAsync(replica, index, state));
     }
@@ -59,11 +66,15 @@ public sealed partial class RaftNode<TState>
                 _snapshotting.Release();
             }
 
-            Post(_ =>
+            Post(replica, _ =>
             {
                 replica.IsSnapshotting = false;
                 Touch(replica).Core.Compact(index, _options.EntriesKept);
             });
+        }
+        catch (StateException failure)
+        {
+            PostStop(replica, failure);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -93,7 +104,7 @@ public sealed partial class RaftNode<TState>
             var (id, content) = replica.Files.Open(outbound.Message.Index);
             await using (content)
             {
-                var progress = new Forward(_ => Post(now => replica.Core.SnapshotProgressed(now, outbound.To)));
+                var progress = new Forward(_ => Post(replica, now => replica.Core.SnapshotProgressed(now, outbound.To)));
                 var offer = new RaftSnapshotOffer(id, content.Length, writer.Written);
                 await replica.Transport.SendSnapshotAsync(outbound.To.Node, offer, content, progress, _stopping.Token).ConfigureAwait(false);
             }
@@ -101,7 +112,7 @@ public sealed partial class RaftNode<TState>
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // The file cannot be read, or was removed because a later snapshot replaced it.
-            Post(_ => Touch(replica).Core.SnapshotFailed(outbound.To));
+            Post(replica, _ => Touch(replica).Core.SnapshotFailed(outbound.To));
         }
         catch (OperationCanceledException)
         {

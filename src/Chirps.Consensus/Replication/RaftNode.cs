@@ -25,6 +25,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
 
     private readonly RaftNodeOptions _options;
     private readonly ILogger _logger;
+    private readonly RaftMetrics? _metrics;
     private readonly VoterAddress _address;
     private readonly SortedDictionary<ulong, Replica<TState>> _replicas = [];
     private readonly SharedLog _log;
@@ -60,7 +61,8 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(transport);
         ArgumentNullException.ThrowIfNull(options);
-        (_options, _logger, Self) = (options, logger, new VoterId(transport.Self, options.Life));
+        (_options, _logger, Self) = (options, logger.Guarded(), new VoterId(transport.Self, options.Life));
+        _metrics = (transport as RaftTransport)?.Metrics;
         _address = new VoterAddress(options.Life, options.Origin);
         CommandBytesMax = options.MessageBytes - TransportBytes - EnvelopeBytes();
         var images = new SortedDictionary<ulong, GroupImage>();
@@ -137,7 +139,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
 
     /// <summary>Reads the state. The result is at least as recent as the call.</summary>
     /// <param name="group">The number of the group.</param>
-    /// <param name="read">Reads the state on the loop thread, before the call returns <see cref="AnswerKind.Value"/>. Not called for any other answer.</param>
+    /// <param name="read">Reads the state on the loop thread, before the call returns <see cref="AnswerKind.Value"/>. Not called for any other answer. If it throws, so does the task.</param>
     public Task<Answer> ReadAsync(ulong group, Action<TState> read) => ReadAsync(group, null, read);
 
     /// <summary>Adds or removes a voter. The answer reports whether the change is committed.</summary>
@@ -181,14 +183,14 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
 
     /// <summary>Runs an action on the loop thread with the current state of a replica.</summary>
     /// <returns><see langword="false"/> if the node has stopped.</returns>
-    internal bool Post(ulong group, Action<MeshInstant, RaftCore, TState> action) => Post(now =>
+    internal bool Post(ulong group, Action<MeshInstant, RaftCore, TState> action) => Post(_replicas[group], now =>
     {
         var replica = Touch(_replicas[group]);
         action(now, replica.Core, replica.State);
     });
 
     /// <summary>Starts an election in a group now, unless this replica leads it.</summary>
-    public void Campaign(ulong group) => Post(now => Touch(_replicas[group]).Core.Campaign(now));
+    public void Campaign(ulong group) => Post(Find(group), now => Touch(_replicas[group]).Core.Campaign(now));
 
     /// <summary>Hands leadership of a group over to another voter. Call it before the node shuts down, so that the group need not wait for the election timeout.</summary>
     /// <returns><see cref="AnswerKind.NotLeader"/> with the current leader; <see cref="AnswerKind.Busy"/> if no other voter took over.</returns>
@@ -205,7 +207,17 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     });
 
     /// <summary>Stores a snapshot of a group now.</summary>
-    public void StoreSnapshot(ulong group) => Post(_ => BeginSnapshot(_replicas[group]));
+    public void StoreSnapshot(ulong group) => Post(Find(group), _ =>
+    {
+        try
+        {
+            BeginSnapshot(_replicas[group]);
+        }
+        catch (StateException failure)
+        {
+            Stop(_replicas[group], failure);
+        }
+    });
 
     /// <summary>Stops without notifying the other voters, which elect a new leader after a timeout.</summary>
     public async ValueTask DisposeAsync()
@@ -228,7 +240,12 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     private static MeshInstant Now() => new((long)(Stopwatch.GetTimestamp() * (1e9 / Stopwatch.Frequency)));
 
     private static void Decline(Replica<TState> replica, TaskCompletionSource<Answer> answer)
-        => answer.TrySetResult(new Answer(replica.Core.Role == RaftRole.Leader ? AnswerKind.Busy : AnswerKind.NotLeader, default, replica.Core.Leader.Node, replica.Core.Term));
+    {
+        var kind = replica.Core.Role == RaftRole.Leader ? AnswerKind.Busy : AnswerKind.NotLeader;
+        answer.TrySetResult(replica.Failure is null
+            ? new Answer(kind, default, replica.Core.Leader.Node, replica.Core.Term)
+            : new Answer(AnswerKind.NotLeader) { Failure = replica.Failure });
+    }
 
     /// <summary>Returns the size of an Append with one entry, without the data of the entry.</summary>
     private static int EnvelopeBytes()
@@ -249,18 +266,52 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
             var image = images.GetValueOrDefault(group) ?? new GroupImage();
             var log = image.ToLog(initial);
             var files = new SnapshotFiles<TState>(Path.Combine(_options.DataDirectory, "snapshots", $"{group}"));
-            var state = log.Snapshot.Index == 0 ? new TState() : files.Read(log.Snapshot.Index);
-            _replicas[group] = new Replica<TState>(group, new RaftCore(Self, settings, image.Hard, log, random.Split(group), Now()), state, files) { Duty = group == 1 ? duty : null };
+            var replica = new Replica<TState>(group, new RaftCore(Self, settings, image.Hard, log, random.Split(group), Now()), new TState(), files) { Duty = group == 1 ? duty : null };
+            _replicas[group] = replica;
+            try
+            {
+                replica.State = log.Snapshot.Index == 0 ? replica.State : files.Read(log.Snapshot.Index);
+            }
+            catch (StateException failure)
+            {
+                replica.Applied = 0;
+                PostStop(replica, failure);
+            }
         }
     }
+
+    private Replica<TState> Find(ulong group)
+        => _replicas.GetValueOrDefault(group) ?? throw new ArgumentOutOfRangeException(nameof(group), group, $"The groups are numbered from 1 to {_replicas.Count}.");
 
     private Task<Answer> AskAsync(ulong group, Action<MeshInstant, Replica<TState>, TaskCompletionSource<Answer>> ask)
     {
         var answer = new TaskCompletionSource<Answer>(TaskCreationOptions.RunContinuationsAsynchronously);
-        return _replicas.TryGetValue(group, out var replica) && Post(now => ask(now, Touch(replica), answer))
+        return _replicas.TryGetValue(group, out var replica) && Post(now => Ask(now, replica))
             ? answer.Task
             : Task.FromResult(new Answer(AnswerKind.NotLeader));
+
+        void Ask(MeshInstant now, Replica<TState> replica)
+        {
+            if (replica.Failure is null)
+            {
+                ask(now, Touch(replica), answer);
+            }
+            else
+            {
+                Decline(replica, answer);
+            }
+        }
     }
+
+    /// <summary>Runs an action on the loop thread, unless the replica has stopped by then.</summary>
+    /// <returns><see langword="false"/> if the loop has ended.</returns>
+    private bool Post(Replica<TState> replica, Action<MeshInstant> input) => Post(now =>
+    {
+        if (replica.Failure is null)
+        {
+            input(now);
+        }
+    });
 
     /// <summary>Runs an action on the loop thread.</summary>
     /// <returns><see langword="false"/> if the loop has ended.</returns>
@@ -291,7 +342,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     {
         if (replica.TryMarkReady())
         {
-            Post(now => Receive(now, replica));
+            Post(replica, now => Receive(now, replica));
         }
     }
 
@@ -301,6 +352,12 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
         foreach (var (group, request) in requests)
         {
             var replica = Touch(_replicas[group]);
+            if (replica.Failure is not null)
+            {
+                replica.IsCopyingEntries &= !request.HasAllEntries;
+                continue;
+            }
+
             replica.Core.Persisted(now, request);
             foreach (var outbound in request.Then)
             {
@@ -340,6 +397,12 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
             next = now + _longestWait;
             foreach (var replica in _replicas.Values)
             {
+                if (replica.Failure is not null)
+                {
+                    ReleaseOldFiles(replica);
+                    continue;
+                }
+
                 if (replica.Core.NextDeadline <= now || replica.DutyAt <= now || _touched.Contains(replica))
                 {
                     replica.Core.Advance(now);
@@ -429,7 +492,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
 
     private void Suspect(MeshInstant now, MemberId peer)
     {
-        foreach (var replica in _replicas.Values.Where(replica => replica.Core.Leader.Node == peer))
+        foreach (var replica in _replicas.Values.Where(replica => replica.Failure is null && replica.Core.Leader.Node == peer))
         {
             Touch(replica).Core.Campaign(now);
         }

@@ -33,6 +33,12 @@ internal sealed class Replica<TState>(ulong group, RaftCore core, TState state, 
 
     public bool IsSnapshotting { get; set; }
 
+    /// <summary>Why the replica has stopped; <see langword="null"/> while it runs.</summary>
+    public string? Failure { get; set; }
+
+    /// <summary>Whether the entries of a stopped replica are being copied to the newest file of the log.</summary>
+    public bool IsCopyingEntries { get; set; }
+
     /// <summary>How often a snapshot from another replica has replaced the state.</summary>
     public int Restored { get; set; }
 

@@ -27,19 +27,13 @@ internal sealed class SnapshotFiles<TState>
     }
 
     /// <summary>Writes a state. It is on stable storage when this returns.</summary>
+    /// <exception cref="StateException">The state threw.</exception>
     public void Write(ulong index, TState state)
     {
         var temporary = PathOf(index) + Unfinished;
         using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
         {
-            var id = Guid.NewGuid().ToByteArray();
-            file.Write(id);
-            var crc = Crc32C.Of(id);
-            state.Write(part =>
-            {
-                file.Write(part.Span);
-                crc = Crc32C.Of(part.Span, crc);
-            });
+            var crc = WriteContent(file, index, state);
             Span<byte> checksum = stackalloc byte[ChecksumBytes];
             BinaryPrimitives.WriteUInt32LittleEndian(checksum, crc);
             file.Write(checksum);
@@ -51,7 +45,8 @@ internal sealed class SnapshotFiles<TState>
 
     /// <summary>Reads a state.</summary>
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
-    public TState Read(ulong index) => ReadFile(PathOf(index)) ?? throw new InvalidDataException($"{PathOf(index)} is damaged.");
+    /// <exception cref="StateException">The state threw.</exception>
+    public TState Read(ulong index) => ReadFile(PathOf(index), index) ?? throw new InvalidDataException($"{PathOf(index)} is damaged.");
 
     /// <summary>Opens a snapshot for sending. It stays readable even if the file is removed in the meantime.</summary>
     public (Guid Id, FileStream Content) Open(ulong index)
@@ -78,10 +73,11 @@ internal sealed class SnapshotFiles<TState>
 
     /// <summary>Reads a received snapshot and keeps it under its index if it is valid.</summary>
     /// <returns>The state; <see langword="null"/> if the snapshot is damaged. Its file is then removed.</returns>
+    /// <exception cref="StateException">The state threw.</exception>
     public TState? Keep(Guid id, ulong index)
     {
         var path = PathOf(id);
-        var state = ReadFile(path);
+        var state = ReadFile(path, index);
         if (state is null)
         {
             File.Delete(path);
@@ -107,12 +103,36 @@ internal sealed class SnapshotFiles<TState>
     private static bool TryIndexOf(string path, out ulong index)
         => ulong.TryParse(Path.GetFileNameWithoutExtension(path), NumberStyles.None, CultureInfo.InvariantCulture, out index);
 
-    private static TState? ReadFile(string path)
+    /// <returns>The checksum of what was written.</returns>
+    private static uint WriteContent(FileStream file, ulong index, TState state)
+    {
+        var id = Guid.NewGuid().ToByteArray();
+        file.Write(id);
+        var crc = Crc32C.Of(id);
+        var isInFile = false; // stays set if the disk throws
+        try
+        {
+            state.Write(part =>
+            {
+                isInFile = true;
+                file.Write(part.Span);
+                isInFile = false;
+                crc = Crc32C.Of(part.Span, crc);
+            });
+            return crc;
+        }
+        catch (Exception exception) when (!isInFile || exception is not IOException)
+        {
+            throw new StateException(nameof(state.Write), index, exception);
+        }
+    }
+
+    private static TState? ReadFile(string path, ulong index)
     {
         var bytes = File.ReadAllBytes(path);
         return bytes.Length > IdBytes + ChecksumBytes
             && Crc32C.Of(bytes.AsSpan(0, bytes.Length - ChecksumBytes)) == BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(bytes.Length - ChecksumBytes))
-            ? TState.Read(bytes.AsMemory(IdBytes, bytes.Length - IdBytes - ChecksumBytes))
+            ? StateException.Wrap(nameof(TState.Read), index, (ReadOnlyMemory<byte>)bytes.AsMemory(IdBytes, bytes.Length - IdBytes - ChecksumBytes), TState.Read)
             : null;
     }
 

@@ -57,9 +57,17 @@ internal sealed class SnapshotSink<TState>(RaftNode<TState> node, Replica<TState
     {
         await _file!.DisposeAsync().ConfigureAwait(false);
         _file = null;
-        return TryRead(from, offer, out var voter, out var message)
-            && replica.Files.Keep(offer.Id, message.Index) is { } state
-            && await node.InstallAsync(replica, voter, message, state).ConfigureAwait(false);
+        try
+        {
+            return TryRead(from, offer, out var voter, out var message)
+                && replica.Files.Keep(offer.Id, message.Index) is { } state
+                && await node.InstallAsync(replica, voter, message, state).ConfigureAwait(false);
+        }
+        catch (StateException failure)
+        {
+            node.PostStop(replica, failure);
+            return false;
+        }
     }
 
     private bool TryRead(MemberId from, RaftSnapshotOffer offer, out VoterId voter, out RaftMessage message)

@@ -40,6 +40,14 @@ internal sealed class LogFiles
     {
         var (hard, snapshot) = _groups.TryGetValue(group, out var known) ? known : (default, SnapshotPoint.Empty);
         _groups[group] = (request.Hard ?? hard, request.Snapshot ?? snapshot);
+        if (request.HasAllEntries)
+        {
+            foreach (var segment in _old)
+            {
+                segment.Last.Remove(group);
+            }
+        }
+
         if (request.Entries.Count > 0)
         {
             Newest.Saw(group, request.Entries[^1].Index);

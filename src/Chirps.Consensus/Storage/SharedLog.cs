@@ -169,11 +169,11 @@ internal sealed class SharedLog : IDisposable
     {
         _writer.Clear();
         LogBatches.Begin(_writer, _number);
-        var snapshots = false;
+        var coversOld = false;
         foreach (var (group, request) in batch)
         {
             LogRecords.Write(_writer, group, request);
-            snapshots |= request.Snapshot is not null;
+            coversOld |= request.Snapshot is not null || request.HasAllEntries;
             Requests += request.IsEmpty ? 0 : 1;
             _files.Note(group, request);
         }
@@ -189,7 +189,7 @@ internal sealed class SharedLog : IDisposable
             Roll();
             RemoveOld();
         }
-        else if (snapshots)
+        else if (coversOld)
         {
             RemoveOld();
         }

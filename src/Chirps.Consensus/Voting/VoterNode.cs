@@ -190,6 +190,11 @@ internal sealed partial class VoterNode : IAsyncDisposable
     private HealthCheck Check()
     {
         const string Name = "voter";
+        if (Status?.Failure is { } failure)
+        {
+            return new(Name, false, $"this voter has stopped: {failure}");
+        }
+
         var voters = Newest()?.Voters ?? [];
         return _running?.Raft.Failure.IsCompleted == true ? new(Name, false, "the disk failed. This node does not vote until the process is restarted; see the log")
             : _options.Voters.Contains(_transport.Self.ToString()) && voters.Count > 0 && !voters.Contains(Self) ? new(Name, false, "waiting to be added to the voters again")

@@ -26,7 +26,7 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Category, string Warning), Repetition> _repetitions = [];
 
-    public ILogger CreateLogger(string categoryName) => new Counting(this, categoryName, loggers.CreateLogger(categoryName));
+    public ILogger CreateLogger(string categoryName) => new Counting(this, categoryName, loggers.CreateLogger(categoryName).Guarded());
 
     public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
 
@@ -142,27 +142,15 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
                 }
             }
 
-            Write(logLevel, eventId, state, exception, formatter);
+            inner.Log(logLevel, eventId, state, exception, formatter);
 
             void Summarize(int count, TimeSpan time)
             {
                 if (inner.IsEnabled(logLevel))
                 {
                     var summary = new Repeated((IReadOnlyList<KeyValuePair<string, object?>>)state!, formatter(state, exception), count, time);
-                    Write(logLevel, eventId, summary, null, static (summary, _) => summary.ToString());
+                    inner.Log(logLevel, eventId, summary, null, static (summary, _) => summary.ToString());
                 }
-            }
-        }
-
-        private void Write<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-        {
-            try
-            {
-                inner.Log(logLevel, eventId, state, exception, formatter);
-            }
-            catch (Exception)
-            {
-                // A provider has failed, for example with a full disk. The others have the event.
             }
         }
     }

@@ -87,7 +87,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(loggers);
         Check(options);
-        var log = loggers.CreateLogger<EmbeddedIggyServer>();
+        var log = loggers.CreateLogger<EmbeddedIggyServer>().Guarded();
         var storage = await Storage.OpenAsync(options, disk ?? new ServerDisk(options.DataDirectory), counters, time, log).ConfigureAwait(false);
         IServerPort port;
         try

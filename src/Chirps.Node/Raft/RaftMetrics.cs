@@ -29,6 +29,7 @@ internal sealed class RaftMetrics
     private readonly CounterFamily? _writes;
     private readonly CounterFamily? _drops;
     private readonly CounterFamily? _snapshots;
+    private readonly CounterFamily? _stops;
 
     public RaftMetrics(MetricTable? table)
     {
@@ -38,6 +39,7 @@ internal sealed class RaftMetrics
         _writes = table?.Counter("chirps.raft.writes", "{write}", "Writes that carried these messages, by class. One write carries all messages that wait for a peer, of all groups.", "class", classes);
         _drops = table?.Counter("chirps.raft.message.drops", "{message}", "Messages of consensus groups lost on this node, by reason.", "reason", [.. Enum.GetNames<RaftDrop>().Select(MetricTable.Label)]);
         _snapshots = table?.Counter("chirps.raft.snapshot.sent", "By", "Bytes of snapshots that a receiver has confirmed.");
+        _stops = table?.Counter("chirps.raft.replicas.stopped", "{replica}", "Replicas on this node that stopped because their replicated state threw an exception.");
     }
 
     /// <summary>Returns the number of lost messages, for tests.</summary>
@@ -54,4 +56,6 @@ internal sealed class RaftMetrics
     public void Drop(RaftDrop reason, int messages = 1) => _drops?.Add((int)reason, messages);
 
     public void SnapshotSent(long bytes) => _snapshots?.Add(0, bytes);
+
+    public void ReplicaStopped() => _stops?.Add();
 }

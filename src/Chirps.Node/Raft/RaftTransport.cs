@@ -35,7 +35,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(node);
         _node = node;
-        Log = logger ?? NullLogger<RaftTransport>.Instance;
+        Log = logger?.Guarded() ?? NullLogger.Instance;
         Options = options ?? new RaftOptions();
         Metrics = new RaftMetrics((node as MeshNode)?.Metrics);
         Requests = new RaftRequests(Options.Requests);
