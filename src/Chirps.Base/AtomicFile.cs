@@ -14,11 +14,11 @@ internal static class AtomicFile
     /// <summary>Suffix of a file's name while the file is being written.</summary>
     public const string TemporarySuffix = ".new";
 
-    /// <summary>Replaces the file by renaming a complete one over it. Creates the directory if necessary.</summary>
-    /// <exception cref="IOException">The directory cannot be written; the file is unchanged.</exception>
+    /// <summary>Replaces the file by renaming a complete one over it. Creates the directory if necessary. The file and its name are on stable storage when this returns.</summary>
+    /// <exception cref="IOException">The directory cannot be written; the file has its old or its new content.</exception>
     public static void Write(string path, string text, UnixFileMode mode)
     {
-        Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        DiskSync.MakeDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
 
         // A file that was left behind by a killed process would keep its mode.
         var temporary = path + TemporarySuffix;
@@ -36,5 +36,6 @@ internal static class AtomicFile
         }
 
         File.Move(temporary, path, overwrite: true);
+        DiskSync.Name(path);
     }
 }

@@ -67,6 +67,7 @@ internal sealed class VoterDisk
         lock (_moving)
         {
             System.IO.Directory.Move(_directory, aside);
+            DiskSync.Name(aside);
         }
 
         (Id, Origin, HasFounded) = (ReadId(), default, false);

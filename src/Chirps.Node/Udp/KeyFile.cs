@@ -67,6 +67,8 @@ public sealed class KeyFile
             {
                 File.Delete(own);
             }
+
+            DiskSync.Name(path);
         }
 
         return Load(path);

@@ -59,6 +59,7 @@ public sealed partial class AuthorityStore
 
         // This completes the stage. If what follows fails, stage 3 refuses until no node has a certificate of the old authority.
         File.Move(_files.NextKeyPath, _files.KeyPath, overwrite: true);
+        DiskSync.Name(_files.KeyPath);
         var files = Reissue(State(), nodes, lifetime: null);
         return new AuthorityStep(
             AuthorityStage.Issuing,
