@@ -1,10 +1,9 @@
 using System.Text;
 using Chirps.Consensus.Leases;
 using Chirps.Consensus.Raft;
-using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
-using Chirps.Consensus.State;
 using Chirps.Consensus.Voting;
+using Chirps.Consensus.Wire;
 using Chirps.Node;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
@@ -125,13 +124,12 @@ public sealed class LeaseTests : IAsyncLifetime
         await VoteAsync(last!, "a", "b", "c");
         var leader = VoterId.Parse(nodes["c"].Status!.Leader).Node;
         var other = nodes.First(node => node.Key != leader.ToString()).Value;
-        var freeLease = new Reply(AnswerKind.Applied, new CommandResult((int)StateCode.Done), "job");
-        var waiting = other.Door.RequestAsync(leader, VoterNode.Ask(Question.Watch, freeLease.Encode()), MeshFixture.Patience).AsTask();
+        var waiting = other.SendAsync(leader, new WatchLeaseRequest("job", KnownFence: 0), MeshFixture.Patience);
         await other.HasMajorityAsync(CancellationToken.None); // the leader has read the question before this one
 
         await _mesh.StopAsync(leader.ToString());
 
-        Assert.Equal(AnswerKind.NotLeader, Reply.Decode((await waiting).Message).Kind);
+        Assert.IsType<NotLeaderReply>(await waiting);
     }
 
     [Fact]

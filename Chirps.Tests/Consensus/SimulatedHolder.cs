@@ -56,7 +56,7 @@ internal sealed class SimulatedHolder
         _held.Clear();
         _session = new Session(_world.NewId(), LeaseWorld.LeaseTime, _clock);
         var session = _session;
-        Ask((voter, answer) => voter.Propose(new StateCommand(StateOperation.Open, session.Id, former, $"n{Number}"), answer), _ =>
+        Ask((voter, answer) => voter.Propose(new OpenCommand(session.Id, former, $"n{Number}"), answer), _ =>
         {
             if (session == _session)
             {
@@ -68,7 +68,7 @@ internal sealed class SimulatedHolder
     private void Acquire(Session session)
     {
         var name = $"lease {_world.Random.Next(2)}";
-        var command = new StateCommand(StateOperation.Acquire, session.Id, Name: name, Number: session.NextAttempt());
+        var command = new AcquireCommand(name, session.Id, session.NextAttempt());
         Ask((voter, answer) => voter.Acquire(command, answer), result =>
         {
             if (session != _session)
@@ -92,7 +92,7 @@ internal sealed class SimulatedHolder
         });
     }
 
-    private void Release(Session session, StateCommand command)
+    private void Release(Session session, AcquireCommand command)
     {
         if (session != _session)
         {
@@ -100,7 +100,7 @@ internal sealed class SimulatedHolder
         }
 
         _held.Remove(command.Name);
-        Ask((voter, answer) => voter.Propose(command with { Operation = StateOperation.Release }, answer), _ =>
+        Ask((voter, answer) => voter.Propose(new ReleaseCommand(command.Name, command.Session, command.Attempt), answer), _ =>
         {
             if (session == _session)
             {

@@ -4,6 +4,7 @@ using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
 using Chirps.Consensus.Storage;
 using Chirps.Consensus.Voting;
+using Chirps.Consensus.Wire;
 using Chirps.Engine.Time;
 
 namespace Chirps.Tests.Consensus;
@@ -117,7 +118,7 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
         }
     }
 
-    /// <summary>Answers a renewal like the real node, see <see cref="Question.Renew"/>.</summary>
+    /// <summary>Answers a renewal like the real node, see <see cref="RenewRequest"/>.</summary>
     public void Renew(Guid session, Action<bool?> answer)
     {
         if (!_keeper.Hear(_clock(), session))
@@ -130,12 +131,12 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
         }
     }
 
-    /// <summary>Handles <see cref="Question.Acquire"/>, and answers when the lease is granted.</summary>
-    public void Acquire(StateCommand command, Action<CommandResult?> answer) => Propose(command, result =>
+    /// <summary>Handles <see cref="AcquireRequest"/>, and answers when the lease is granted.</summary>
+    public void Acquire(AcquireCommand command, Action<CommandResult?> answer) => Propose(command, result =>
     {
         if (result is { Code: (int)StateCode.Waiting })
         {
-            _waiting.Add((command.Name, state => state.Look(command.Name, command.Session, command.Number) is var now && now.Code != (int)StateCode.Waiting && Tell(answer, now)));
+            _waiting.Add((command.Name, state => state.Look(command.Name, command.Session, command.Attempt) is var now && now.Code != (int)StateCode.Waiting && Tell(answer, now)));
         }
         else
         {

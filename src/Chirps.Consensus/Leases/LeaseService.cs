@@ -1,11 +1,8 @@
-using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using System.Text.Json;
-using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
-using Chirps.Consensus.Voting;
+using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus.Leases;
 
@@ -84,29 +81,28 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     {
         Check(name);
         var last = 0L;
-        for (var known = -1L; ;)
+        for (var known = WatchRequest.NothingKnown; ;)
         {
-            var question = new Reply(AnswerKind.Applied, new CommandResult((int)StateCode.Done, known), name).Encode();
-            if (await client.AskAnyAsync(Question.Watch, question, _longPoll, cancellationToken).ConfigureAwait(false) is { Kind: AnswerKind.Applied } reply)
+            if (await client.AskAnyAsync(new WatchLeaseRequest(name, known), _longPoll, cancellationToken).ConfigureAwait(false) is HolderReply reply)
             {
                 // The voters are asked in turn, and one may be behind. Fences only grow, so a lower one, or one that was released, is old.
-                if (reply.Result.Number != 0 && (reply.Result.Number < last || (reply.Result.Number == last && known == 0)))
+                if (reply.Fence != 0 && (reply.Fence < last || (reply.Fence == last && known == 0)))
                 {
                     await Task.Delay(_staleness, cancellationToken).ConfigureAwait(false);
                     continue;
                 }
 
-                known = reply.Result.Number;
+                known = reply.Fence;
                 last = Math.Max(last, known);
-                yield return known == 0 ? null : new LeaseHolder(new NodeId(reply.Text), known);
+                yield return known == 0 ? null : new LeaseHolder(new NodeId(reply.Node), known);
             }
         }
     }
 
     public async Task<IReadOnlyList<LeaseInfo>> ListAsync(CancellationToken cancellationToken = default)
     {
-        var reply = await client.AskLeaderAsync(Question.List, [], cancellationToken).ConfigureAwait(false);
-        return [.. JsonSerializer.Deserialize<LeaseRow[]>(reply.Value.Span)!.Select(static row => new LeaseInfo(
+        var reply = (ListReply)await client.AskLeaderAsync(new ListRequest(), cancellationToken).ConfigureAwait(false);
+        return [.. reply.Rows.Select(static row => new LeaseInfo(
             row.Name, new LeaseHolder(new NodeId(row.Nodes[0]), row.Fence), [.. row.Nodes.Skip(1).Select(static node => new NodeId(node))]))];
     }
 
@@ -118,8 +114,8 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
             return false;
         }
 
-        var revoke = new StateCommand(StateOperation.Revoke, Name: name, Number: held.Holder.Fence);
-        await client.AskLeaderAsync(Question.Change, revoke.Encode(), cancellationToken).ConfigureAwait(false);
+        var revoke = new RevokeCommand(name, held.Holder.Fence);
+        await client.AskLeaderAsync(new ChangeRequest(revoke), cancellationToken).ConfigureAwait(false);
         return true;
     }
 
@@ -145,12 +141,12 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
             try
             {
                 var result = await WaitInLineAsync(name, session, ticket, patience, either.Token).ConfigureAwait(false);
-                if ((StateCode)result.Code == StateCode.Granted && session.IsValid)
+                if (result.Status == StateCode.Granted && session.IsValid)
                 {
-                    return Hold(name, result.Number, session, ticket);
+                    return Hold(name, result.Fence, session, ticket);
                 }
 
-                if ((StateCode)result.Code == StateCode.Waiting)
+                if (result.Status == StateCode.Waiting)
                 {
                     await ReleaseAsync(name, session, ticket).ConfigureAwait(false);
                     return null;
@@ -170,17 +166,16 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         }
     }
 
-    private async Task<CommandResult> WaitInLineAsync(string name, Session session, long ticket, TimeSpan patience, CancellationToken cancellationToken)
+    private async Task<AttemptReply> WaitInLineAsync(string name, Session session, long ticket, TimeSpan patience, CancellationToken cancellationToken)
     {
-        var body = new byte[sizeof(int)].Concat(new StateCommand(StateOperation.Acquire, session.Id, Name: name, Number: ticket).Encode()).ToArray();
+        var command = new AcquireCommand(name, session.Id, ticket);
         while (true)
         {
             var wait = patience >= TimeSpan.Zero && patience < _longPoll ? patience : _longPoll;
-            BinaryPrimitives.WriteInt32LittleEndian(body, (int)wait.TotalMilliseconds);
-            var reply = await client.AskLeaderAsync(Question.Acquire, body, cancellationToken, wait).ConfigureAwait(false);
-            if ((StateCode)reply.Result.Code != StateCode.Waiting || patience == wait)
+            var reply = (AttemptReply)await client.AskLeaderAsync(new AcquireRequest(command, wait), cancellationToken, wait).ConfigureAwait(false);
+            if (reply.Status != StateCode.Waiting || patience == wait)
             {
-                return reply.Result;
+                return reply;
             }
 
             patience = patience < TimeSpan.Zero ? patience : patience - wait;
@@ -210,7 +205,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
 
         try
         {
-            await client.AskLeaderAsync(Question.Change, new StateCommand(StateOperation.Release, session.Id, Name: name, Number: ticket).Encode(), session.Lost).ConfigureAwait(false);
+            await client.AskLeaderAsync(new ChangeRequest(new ReleaseCommand(name, session.Id, ticket)), session.Lost).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {

@@ -1,7 +1,7 @@
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.Voting;
+using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
-using Chirps.Node.Raft;
 
 namespace Chirps.Consensus.Sessions;
 
@@ -33,13 +33,11 @@ internal sealed class ConsensusClient(VoterNode node) : IDisposable
     }
 
     /// <summary>Sends a request to the leader until it is answered.</summary>
-    /// <param name="question">The kind of request.</param>
-    /// <param name="body">The content of the request.</param>
+    /// <param name="request">The request.</param>
     /// <param name="cancellationToken">Stops waiting. The request may have been processed.</param>
     /// <param name="patience">How long the leader can take to answer. If another voter becomes the leader, the request is sent to it without waiting for the answer.</param>
-    public async Task<Reply> AskLeaderAsync(Question question, byte[] body, CancellationToken cancellationToken, TimeSpan patience = default)
+    public async Task<Reply> AskLeaderAsync(VoterRequest request, CancellationToken cancellationToken, TimeSpan patience = default)
     {
-        var asked = VoterNode.Ask(question, body);
         for (var pause = _firstPause; ;)
         {
             var (target, change) = Target();
@@ -48,8 +46,9 @@ internal sealed class ConsensusClient(VoterNode node) : IDisposable
                 using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, change);
                 try
                 {
-                    var answer = await node.Door.RequestAsync(target, asked, patience + _askTime, cancellationToken: either.Token).ConfigureAwait(false);
-                    if (Take(target, answer) is { Kind: AnswerKind.Applied or AnswerKind.Value or AnswerKind.TooLarge or AnswerKind.Refused } reply)
+                    var reply = await node.SendAsync(target, request, patience + _askTime, either.Token).ConfigureAwait(false);
+                    Take(target, reply);
+                    if (reply is not (NoReply or NotLeaderReply or DeclinedReply { Reason: AnswerKind.Busy or AnswerKind.Unknown }))
                     {
                         return reply;
                     }
@@ -72,7 +71,7 @@ internal sealed class ConsensusClient(VoterNode node) : IDisposable
 
     /// <summary>Sends a request to a voter: to this node if it votes, otherwise to each voter in turn.</summary>
     /// <returns>The reply; <see langword="null"/> if there was none.</returns>
-    public async Task<Reply?> AskAnyAsync(Question question, byte[] body, TimeSpan patience, CancellationToken cancellationToken)
+    public async Task<Reply?> AskAnyAsync(VoterRequest request, TimeSpan patience, CancellationToken cancellationToken)
     {
         var voters = Voters();
         if (voters.Length == 0)
@@ -82,37 +81,31 @@ internal sealed class ConsensusClient(VoterNode node) : IDisposable
         }
 
         var voter = voters.Contains(node.Self.Node) ? node.Self.Node : voters[(int)((uint)Interlocked.Increment(ref _next) % (uint)voters.Length)];
-        var answer = await node.Door.RequestAsync(voter, VoterNode.Ask(question, body), patience + _askTime, cancellationToken: cancellationToken).ConfigureAwait(false);
-        if (answer.Outcome == RaftOutcome.Answered)
+        var reply = await node.SendAsync(voter, request, patience + _askTime, cancellationToken).ConfigureAwait(false);
+        if (reply is not NoReply)
         {
-            return Reply.Decode(answer.Message);
+            return reply;
         }
 
         await Task.Delay(_longestPause, cancellationToken).ConfigureAwait(false);
         return null;
     }
 
-    /// <summary>Updates the known leader from an answer.</summary>
-    /// <returns>The reply; <see langword="null"/> if there was none.</returns>
-    public Reply? Take(MemberId from, RaftAnswer answer)
+    /// <summary>Updates the known leader from a reply.</summary>
+    public void Take(MemberId from, Reply reply)
     {
-        if (answer.Outcome != RaftOutcome.Answered)
+        if (reply is NotLeaderReply { Leader.IsDefault: false } other && other.Leader != from)
+        {
+            Follow(other.Leader, (long)other.Term);
+        }
+        else if (reply is NoReply or NotLeaderReply)
         {
             Forget(from);
-            return null;
         }
-
-        var reply = Reply.Decode(answer.Message);
-        if (reply.Kind == AnswerKind.NotLeader)
-        {
-            Learn(from, reply);
-        }
-        else if (reply.Kind is AnswerKind.Applied or AnswerKind.Value)
+        else if (reply is not DeclinedReply)
         {
             Follow(from, 0);
         }
-
-        return reply;
     }
 
     public void Dispose() => _changed.Dispose();
@@ -136,18 +129,6 @@ internal sealed class ConsensusClient(VoterNode node) : IDisposable
             // Without a known leader, use the one that the local replica knows.
             var target = node.Status is { Leader.Length: > 0 } status && _leader.IsDefault ? Raft.VoterId.Parse(status.Leader).Node : _leader;
             return (!target.IsDefault || voters.Length == 0 ? target : voters[(int)((uint)Interlocked.Increment(ref _next) % (uint)voters.Length)], _changed.Token);
-        }
-    }
-
-    private void Learn(MemberId from, Reply reply)
-    {
-        if (MemberId.TryParse(reply.Text, out var leader) && leader != from)
-        {
-            Follow(leader, reply.Result.Number);
-        }
-        else
-        {
-            Forget(from);
         }
     }
 

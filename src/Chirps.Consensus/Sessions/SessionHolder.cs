@@ -1,10 +1,8 @@
-using System.Text.Json;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.State;
-using Chirps.Consensus.Voting;
+using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
-using Chirps.Node.Raft;
 
 namespace Chirps.Consensus.Sessions;
 
@@ -54,10 +52,10 @@ internal sealed class SessionHolder : IAsyncDisposable
 
                 _session?.End(); // its leases must be lost before another process can acquire them
                 var session = new Session(Guid.NewGuid(), _time, _clock);
-                var open = new StateCommand(StateOperation.Open, session.Id, _client.Node.ReplaceSession(session.Id), _client.Node.Self.Node.ToString());
-                await _client.AskLeaderAsync(Question.Change, open.Encode(), cancellationToken).ConfigureAwait(false);
+                var open = new OpenCommand(session.Id, _client.Node.ReplaceSession(session.Id), _client.Node.Self.Node.ToString());
+                await _client.AskLeaderAsync(new ChangeRequest(open), cancellationToken).ConfigureAwait(false);
                 var sentAt = _clock();
-                Take(session, sentAt, await _client.AskLeaderAsync(Question.Renew, session.Id.ToByteArray(), cancellationToken).ConfigureAwait(false));
+                Take(session, sentAt, await _client.AskLeaderAsync(new RenewRequest(session.Id), cancellationToken).ConfigureAwait(false));
                 _session = session;
                 if (_thread is null)
                 {
@@ -124,7 +122,7 @@ internal sealed class SessionHolder : IAsyncDisposable
             using var patience = new CancellationTokenSource(_time);
             try
             {
-                await _client.AskLeaderAsync(Question.Change, new StateCommand(StateOperation.End, session.Id).Encode(), patience.Token).ConfigureAwait(false);
+                await _client.AskLeaderAsync(new ChangeRequest(new EndCommand(session.Id)), patience.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {
@@ -180,8 +178,13 @@ internal sealed class SessionHolder : IAsyncDisposable
 
     private async Task RenewAsync(Session session, MemberId voter, MeshInstant sentAt)
     {
-        var answer = await _client.Node.Door.RequestAsync(voter, VoterNode.Ask(Question.Renew, session.Id.ToByteArray()), _time).ConfigureAwait(false);
-        if (answer.Outcome == RaftOutcome.Answered && _client.Take(voter, answer) is { Kind: AnswerKind.Value or AnswerKind.Refused } reply)
+        var reply = await _client.Node.SendAsync(voter, new RenewRequest(session.Id), _time).ConfigureAwait(false);
+        if (reply is not NoReply)
+        {
+            _client.Take(voter, reply);
+        }
+
+        if (reply is RenewReply or DeclinedReply { Reason: AnswerKind.Refused })
         {
             Volatile.Write(ref _unanswered, 0);
             Take(session, sentAt, reply);
@@ -190,14 +193,14 @@ internal sealed class SessionHolder : IAsyncDisposable
 
     private void Take(Session session, MeshInstant sentAt, Reply reply)
     {
-        if (reply.Kind != AnswerKind.Value || (StateCode)reply.Result.Code != StateCode.Done)
+        if (reply is not RenewReply { IsOpen: true } renewed)
         {
             session.End();
             return;
         }
 
         session.Confirm(sentAt);
-        foreach (var fence in JsonSerializer.Deserialize<long[]>(reply.Value.Span)!)
+        foreach (var fence in renewed.RevokedFences)
         {
             (Lease? Lease, CancellationTokenRegistration) revoked;
             lock (_gate)

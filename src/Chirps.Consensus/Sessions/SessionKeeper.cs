@@ -103,7 +103,7 @@ internal sealed class SessionKeeper
         {
             _lookAt = MeshInstant.Min(_lookAt, end);
         }
-        else if (core.TryPropose(new StateCommand(StateOperation.End, session).Encode(), out _))
+        else if (core.TryPropose(new EndCommand(session).Encode(), out _))
         {
             _ending.Add(session);
         }

@@ -80,33 +80,33 @@ internal sealed partial class ConsensusState : IReplicatedState<ConsensusState>
 
     private CommandResult Apply(StateCommand command)
     {
-        switch (command.Operation)
+        switch (command)
         {
-            case StateOperation.Raise:
-                _floor = Math.Max(_floor, command.Number - _commands);
+            case RaiseCommand raise:
+                _floor = Math.Max(_floor, raise.Revision - _commands);
                 return Result(StateCode.Done);
-            case StateOperation.Open:
-                Open(command);
+            case OpenCommand open:
+                Open(open);
                 return Result(StateCode.Done);
-            case StateOperation.End:
-                End(command.Session);
+            case EndCommand end:
+                End(end.Session);
                 return Result(StateCode.Done);
-            case StateOperation.Acquire:
-                return Acquire(command);
-            case StateOperation.Release:
-                Release(command);
+            case AcquireCommand acquire:
+                return Acquire(acquire);
+            case ReleaseCommand release:
+                Release(release);
                 return Result(StateCode.Done);
-            case StateOperation.Revoke:
-                return Revoke(command);
+            case RevokeCommand revoke:
+                return Revoke(revoke);
             default:
-                return Put(command);
+                return Put((PutCommand)command);
         }
     }
 
-    private void Open(StateCommand command)
+    private void Open(OpenCommand command)
     {
-        End(command.Other);
-        _holders.TryAdd(command.Session, new Holder(command.Name));
+        End(command.Previous);
+        _holders.TryAdd(command.Session, new Holder(command.Node));
     }
 
     private void End(Guid session)
@@ -124,10 +124,10 @@ internal sealed partial class ConsensusState : IReplicatedState<ConsensusState>
         _holders.Remove(session);
     }
 
-    private CommandResult Acquire(StateCommand command)
+    private CommandResult Acquire(AcquireCommand command)
     {
         // A late copy of an abandoned attempt must not succeed: its process would not know that it holds the lease.
-        if (!_holders.TryGetValue(command.Session, out var holder) || holder.Over.Contains(command.Number))
+        if (!_holders.TryGetValue(command.Session, out var holder) || holder.Over.Contains(command.Attempt))
         {
             return Result(StateCode.Ended);
         }
@@ -138,21 +138,21 @@ internal sealed partial class ConsensusState : IReplicatedState<ConsensusState>
             _touched.Add(command.Name);
         }
 
-        if (!line.Places.Contains((command.Session, command.Number)))
+        if (!line.Places.Contains((command.Session, command.Attempt)))
         {
-            line.Places.Add((command.Session, command.Number));
+            line.Places.Add((command.Session, command.Attempt));
             holder.Names.Add(command.Name);
         }
 
-        return Look(command.Name, command.Session, command.Number);
+        return Look(command.Name, command.Session, command.Attempt);
     }
 
-    private void Release(StateCommand command)
+    private void Release(ReleaseCommand command)
     {
         if (_holders.TryGetValue(command.Session, out var holder))
         {
-            holder.Over.Add(command.Number);
-            Leave(command.Name, place => place == (command.Session, command.Number));
+            holder.Over.Add(command.Attempt);
+            Leave(command.Name, place => place == (command.Session, command.Attempt));
         }
     }
 
@@ -183,9 +183,9 @@ internal sealed partial class ConsensusState : IReplicatedState<ConsensusState>
         }
     }
 
-    private CommandResult Revoke(StateCommand command)
+    private CommandResult Revoke(RevokeCommand command)
     {
-        if (!_lines.TryGetValue(command.Name, out var line) || line.Fence != command.Number)
+        if (!_lines.TryGetValue(command.Name, out var line) || line.Fence != command.Fence)
         {
             return Result(StateCode.Ended);
         }
@@ -194,21 +194,21 @@ internal sealed partial class ConsensusState : IReplicatedState<ConsensusState>
         return Result(StateCode.Done, line.Fence);
     }
 
-    private CommandResult Put(StateCommand command)
+    private CommandResult Put(PutCommand command)
     {
-        var present = _values.GetValueOrDefault(command.Name) ?? Item.None;
-        if (present.Writes.FirstOrDefault(write => write.Id == command.Other) is { Version: > 0 } done)
+        var present = _values.GetValueOrDefault(command.Key) ?? Item.None;
+        if (present.Writes.FirstOrDefault(write => write.Id == command.Id) is { Version: > 0 } done)
         {
             return Result(StateCode.Done, done.Version);
         }
 
-        if (command.Number != present.Version)
+        if (command.ExpectedVersion != present.Version)
         {
             return Result(StateCode.OtherVersion, present.Version);
         }
 
-        Set(command.Name, new Item(Revision, [(command.Other, Revision), .. present.Writes.Take(WritesKnown - 1)], command.Value.ToArray()));
-        _touched.Add(command.Name);
+        Set(command.Key, new Item(Revision, [(command.Id, Revision), .. present.Writes.Take(WritesKnown - 1)], command.Value.ToArray()));
+        _touched.Add(command.Key);
         return Result(StateCode.Done, command.Value.IsEmpty ? 0 : Revision);
     }
 

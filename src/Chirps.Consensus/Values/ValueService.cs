@@ -1,9 +1,7 @@
 using System.Runtime.CompilerServices;
-using System.Text;
-using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
-using Chirps.Consensus.Voting;
+using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus.Values;
 
@@ -18,8 +16,8 @@ internal sealed class ValueService(ConsensusClient client) : IAgreedValues
     public async Task<AgreedValue> ReadAsync(string key, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(key);
-        var reply = await client.AskLeaderAsync(Question.Read, Encoding.UTF8.GetBytes(key), cancellationToken).ConfigureAwait(false);
-        return new AgreedValue(reply.Value, reply.Result.Number);
+        var reply = (ValueReply)await client.AskLeaderAsync(new ReadRequest(key), cancellationToken).ConfigureAwait(false);
+        return new AgreedValue(reply.Value, reply.Version);
     }
 
     public async Task<AgreedWrite> WriteAsync(string key, ReadOnlyMemory<byte> value, long? expected = null, CancellationToken cancellationToken = default)
@@ -30,36 +28,35 @@ internal sealed class ValueService(ConsensusClient client) : IAgreedValues
         // Always write with a version. Otherwise, a late repetition of the command would undo later writes by others.
         for (var version = expected ?? (await ReadAsync(key, cancellationToken).ConfigureAwait(false)).Version; ;)
         {
-            var command = new StateCommand(StateOperation.Put, Other: Guid.NewGuid(), Name: key, Number: version, Value: value);
-            var reply = await client.AskLeaderAsync(Question.Change, command.Encode(), cancellationToken).ConfigureAwait(false);
+            var command = new PutCommand(Guid.NewGuid(), key, version, value);
+            var reply = (WriteReply)await client.AskLeaderAsync(new ChangeRequest(command), cancellationToken).ConfigureAwait(false);
 
             // A deleted value has no list of writes, so the repetition of a successful deletion reports another version. Version 0 means that it was deleted.
-            var isWritten = (StateCode)reply.Result.Code == StateCode.Done || (value.IsEmpty && reply.Result.Number == 0);
+            var isWritten = reply.Code == StateCode.Done || (value.IsEmpty && reply.Version == 0);
             if (isWritten || expected is not null)
             {
-                return new AgreedWrite(isWritten, reply.Result.Number);
+                return new AgreedWrite(isWritten, reply.Version);
             }
 
-            version = reply.Result.Number;
+            version = reply.Version;
         }
     }
 
     public async IAsyncEnumerable<AgreedValue> WatchAsync(string key, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(key);
-        for (var known = -1L; ;)
+        for (var known = WatchRequest.NothingKnown; ;)
         {
-            var question = new Reply(AnswerKind.Value, new CommandResult((int)StateCode.Done, known), key).Encode();
-            if (await client.AskAnyAsync(Question.Watch, question, _longPoll, cancellationToken).ConfigureAwait(false) is { Kind: AnswerKind.Value } reply)
+            if (await client.AskAnyAsync(new WatchValueRequest(key, known), _longPoll, cancellationToken).ConfigureAwait(false) is ValueReply reply)
             {
                 // The voters are asked in turn, and one may be behind.
-                if (reply.Result.Number < known)
+                if (reply.Version < known)
                 {
                     await Task.Delay(_staleness, cancellationToken).ConfigureAwait(false);
                     continue;
                 }
 
-                known = reply.Result.Number;
+                known = reply.Version;
                 yield return new AgreedValue(reply.Value, known);
             }
         }

@@ -1,8 +1,8 @@
-using System.Buffers.Binary;
-using System.Text;
-using System.Text.Json;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.State;
+using Chirps.Consensus.Wire;
+using Chirps.Engine.Membership;
+using Chirps.Engine.Time;
 using Chirps.Node.Raft;
 
 namespace Chirps.Consensus.Voting;
@@ -16,25 +16,33 @@ internal sealed partial class VoterNode
     private int _unanswered = 1; // requests in progress, plus one until the node shuts down
     private Answer _successor = new(AnswerKind.NotLeader);
 
-    /// <summary>Answers the requests that have arrived. Runs on the transport's thread, so it must not block.</summary>
-    private void Serve(IRaftGroup door)
+    /// <summary>Sends a request to a node, which can be this one, and waits for the reply.</summary>
+    /// <returns>The reply; a <see cref="NoReply"/> if there was none.</returns>
+    public async Task<Reply> SendAsync(MemberId node, VoterRequest request, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        while (door.TryReceive(out var delivery))
+        var answer = await _requests.RequestAsync(node, request.Encode(), timeout, cancellationToken: cancellationToken).ConfigureAwait(false);
+        return answer.Outcome == RaftOutcome.Answered ? request.DecodeReply(answer.Message) : new NoReply(answer.Outcome);
+    }
+
+    /// <summary>Answers the requests that have arrived. Runs on the transport's thread, so it must not block.</summary>
+    private void Serve(IRaftGroup requests)
+    {
+        while (requests.TryReceive(out var delivery))
         {
             if (delivery.WantsAnswer && !delivery.Message.IsEmpty)
             {
                 Interlocked.Increment(ref _unanswered);
-                _ = AnswerAsync(door, delivery);
+                _ = AnswerAsync(requests, delivery);
             }
         }
     }
 
-    private async Task AnswerAsync(IRaftGroup door, RaftDelivery delivery)
+    private async Task AnswerAsync(IRaftGroup requests, RaftDelivery delivery)
     {
         try
         {
-            var reply = await AnswerAsync(delivery, (Question)delivery.Message.Span[0], delivery.Message[1..]).ConfigureAwait(false);
-            door.Answer(delivery, reply.Encode());
+            var reply = await AnswerAsync(VoterRequest.Decode(delivery.Message)).ConfigureAwait(false);
+            requests.Answer(delivery, reply.Encode());
         }
         catch (OperationCanceledException)
         {
@@ -58,42 +66,29 @@ internal sealed partial class VoterNode
         }
     }
 
-    private async Task<Reply> AnswerAsync(RaftDelivery delivery, Question question, ReadOnlyMemory<byte> body)
+    private async Task<Reply> AnswerAsync(VoterRequest? request)
     {
-        if (question == Question.Join)
+        if (request is GroupRequest aboutGroup)
         {
-            var origin = Origin.Parse(Encoding.UTF8.GetString(body.Span));
-            return new Reply(await Task.Run(() => JoinAsync(origin)).ConfigureAwait(false) ? AnswerKind.Applied : AnswerKind.Refused); // on the thread pool, because it writes files
+            return await AnswerGroupRequestAsync(aboutGroup).ConfigureAwait(false);
         }
 
         if (_running is not { } running)
         {
-            return new Reply(question == Question.IsBlank ? AnswerKind.Applied : AnswerKind.NotLeader);
+            return new NotLeaderReply();
         }
 
-        var raft = running.Raft;
-        switch (question)
+        return request switch
         {
-            case Question.Renew:
-                return await RenewAsync(running, new Guid(body.Span)).ConfigureAwait(false);
-            case Question.Change:
-                // A new group leads before its fences are raised, and its founder may have crashed in between.
-                return ToReply(await RaiseAsync(running).ConfigureAwait(false) ?? await raft.ProposeAsync(Group, body).ConfigureAwait(false));
-            case Question.Acquire:
-                return await AcquireAsync(running, TimeSpan.FromMilliseconds(BinaryPrimitives.ReadInt32LittleEndian(body.Span)), body[sizeof(int)..]).ConfigureAwait(false);
-            case Question.Read:
-                var (key, value) = (Encoding.UTF8.GetString(body.Span), default((ReadOnlyMemory<byte> Value, long Version)));
-                var read = ToReply(await raft.ReadAsync(Group, state => value = state.Get(key)).ConfigureAwait(false));
-                return read.Kind == AnswerKind.Value ? read with { Result = new CommandResult((int)StateCode.Done, value.Version), Value = value.Value } : read;
-            case Question.List:
-                LeaseRow[] leases = [];
-                var listed = ToReply(await raft.ReadAsync(Group, state => leases = [.. state.Leases.Select(static lease => new LeaseRow(lease.Name, lease.Fence, lease.Nodes))]).ConfigureAwait(false));
-                return listed.Kind == AnswerKind.Value ? listed with { Value = JsonSerializer.SerializeToUtf8Bytes(leases) } : listed;
-            case Question.Watch:
-                return await WatchAsync(running, Reply.Decode(body)).ConfigureAwait(false);
-            default:
-                return new Reply(AnswerKind.Refused);
-        }
+            RenewRequest renew => await RenewAsync(running, renew.Session).ConfigureAwait(false),
+            ChangeRequest change => await ChangeAsync(running, change).ConfigureAwait(false),
+            AcquireRequest acquire => await AcquireAsync(running, acquire).ConfigureAwait(false),
+            ReadRequest read => await ReadAsync(running, null, state => ValueOf(state, read.Key)).ConfigureAwait(false),
+            ListRequest => await ReadAsync(running, null, static state => new ListReply([.. state.Leases.Select(static lease => new LeaseRow(lease.Name, lease.Fence, lease.Nodes))])).ConfigureAwait(false),
+            WatchValueRequest watch => await WatchAsync(running, watch).ConfigureAwait(false),
+            WatchLeaseRequest watch => await WatchAsync(running, watch).ConfigureAwait(false),
+            _ => DeclinedReply.Refused,
+        };
     }
 
     /// <summary>Raises the fences of a new group above those of earlier ones.</summary>
@@ -111,7 +106,7 @@ internal sealed partial class VoterNode
         {
             // The only use of the time of day: earlier groups had lower fences, unless the clock was set back since then.
             var now = (_time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-            answer = await running.Raft.ProposeAsync(Group, new StateCommand(StateOperation.Raise, Number: now).Encode()).ConfigureAwait(false);
+            answer = await running.Raft.ProposeAsync(Group, new RaiseCommand(now).Encode()).ConfigureAwait(false);
             isRaised = answer.Kind == AnswerKind.Applied;
         }
 
@@ -119,42 +114,58 @@ internal sealed partial class VoterNode
         return isRaised ? null : answer;
     }
 
-    private static Reply ToReply(Answer answer) => answer.Kind == AnswerKind.NotLeader
-        ? new Reply(answer.Kind, new CommandResult(0, (long)answer.Term), answer.Leader.ToString())
-        : new Reply(answer.Kind, answer.Result);
-
-    /// <summary>Answers a renewal. The process relies on the answer from the moment it sent the request, so a majority must first confirm that this node leads.</summary>
-    private static async Task<Reply> RenewAsync(Running running, Guid session)
+    private static ValueReply ValueOf(ConsensusState state, string key)
     {
-        var (has, revoked) = (false, (IReadOnlyList<long>)[]);
-        var answer = await running.Raft.ReadAsync(Group, now => running.Duty.Keeper.Hear(now, session), state => (has, revoked) = (state.Has(session), state.RevokedOf(session))).ConfigureAwait(false);
-        return answer.Kind != AnswerKind.Value ? ToReply(answer) : new Reply(AnswerKind.Value, new CommandResult((int)(has ? StateCode.Done : StateCode.Ended)), Value: JsonSerializer.SerializeToUtf8Bytes(revoked));
+        var (value, version) = state.Get(key);
+        return new ValueReply(value, version);
     }
 
-    private async Task<Reply> AcquireAsync(Running running, TimeSpan patience, ReadOnlyMemory<byte> body)
+    private static async Task<Reply> ReadAsync(Running running, Func<MeshInstant, bool>? first, Func<ConsensusState, Reply> read)
     {
-        var reply = ToReply(await running.Raft.ProposeAsync(Group, body).ConfigureAwait(false));
-        if ((StateCode)reply.Result.Code != StateCode.Waiting || patience <= TimeSpan.Zero || StateCommand.Decode(body) is not { } command)
+        Reply? reply = null;
+        var answer = await running.Raft.ReadAsync(Group, first, state => reply = read(state)).ConfigureAwait(false);
+        return reply ?? Reply.Declined(answer);
+    }
+
+    /// <summary>Answers a renewal. The process relies on the answer from the moment it sent the request, so a majority must first confirm that this node leads.</summary>
+    private static Task<Reply> RenewAsync(Running running, Guid session)
+        => ReadAsync(running, now => running.Duty.Keeper.Hear(now, session), state => new RenewReply(state.Has(session), state.RevokedOf(session)));
+
+    private async Task<Reply> ChangeAsync(Running running, ChangeRequest request)
+    {
+        // A new group leads before its fences are raised, and its founder may have crashed in between.
+        var answer = await RaiseAsync(running).ConfigureAwait(false) ?? await running.Raft.ProposeAsync(Group, request.Command.Encode()).ConfigureAwait(false);
+        return answer.Kind == AnswerKind.Applied ? request.ReplyFor(answer.Result) : Reply.Declined(answer);
+    }
+
+    private async Task<Reply> AcquireAsync(Running running, AcquireRequest request)
+    {
+        var command = request.Command;
+        var answer = await running.Raft.ProposeAsync(Group, command.Encode()).ConfigureAwait(false);
+        var reply = answer.Kind == AnswerKind.Applied ? AttemptReply.Of(answer.Result) : Reply.Declined(answer);
+        if (reply is not AttemptReply { Status: StateCode.Waiting } || request.Wait <= TimeSpan.Zero)
         {
             return reply;
         }
 
-        return await WaitAsync(running, command.Name, patience < _longPoll ? patience : _longPoll, state => state.Look(command.Name, command.Session, command.Number) is var result && (StateCode)result.Code != StateCode.Waiting
-            ? new Reply(AnswerKind.Applied, result)
-            : null).ConfigureAwait(false) ?? reply;
+        return await WaitAsync(running, command.Name, request.Wait < _longPoll ? request.Wait : _longPoll, state =>
+        {
+            var attempt = AttemptReply.Of(state.Look(command.Name, command.Session, command.Attempt));
+            return attempt.Status == StateCode.Waiting ? null : attempt;
+        }).ConfigureAwait(false) ?? reply;
     }
 
-    private async Task<Reply> WatchAsync(Running running, Reply known) => await WaitAsync(running, known.Text, _longPoll, state =>
+    private async Task<Reply> WatchAsync(Running running, WatchValueRequest request) => await WaitAsync(running, request.Key, _longPoll, state =>
     {
-        if (known.Kind == AnswerKind.Value)
-        {
-            var (value, version) = state.Get(known.Text);
-            return version == known.Result.Number ? null : new Reply(AnswerKind.Value, new CommandResult((int)StateCode.Done, version), Value: value);
-        }
+        var value = ValueOf(state, request.Key);
+        return value.Version == request.KnownVersion ? null : value;
+    }).ConfigureAwait(false) ?? DeclinedReply.Busy;
 
-        var (node, fence) = state.HolderOf(known.Text);
-        return fence == known.Result.Number ? null : new Reply(AnswerKind.Applied, new CommandResult((int)StateCode.Done, fence), node);
-    }).ConfigureAwait(false) ?? new Reply(AnswerKind.Busy);
+    private async Task<Reply> WatchAsync(Running running, WatchLeaseRequest request) => await WaitAsync(running, request.Name, _longPoll, state =>
+    {
+        var (node, fence) = state.HolderOf(request.Name);
+        return fence == request.KnownFence ? null : new HolderReply(node, fence);
+    }).ConfigureAwait(false) ?? DeclinedReply.Busy;
 
     /// <summary>Waits until the state of a name satisfies a condition. If this node shuts down meanwhile, the reply names the next leader, so that the client continues there at once.</summary>
     /// <returns>The reply; <see langword="null"/> if the time is over.</returns>
@@ -178,7 +189,7 @@ internal sealed partial class VoterNode
         }
         catch (OperationCanceledException)
         {
-            return ToReply(_successor);
+            return Reply.Declined(_successor);
         }
     }
 }

@@ -3,9 +3,9 @@ using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
+using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
 using Chirps.Node;
-using Chirps.Node.Raft;
 
 namespace Chirps.Consensus.Voting;
 
@@ -116,9 +116,9 @@ internal sealed partial class VoterNode
             return false;
         }
 
-        var answers = await Task.WhenAll(_options.Voters.Skip(1).Select(name => Door.RequestAsync(MemberId.Parse(name), Ask(Question.IsBlank), _askTime, cancellationToken: _stopping.Token).AsTask())).ConfigureAwait(false);
-        var kinds = answers.Where(static answer => answer.Outcome == RaftOutcome.Answered).Select(static answer => Reply.Decode(answer.Message).Kind).ToArray();
-        return Array.TrueForAll(kinds, static kind => kind == AnswerKind.Applied) && kinds.Length + 1 > _options.Voters.Count / 2;
+        var replies = await Task.WhenAll(_options.Voters.Skip(1).Select(name => SendAsync(MemberId.Parse(name), new IsBlankRequest(), _askTime, _stopping.Token))).ConfigureAwait(false);
+        var answered = Array.FindAll(replies, static reply => reply is not NoReply);
+        return Array.TrueForAll(answered, static reply => reply is AcceptedReply) && answered.Length + 1 > _options.Voters.Count / 2;
     }
 
     /// <summary>Whether this node is the first seed. Resolves names only every few seconds.</summary>
@@ -210,11 +210,11 @@ internal sealed partial class VoterNode
 
     private async Task AskToRaiseAsync(long revision)
     {
-        var question = Ask(Question.Change, new StateCommand(StateOperation.Raise, Number: revision).Encode());
+        var request = new ChangeRequest(new RaiseCommand(revision));
         for (var isDone = false; !isDone && !_stopping.IsCancellationRequested;)
         {
-            var answers = await Task.WhenAll(Voters.Select(voter => Door.RequestAsync(voter.Node, question, _askTime).AsTask())).ConfigureAwait(false);
-            isDone = answers.Any(static answer => answer.Outcome == RaftOutcome.Answered && Reply.Decode(answer.Message).Kind == AnswerKind.Applied);
+            var replies = await Task.WhenAll(Voters.Select(voter => SendAsync(voter.Node, request, _askTime))).ConfigureAwait(false);
+            isDone = replies.Any(static reply => reply is CommandReply);
             await Task.Delay(_pause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -233,8 +233,8 @@ internal sealed partial class VoterNode
 
         if (next.Joins)
         {
-            var answer = await Door.RequestAsync(next.Voter.Node, Ask(Question.Join, Encoding.UTF8.GetBytes(_disk.Origin.ToString())), _askTime, cancellationToken: _stopping.Token).ConfigureAwait(false);
-            if (answer.Outcome != RaftOutcome.Answered || Reply.Decode(answer.Message).Kind != AnswerKind.Applied)
+            var reply = await SendAsync(next.Voter.Node, new JoinRequest(_disk.Origin), _askTime, _stopping.Token).ConfigureAwait(false);
+            if (reply is not AcceptedReply)
             {
                 return false;
             }

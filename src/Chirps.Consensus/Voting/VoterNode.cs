@@ -4,6 +4,7 @@ using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
+using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
 using Chirps.Engine.State;
 using Chirps.Node;
@@ -15,7 +16,7 @@ namespace Chirps.Consensus.Voting;
 internal sealed partial class VoterNode : IAsyncDisposable
 {
     /// <summary>The transport number for requests. The group uses the next one.</summary>
-    private const ulong DoorNumber = 0xC0_05_E5_00_00_00_00_00;
+    private const ulong RequestsNumber = 0xC0_05_E5_00_00_00_00_00;
 
     /// <summary>The number of the only group.</summary>
     private const ulong Group = 1;
@@ -24,6 +25,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
 
     private readonly MeshNode _mesh;
     private readonly IRaftTransport _transport;
+    private readonly IRaftGroup _requests;
     private readonly ConsensusOptions _options;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
@@ -52,13 +54,10 @@ internal sealed partial class VoterNode : IAsyncDisposable
         }
 
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
-        Door = transport.Open(DoorNumber, new RaftGroupOptions { Arrived = Serve });
+        _requests = transport.Open(RequestsNumber, new RaftGroupOptions { Arrived = Serve });
         mesh.AddCheck(Check);
         _steering = Task.Run(SteerAsync);
     }
-
-    /// <summary>The transport for requests to the voters.</summary>
-    public IRaftGroup Door { get; }
 
     public ConsensusOptions Options => _options;
 
@@ -91,7 +90,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         Answered();
         await _allAnswered.Task.WaitAsync(_closePatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Door.Dispose();
+        _requests.Dispose();
         if (running is not null)
         {
             await running.Raft.DisposeAsync().ConfigureAwait(false);
@@ -101,9 +100,6 @@ internal sealed partial class VoterNode : IAsyncDisposable
         _stopping.Dispose();
         _woken.Dispose();
     }
-
-    /// <summary>Encodes a request.</summary>
-    public static byte[] Ask(Question question, params ReadOnlySpan<byte> body) => [(byte)question, .. body];
 
     /// <summary>Stores the session of this process, so that the next process can end it.</summary>
     /// <returns>The previous session; empty if there is none.</returns>
@@ -141,8 +137,8 @@ internal sealed partial class VoterNode : IAsyncDisposable
     /// <summary>Whether a majority of the voters can commit a command at this moment.</summary>
     public async Task<bool> HasMajorityAsync(CancellationToken cancellationToken)
     {
-        var answers = await Task.WhenAll(Voters.Select(voter => Door.RequestAsync(voter.Node, Ask(Question.List), TimeSpan.FromSeconds(1), cancellationToken: cancellationToken).AsTask())).ConfigureAwait(false);
-        return answers.Any(static answer => answer.Outcome == RaftOutcome.Answered && Reply.Decode(answer.Message).Kind == AnswerKind.Value);
+        var replies = await Task.WhenAll(Voters.Select(voter => SendAsync(voter.Node, ReadRequest.Probe, TimeSpan.FromSeconds(1), cancellationToken))).ConfigureAwait(false);
+        return replies.Any(static reply => reply is ValueReply);
     }
 
     private bool IsOther(VoterId voter) => voter != Self && _mesh.Membership.TryGet(voter.Node, out var member) && member.Status == MemberStatus.Alive;
@@ -159,7 +155,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
             DataDirectory = _disk.Directory,
             Voters = _disk.HasFounded ? [Self] : [],
             Groups = 1,
-            FirstNumber = DoorNumber,
+            FirstNumber = RequestsNumber,
             Life = _disk.Life,
             Origin = _disk.Origin,
             TakesOver = recovers,

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
+using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus.Voting;
 
@@ -14,12 +15,15 @@ internal sealed record VoterView(VoterId Self, Origin Origin, ulong Commit, IRea
 {
     private const string WantedMark = "wanted";
 
-    public string Encode() => string.Create(CultureInfo.InvariantCulture, $"{Self} {Origin} {Commit} {string.Join(',', Voters)} {(IsWanted ? WantedMark : "")}");
+    /// <summary>The version of the lease protocol that the node speaks.</summary>
+    public int Protocol { get; init; } = VoterRequest.ProtocolVersion;
+
+    public string Encode() => string.Create(CultureInfo.InvariantCulture, $"{Self} {Origin} {Commit} {string.Join(',', Voters)} {(IsWanted ? WantedMark : "")} {Protocol}");
 
     /// <returns>The content; <see langword="null"/> if the text has the format of another version.</returns>
     public static VoterView? Decode(string text)
     {
-        if (text.Split(' ') is not [var self, var origin, var commit, var voters, var wanted, ..] || !VoterId.TryParse(self, out var id) || !ulong.TryParse(commit, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        if (text.Split(' ') is not [var self, var origin, var commit, var voters, var wanted, .. var later] || !VoterId.TryParse(self, out var id) || !ulong.TryParse(commit, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
         {
             return null;
         }
@@ -35,6 +39,7 @@ internal sealed record VoterView(VoterId Self, Origin Origin, ulong Commit, IRea
             names.Add(voter);
         }
 
-        return new VoterView(id, Origin.Parse(origin), number, names, wanted == WantedMark);
+        var protocol = later is [var field, ..] && int.TryParse(field, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : 1;
+        return new VoterView(id, Origin.Parse(origin), number, names, wanted == WantedMark) { Protocol = protocol };
     }
 }

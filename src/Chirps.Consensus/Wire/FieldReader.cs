@@ -22,6 +22,8 @@ internal struct FieldReader(ReadOnlyMemory<byte> bytes)
 
     public ulong UInt64() => Take(sizeof(ulong)) is { Length: > 0 } field ? BinaryPrimitives.ReadUInt64LittleEndian(field.Span) : default;
 
+    public long Int64() => (long)UInt64();
+
     public Guid Guid() => Take(16) is { Length: > 0 } field ? new Guid(field.Span) : default;
 
     /// <summary>Reads a length and that many bytes. The result is a view of the input.</summary>

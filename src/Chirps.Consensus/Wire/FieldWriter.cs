@@ -14,6 +14,14 @@ internal sealed class FieldWriter
 
     public void Clear() => Length = 0;
 
+    /// <summary>Returns the written bytes and empties the writer. A large last field fills the buffer exactly, and is not copied again.</summary>
+    public byte[] Detach()
+    {
+        var bytes = Length == _buffer.Length ? _buffer : Written.ToArray();
+        (_buffer, Length) = ([], 0);
+        return bytes;
+    }
+
     /// <summary>Overwrites four bytes that are already written.</summary>
     public void PatchUInt32(int position, uint value) => BinaryPrimitives.WriteUInt32LittleEndian(_buffer.AsSpan(position), value);
 
@@ -22,6 +30,8 @@ internal sealed class FieldWriter
     public void Int32(int value) => BinaryPrimitives.WriteInt32LittleEndian(Take(sizeof(int)), value);
 
     public void UInt64(ulong value) => BinaryPrimitives.WriteUInt64LittleEndian(Take(sizeof(ulong)), value);
+
+    public void Int64(long value) => UInt64((ulong)value);
 
     public void Guid(Guid value) => value.TryWriteBytes(Take(16));
 
