@@ -70,7 +70,8 @@ internal static class CommandTree
     public static async Task<int> RunAsync(IReadOnlyList<string> args, InvocationConfiguration? configuration = null, CancellationToken cancellationToken = default)
     {
         configuration ??= new InvocationConfiguration();
-        var parsed = Make().Parse(args);
+        // Without response files: a name or a text that starts with @ is not a path.
+        var parsed = Make().Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
         // Commands that take settings read unmatched tokens themselves. For all others, an unmatched token is an error.
         var isStray = parsed.UnmatchedTokens.Count > 0 && parsed.CommandResult.Command.TreatUnmatchedTokensAsErrors;
         if (parsed.Action is not ParseErrorAction && (!isStray || parsed.Action is HelpText))

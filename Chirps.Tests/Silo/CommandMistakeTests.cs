@@ -20,6 +20,18 @@ public sealed class CommandMistakeTests
     }
 
     [Theory]
+    [InlineData("lag", "@daily")]
+    [InlineData("replay", "@daily")]
+    [InlineData("ask", "@daily", "@all")]
+    [InlineData("state", "set", "owner", "@alice")]
+    public async Task An_argument_that_starts_with_an_at_sign_is_not_read_as_a_file(params string[] arguments)
+    {
+        var typed = await RunningSilo.TypeAsync(CancellationToken.None, [.. arguments, "--node", $"127.0.0.1:{FreePort.Take()}"]);
+
+        Assert.Equal(ExitCode.Unreachable, typed.Code);
+    }
+
+    [Theory]
     [InlineData("unknown command 'mebers'. Did you mean 'members'?", "mebers")]
     [InlineData("unknown option '--jsn'. Did you mean '--json'?", "members", "--jsn")]
     [InlineData("Option '--topic' is required", "send", "solo", "hi")]
