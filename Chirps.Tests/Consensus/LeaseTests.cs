@@ -1,6 +1,7 @@
 using System.Text;
 using Chirps.Consensus.Leases;
 using Chirps.Consensus.Raft;
+using Chirps.Consensus.Schedules;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.Voting;
 using Chirps.Consensus.Wire;
@@ -47,7 +48,7 @@ public sealed class LeaseTests : IAsyncLifetime
         var client = services.GetRequiredService<ConsensusClient>();
         var pausedTicks = 0L;
         await using var holder = new SessionHolder(client, () => SteadyClock.Now() + TimeSpan.FromTicks(Volatile.Read(ref pausedTicks)));
-        var leases = new LeaseService(client, holder, services.GetRequiredService<IMesh>());
+        var leases = new LeaseService(client, holder, services.GetRequiredService<IMesh>(), services.GetRequiredService<Scheduler>());
         var fences = new List<long>();
 
         await leases.LeadAsync("reports", (lease, _) =>

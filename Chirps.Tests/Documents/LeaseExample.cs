@@ -31,6 +31,18 @@ internal static class LeaseExample
         // </sample>
     }
 
+    public static async Task ScheduleAsync(ILeases leases, CancellationToken stop)
+    {
+        // <sample>
+        // Every night at 03:00 UTC, on one of the nodes that call this.
+        await leases.ScheduleAsync("nightly", "0 3 * * *", (run, lost) => BackUpAsync(run.DueAt, lost), stop);
+
+        // On working days at 07:30 in Berlin.
+        var berlin = new ScheduleOptions { TimeZone = TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin") };
+        await leases.ScheduleAsync("reports", "30 7 * * MON-FRI", (run, lost) => MakeReportsAsync(lost), berlin, stop);
+        // </sample>
+    }
+
     public static async Task<AgreedWrite> AgreeAsync(IAgreedValues values, CancellationToken stop)
     {
         // <sample>
@@ -55,6 +67,8 @@ internal static class LeaseExample
     }
 
     private static Task MakeReportsAsync(CancellationToken lost) => Console.Out.WriteLineAsync("reports".AsMemory(), lost);
+
+    private static Task BackUpAsync(DateTimeOffset day, CancellationToken lost) => Console.Out.WriteLineAsync($"backup of {day}".AsMemory(), lost);
 
     private static Task ConsumeAsync(int shard, CancellationToken lost) => Console.Out.WriteLineAsync($"orders of shard {shard}".AsMemory(), lost);
 

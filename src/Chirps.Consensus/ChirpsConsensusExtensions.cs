@@ -1,6 +1,7 @@
 using Chirps.Consensus.Http;
 using Chirps.Consensus.Leases;
 using Chirps.Consensus.Owners;
+using Chirps.Consensus.Schedules;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.Values;
 using Chirps.Consensus.Voting;
@@ -40,6 +41,8 @@ public static class ChirpsConsensusExtensions
         services.AddSingleton<ILeases, LeaseService>();
         services.AddSingleton<IAgreedValues, ValueService>();
         services.AddSingleton<IOwners, OwnerService>();
+        services.AddSingleton<RunStore>();
+        services.AddSingleton<Scheduler>();
         services.AddSingleton<HeldLeases>();
         services.AddSingleton<IMeshEndpoints, LeaseEndpoints>();
         services.AddHostedService<ConsensusHostedService>();

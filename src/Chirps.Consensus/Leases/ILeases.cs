@@ -32,6 +32,25 @@ public interface ILeases
     /// <param name="cancellationToken">Stops taking part. The shards move to the other nodes.</param>
     Task ShareAsync(string name, int shards, Func<int, Lease, CancellationToken, Task> work, CancellationToken cancellationToken);
 
+    /// <summary>Runs work on a schedule in UTC, each occurrence on one node. Call it on every node that can do the work.</summary>
+    /// <inheritdoc cref="ScheduleAsync(string, string, Func{ScheduledRun, CancellationToken, Task}, ScheduleOptions, CancellationToken)" />
+    Task ScheduleAsync(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken cancellationToken)
+        => ScheduleAsync(name, schedule, work, new ScheduleOptions(), cancellationToken);
+
+    /// <summary>Runs work on a schedule, each occurrence on one node. Call it on every node that can do the work.</summary>
+    /// <remarks>Runs never overlap. If occurrences were missed, the latest one runs as soon as possible.</remarks>
+    /// <param name="name">The name of the schedule, and of the lease that is held during each run.</param>
+    /// <param name="schedule">A cron expression, such as <c>0 3 * * *</c>. With six fields, the first one is the second.</param>
+    /// <param name="work">
+    /// Runs for each occurrence. If its token is canceled before it returns, or its node dies, the occurrence is repeated. An exception is logged, and the schedule continues with the next occurrence.
+    /// </param>
+    /// <param name="options">The time zone and the clock.</param>
+    /// <param name="cancellationToken">Cancels the work, and stops taking part.</param>
+    /// <returns>A task that ends only by cancellation.</returns>
+    /// <exception cref="ArgumentException">The expression is invalid, or never occurs.</exception>
+    Task ScheduleAsync(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options, CancellationToken cancellationToken)
+        => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(ScheduleAsync)}.");
+
     /// <summary>Yields the current holder of a lease, and the new one after each change.</summary>
     /// <param name="name">The name of the lease.</param>
     /// <param name="cancellationToken">Ends the enumeration.</param>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using Chirps.Consensus.Schedules;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
 using Chirps.Consensus.Wire;
@@ -7,7 +8,7 @@ using Chirps.Consensus.Wire;
 namespace Chirps.Consensus.Leases;
 
 /// <summary>Implements <see cref="ILeases"/> with the session of this process.</summary>
-internal sealed class LeaseService(ConsensusClient client, SessionHolder holder, IMesh mesh) : ILeases
+internal sealed class LeaseService(ConsensusClient client, SessionHolder holder, IMesh mesh, Scheduler scheduler) : ILeases
 {
     public const int NameLengthMax = 1000;
 
@@ -75,6 +76,12 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         {
             turn.Release();
         }
+    }
+
+    public async Task ScheduleAsync(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options, CancellationToken cancellationToken)
+    {
+        Check(name);
+        await scheduler.RunAsync(this, name, schedule, work, options, cancellationToken).ConfigureAwait(false);
     }
 
     public async IAsyncEnumerable<LeaseHolder?> WatchAsync(string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)

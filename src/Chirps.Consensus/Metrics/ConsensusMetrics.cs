@@ -7,6 +7,8 @@ internal sealed class ConsensusMetrics
 {
     private readonly CounterFamily _granted;
     private readonly CounterFamily _lost;
+    private readonly CounterFamily _runs;
+    private readonly CounterFamily _failedRuns;
     private int _held;
 
     /// <param name="table">The node's metric table.</param>
@@ -15,9 +17,15 @@ internal sealed class ConsensusMetrics
     {
         _granted = table.Counter("chirps.leases.granted", "{lease}", "Leases granted to this node.");
         _lost = table.Counter("chirps.leases.lost", "{lease}", "Leases that this node lost before it released them.");
+        _runs = table.Counter("chirps.schedules.runs", "{run}", "Runs of scheduled work that this node has started.");
+        _failedRuns = table.Counter("chirps.schedules.failures", "{run}", "Runs of scheduled work on this node that ended with an exception.");
         table.Gauge("chirps.leases.held", "{lease}", "Leases that this node holds.", () => Volatile.Read(ref _held));
         table.Gauge("chirps.consensus.voting", "1", "1 while this node is a voter and can reach a majority of the voters; otherwise 0.", () => isVoting() ? 1 : 0);
     }
+
+    public void RunStarted() => _runs.Add();
+
+    public void RunFailed() => _failedRuns.Add();
 
     public void Granted()
     {

@@ -1,0 +1,168 @@
+using System.Globalization;
+using System.Threading.Channels;
+using Chirps.Consensus.Schedules;
+using Chirps.Node;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Chirps.Tests.Consensus;
+
+/// <summary>Schedules on real nodes, with a clock that the test advances.</summary>
+public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixture<ScheduleTests.ThreeNodes>, IAsyncLifetime, IDisposable
+{
+    private static readonly DateTimeOffset _noon = new(2026, 6, 1, 12, 0, 0, TimeSpan.Zero);
+    private static readonly DateTimeOffset _firstNight = _noon.AddHours(15);
+    private static readonly TimeSpan _day = TimeSpan.FromDays(1);
+
+    private readonly string _name = $"nightly-{Guid.NewGuid()}";
+    private readonly FakeTimeProvider _clock = new(_noon);
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Channel<(string Node, DateTimeOffset DueAt)> _runs = Channel.CreateUnbounded<(string, DateTimeOffset)>();
+    private readonly List<Task> _schedules = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await Task.WhenAll(_schedules).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    }
+
+    public void Dispose() => _stop.Dispose();
+
+    [Fact]
+    public async Task Each_occurrence_runs_on_one_of_three_nodes()
+    {
+        nodes.Hosts.ForEach( host => Schedule(host, static (_, _) => Task.CompletedTask, _stop.Token));
+
+        var times = new List<DateTimeOffset>();
+        for (var night = 0; night < 5; night++)
+        {
+            _clock.Advance(_day);
+            times.Add((await NextRunAsync()).DueAt);
+        }
+
+        await FinishedAsync(nodes.Hosts[0], times[^1]);
+        Assert.Equal(Enumerable.Range(0, 5).Select(static night => _firstNight.AddDays(night)), times);
+        Assert.Equal(0, _runs.Reader.Count);
+    }
+
+    [Fact]
+    public async Task An_occurrence_whose_node_stops_is_repeated_by_another_one()
+    {
+        var (a, b) = (nodes.Hosts[0], nodes.Hosts[1]);
+        using var stopOfB = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        Schedule(b, ReturnWhenCanceledAsync, stopOfB.Token);
+        _clock.Advance(_day);
+        Assert.Equal(("b", _firstNight), await NextRunAsync());
+        Schedule(a, static (_, _) => Task.CompletedTask, _stop.Token);
+
+        await stopOfB.CancelAsync();
+
+        Assert.Equal(("a", _firstNight), await NextRunAsync());
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _schedules[0]);
+    }
+
+    [Fact]
+    public async Task An_occurrence_whose_lease_is_revoked_is_repeated()
+    {
+        var host = nodes.Hosts[0];
+        Schedule(host, ReturnWhenCanceledAsync, _stop.Token);
+        _clock.Advance(_day);
+        await NextRunAsync();
+
+        await ConsensusMesh.Leases(host).RevokeAsync(_name);
+
+        Assert.Equal(("a", _firstNight), await NextRunAsync());
+    }
+
+    [Theory]
+    [InlineData(typeof(IOException))]
+    [InlineData(typeof(TaskCanceledException))] // a timeout of HttpClient
+    public async Task Work_that_throws_is_counted_and_the_schedule_continues_with_the_next_occurrence(Type exception)
+    {
+        var host = nodes.Hosts[0];
+        var failures = Failures();
+        Schedule(host, (_, _) => throw (Exception)Activator.CreateInstance(exception)!, _stop.Token);
+        _clock.Advance(_day);
+        await NextRunAsync();
+        await FinishedAsync(host, _firstNight);
+        Assert.Equal(failures + 1, Failures());
+
+        _clock.Advance(_day);
+
+        Assert.Equal(("a", _firstNight + _day), await NextRunAsync());
+
+        int Failures()
+        {
+            var line = host.Services.GetRequiredService<MeshNode>().Metrics.ToPrometheusText().Split('\n').Single(static line => line.StartsWith("chirps_schedules_failures_total ", StringComparison.Ordinal));
+            return int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
+        }
+    }
+
+    [Fact]
+    public async Task Of_the_occurrences_that_were_missed_while_no_node_took_part_the_latest_is_made_up()
+    {
+        var (before, after) = (nodes.Hosts[1], nodes.Hosts[0]);
+        using var stopBefore = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        Schedule(before, static (_, _) => Task.CompletedTask, stopBefore.Token);
+        await FinishedAsync(before, _noon);
+        await stopBefore.CancelAsync();
+        _clock.Advance(_day * 3);
+
+        Schedule(after, static (_, _) => Task.CompletedTask, _stop.Token);
+
+        await FinishedAsync(after, _firstNight.AddDays(2));
+        Assert.Equal(("a", _firstNight.AddDays(2)), await NextRunAsync());
+        Assert.Equal(0, _runs.Reader.Count);
+    }
+
+    [Fact]
+    public async Task A_late_write_of_a_former_holder_does_not_make_an_occurrence_due_again()
+    {
+        var store = nodes.Hosts[0].Services.GetRequiredService<RunStore>();
+        var name = new string('夜', 1000);
+        await store.AdvanceAsync(name, new LastRun(_noon, "b"), _stop.Token);
+
+        await store.AdvanceAsync(name, new LastRun(_noon - _day, "a"), _stop.Token);
+
+        Assert.Equal(new LastRun(_noon, "b"), await store.ReadLastRunAsync(name, _stop.Token));
+    }
+
+    private static async Task ReturnWhenCanceledAsync(ScheduledRun run, CancellationToken lost) => await Task.Delay(Timeout.Infinite, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    /// <summary>Waits until the progress is stored, and all nodes have left the line of the lease.</summary>
+    private Task FinishedAsync(IHost host, DateTimeOffset until) => MeshFixture.Eventually("the occurrence is finished", async () =>
+    {
+        var (stored, _) = await host.Services.GetRequiredService<RunStore>().ReadProgressAsync(_name, CancellationToken.None);
+        return stored?.DoneUntil == until && (await ConsensusMesh.Leases(host).ListAsync()).All(lease => lease.Name != _name);
+    });
+
+    private void Schedule(IHost host, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken stop)
+    {
+        var node = host.Services.GetRequiredService<IMesh>().Self.Id.Value;
+        _schedules.Add(ConsensusMesh.Leases(host).ScheduleAsync(_name, "0 3 * * *", RecordAsync, new ScheduleOptions { TimeProvider = _clock }, stop));
+
+        Task RecordAsync(ScheduledRun run, CancellationToken lost)
+        {
+            _runs.Writer.TryWrite((node, run.DueAt));
+            return work(run, lost);
+        }
+    }
+
+    private Task<(string Node, DateTimeOffset DueAt)> NextRunAsync() => _runs.Reader.ReadAsync().AsTask().WaitAsync(MeshFixture.Patience);
+
+    /// <summary>One mesh for all tests, because founding the group of voters takes a lease time.</summary>
+    public sealed class ThreeNodes : IAsyncLifetime
+    {
+        public ConsensusMesh Mesh { get; } = new() { LeaseTime = ConsensusMesh.LongLease };
+
+        public List<IHost> Hosts { get; } = [];
+
+        public async Task InitializeAsync() => Hosts.AddRange([await Mesh.StartAsync("a"), await Mesh.StartAsync("b"), await Mesh.StartAsync("c")]);
+
+        public Task DisposeAsync() => Mesh.DisposeAsync().AsTask();
+    }
+}

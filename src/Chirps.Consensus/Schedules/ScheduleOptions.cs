@@ -1,0 +1,13 @@
+namespace Chirps;
+
+/// <summary>Options of a schedule; see <see cref="ILeases.ScheduleAsync(string, string, Func{ScheduledRun, CancellationToken, Task}, ScheduleOptions, CancellationToken)"/>.</summary>
+public sealed record ScheduleOptions
+{
+    /// <summary>The time zone of the cron expression. Must be the same on all nodes.</summary>
+    /// <value>UTC.</value>
+    public TimeZoneInfo TimeZone { get; init; } = TimeZoneInfo.Utc;
+
+    /// <summary>The clock that decides when an occurrence is due. A test can set a <c>FakeTimeProvider</c>; the mesh and its leases keep their own clock.</summary>
+    /// <value><see langword="null"/>: the clock of the host.</value>
+    public TimeProvider? TimeProvider { get; init; }
+}
