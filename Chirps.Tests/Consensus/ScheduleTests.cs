@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Threading.Channels;
+using Chirps.Consensus;
 using Chirps.Consensus.Schedules;
 using Chirps.Node;
+using Chirps.Testing;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -63,6 +65,29 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
 
         Assert.Equal(("a", _firstNight), await NextRunAsync());
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _schedules[0]);
+    }
+
+    [Fact]
+    public async Task An_occurrence_whose_node_is_killed_is_repeated_by_another_one()
+    {
+        await using var mesh = await TestMesh.StartAsync(2, static (builder, _) => builder.Services.AddChirpsConsensus(static options => options.Voters = ["node-1"]));
+        var (started, repeated) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource<DateTimeOffset>(TaskCreationOptions.RunContinuationsAsynchronously));
+        var options = new ScheduleOptions { TimeProvider = _clock };
+        _schedules.Add(mesh.Services(1).GetRequiredService<ILeases>().ScheduleAsync(_name, "0 3 * * *", StartAsync, options, _stop.Token));
+        _clock.Advance(_day);
+        await started.Task.WaitAsync(MeshFixture.Patience);
+        _schedules.Add(mesh.Services(0).GetRequiredService<ILeases>().ScheduleAsync(_name, "0 3 * * *", (run, _) => Task.FromResult(repeated.TrySetResult(run.DueAt)), options, _stop.Token));
+
+        mesh.Kill(1);
+
+        Assert.Equal(_firstNight, await repeated.Task.WaitAsync(MeshFixture.Patience));
+        await _stop.CancelAsync();
+
+        Task StartAsync(ScheduledRun run, CancellationToken lost)
+        {
+            started.TrySetResult();
+            return Task.Delay(Timeout.Infinite, lost);
+        }
     }
 
     [Fact]

@@ -1,21 +1,35 @@
+using System.Text;
+using Chirps.Engine.State;
 
 namespace Chirps.Consensus.Leases;
 
 /// <summary>Distributes numbered shards of work over the participating nodes. A lease for each shard prevents two nodes from running it while they see different members.</summary>
 internal sealed class SharedWork(ILeases leases, IMesh mesh, string name, int shards, Func<int, Lease, CancellationToken, Task> work)
 {
+    private const string KeyPrefix = "share/";
+
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(250);
 
     private readonly Dictionary<int, (CancellationTokenSource Stop, Task Task)> _running = [];
     private readonly List<Task> _leaving = []; // the work of shards that another node takes over
 
-    private string Key => $"share/{name}";
+    private string Key => KeyPrefix + name;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await mesh.SetStateAsync(Key, shards, cancellationToken: cancellationToken).ConfigureAwait(false);
+        if (Encoding.UTF8.GetByteCount(Key) > StateSettings.KeyBytesMax)
+        {
+            throw new ArgumentException($"The name of shared work can have at most {StateSettings.KeyBytesMax - KeyPrefix.Length} bytes of UTF-8.");
+        }
+
         try
         {
+            // A canceled write may still happen. If the key stayed, the other nodes would leave shards to this one for ever.
+            if (await mesh.SetStateAsync(Key, shards, cancellationToken: cancellationToken).ConfigureAwait(false) == StateOutcome.OverQuota)
+            {
+                throw new InvalidOperationException($"This node cannot take part in '{name}', because its key-values would exceed Chirps:State:NodeBytesMax.");
+            }
+
             for (var known = -1L; ;)
             {
                 var view = new OwnerView(mesh.Members.Where(member => OwnerView.IsIn(member) && mesh.TryGetState<int>(member.Id, Key, out _)).Select(static member => member.Id));
