@@ -8,10 +8,16 @@ x-node: &node
   network_mode: host
   stop_grace_period: 40s
   restart: on-failure
+# With named voters, a node that starts with an empty volume never founds a second group for leases.
+x-voters: &voters
+  Chirps__Consensus__Voters__0: node-1
+  Chirps__Consensus__Voters__1: node-2
+  Chirps__Consensus__Voters__2: node-3
 services:
   node-1:
     <<: *node
     environment:
+      <<: *voters
       Chirps__Mesh__NodeId: node-1
       Chirps__Mesh__ListenAddress: 127.0.0.1:42000
       Chirps__Silo__HttpAddress: 127.0.0.1:8080
@@ -22,6 +28,7 @@ services:
   node-2:
     <<: *node
     environment:
+      <<: *voters
       Chirps__Mesh__NodeId: node-2
       Chirps__Mesh__Seeds__Nodes__0: 127.0.0.1:42000
       Chirps__Silo__HttpAddress: 127.0.0.1:8081
@@ -32,6 +39,7 @@ services:
   node-3:
     <<: *node
     environment:
+      <<: *voters
       Chirps__Mesh__NodeId: node-3
       Chirps__Mesh__Seeds__Nodes__0: 127.0.0.1:42000
       Chirps__Silo__HttpAddress: 127.0.0.1:8082

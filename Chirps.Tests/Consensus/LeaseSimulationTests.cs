@@ -34,6 +34,53 @@ public sealed class LeaseSimulationTests(ITestOutputHelper output)
         Simulate.EachSeed(Simulate.Times(50), static seed => Assert.True(new LeaseWorld(seed).MistakeDisk()));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3000)]
+    public void The_last_of_four_nodes_grants_leases_alone(int millisecondsApart) => Simulate.EachSeed(Simulate.Times(50), seed =>
+    {
+        var world = new LeaseWorld(seed);
+
+        var last = Assert.Single(world.Leave(3, TimeSpan.FromMilliseconds(millisecondsApart)));
+
+        Assert.Equal([last.Id], last.Core.Configuration.Voters);
+        Assert.True(world.IsGranting(), world.Trace);
+    });
+
+    [Theory]
+    [InlineData(300)]
+    [InlineData(3000)]
+    public void Nodes_that_were_all_stopped_continue_when_they_return_in_any_order(int millisecondsApart) => Simulate.EachSeed(Simulate.Times(50), seed =>
+    {
+        var world = new LeaseWorld(seed);
+        Assert.Empty(world.Leave(4, TimeSpan.FromMilliseconds(millisecondsApart)));
+
+        world.Restart(world.Voters);
+
+        Assert.True(world.IsGranting(), world.Trace);
+    });
+
+    [Fact]
+    public void Any_two_voters_continue_after_all_nodes_were_stopped_at_once() => Simulate.EachSeed(Simulate.Times(50), static seed =>
+    {
+        var world = new LeaseWorld(seed);
+        Assert.Empty(world.Leave(4, TimeSpan.FromMilliseconds(50)));
+
+        world.Restart(world.Voters.Take(3).Where(voter => voter.Number != (int)(seed % 3)));
+
+        Assert.True(world.IsGranting(), world.Trace);
+    });
+
+    [Fact]
+    public void Fences_increase_after_a_recovery_on_a_voter_that_was_behind() => Simulate.EachSeed(Simulate.Times(50), static seed =>
+    {
+        var world = new LeaseWorld(seed);
+
+        world.RecoverFromBehind();
+
+        Assert.True(world.IsGranting(), world.Trace);
+    });
+
     [Fact]
     public void Another_voter_leads_soon_after_the_leader_stops_in_order()
     {

@@ -157,33 +157,6 @@ public sealed class LeaseTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_voter_can_recover_the_group_after_the_others_lost_their_disks()
-    {
-        var hosts = new List<IHost>();
-        foreach (var name in new[] { "a", "b", "c" })
-        {
-            hosts.Add(await _mesh.StartAsync(name));
-        }
-
-        await VoteAsync(hosts[0], "a", "b", "c");
-        await hosts[0].Services.GetRequiredService<IAgreedValues>().WriteAsync("kept", "yes"u8.ToArray());
-        foreach (var name in new[] { "b", "c" })
-        {
-            await _mesh.StopAsync(name);
-            _mesh.LoseDisk(name);
-        }
-
-        Assert.Null(await ConsensusMesh.Leases(hosts[0]).TryAcquireAsync("job"));
-        Assert.Null(await hosts[0].Services.GetRequiredService<VoterNode>().RecoverAsync(CancellationToken.None));
-
-        await using var lease = await ConsensusMesh.Leases(hosts[0]).AcquireAsync("job").WaitAsync(MeshFixture.Patience);
-        Assert.Equal("yes", Encoding.UTF8.GetString((await hosts[0].Services.GetRequiredService<IAgreedValues>().ReadAsync("kept")).Value.Span));
-        await _mesh.StartAsync("b");
-        await _mesh.StartAsync("c");
-        await VoteAsync(hosts[0], "a", "b", "c");
-    }
-
-    [Fact]
     public async Task When_two_groups_meet_the_younger_one_ends_and_fences_still_increase()
     {
         _mesh.LeaseTime = ConsensusMesh.LongLease;

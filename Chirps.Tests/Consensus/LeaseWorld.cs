@@ -1,4 +1,5 @@
 using Chirps.Consensus.Raft;
+using Chirps.Consensus.Sessions;
 using Chirps.Consensus.Voting;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
@@ -143,6 +144,60 @@ internal sealed class LeaseWorld
         return Voters.Any(static voter => voter.IsReady);
     }
 
+    /// <summary>Stops nodes gracefully in a random order, without any other fault.</summary>
+    /// <param name="count">How many of the four.</param>
+    /// <param name="spread">The longest time between two signals.</param>
+    /// <returns>The nodes that still run.</returns>
+    public SimulatedVoter[] Leave(int count, TimeSpan spread)
+    {
+        IsFaulty = false;
+        RunFor(TimeSpan.FromSeconds(3));
+        foreach (var voter in Voters.OrderBy(_ => Random.Next(1000)).Take(count).ToArray())
+        {
+            voter.Leave(TimeSpan.FromHours(1));
+            RunFor(Random.NextDuration(spread));
+        }
+
+        RunFor(TimeSpan.FromSeconds(5));
+        return [.. Voters.Where(static voter => voter.IsUp)];
+    }
+
+    /// <summary>Starts stopped nodes in a random order.</summary>
+    public void Restart(IEnumerable<SimulatedVoter> voters)
+    {
+        foreach (var voter in voters.OrderBy(_ => Random.Next(1000)).ToArray())
+        {
+            voter.Resume();
+            RunFor(Random.NextDuration(TimeSpan.FromSeconds(2)));
+        }
+    }
+
+    /// <summary>Cuts off one voter, destroys the disks of the others later, and recovers the group on the one that is behind.</summary>
+    public void RecoverFromBehind()
+    {
+        IsFaulty = false;
+        RunFor(TimeSpan.FromSeconds(3));
+        _cut.UnionWith(Voters.SelectMany(static voter => new[] { (0, voter.Number), (voter.Number, 0) }));
+        RunFor(TimeSpan.FromSeconds(8));
+        foreach (var voter in Voters.Skip(1))
+        {
+            voter.LoseDisk();
+        }
+
+        RunFor(SessionKeeper.PatienceFor(LeaseTime));
+        Voters[0].Recover();
+        RunFor(TimeSpan.FromSeconds(1));
+        _cut.Clear();
+    }
+
+    /// <summary>Whether leases are granted within the next seconds.</summary>
+    public bool IsGranting()
+    {
+        var before = Grants;
+        RunFor(TimeSpan.FromSeconds(10));
+        return Grants > before;
+    }
+
     public void Note(string text) => _trace.Add($"{Now} {text}");
 
     private void RunFor(TimeSpan time)
@@ -165,6 +220,7 @@ internal sealed class LeaseWorld
     {
         Repeat(2500, () => Random.Pick(Voters).Crash(TimeSpan.FromMilliseconds(Random.Next(3000))));
         Repeat(4000, () => Random.Pick(Voters).Stop(TimeSpan.FromMilliseconds(Random.Next(1000))));
+        Repeat(4000, () => Random.Pick(Voters).Leave(TimeSpan.FromMilliseconds(Random.Next(5000))));
         Repeat(2500, () => Random.Pick(Voters).Pause(TimeSpan.FromMilliseconds(Random.Next(4000))));
         Repeat(2000, () => Random.Pick(Holders).Pause(TimeSpan.FromMilliseconds(Random.Next(5000))));
         Repeat(4000, LoseDisk);
@@ -206,8 +262,8 @@ internal sealed class LeaseWorld
         Repeat(milliseconds, fault);
     }, () => IsFaulty);
 
-    /// <summary>Returns the members as the mesh reports them to a leader: whether each is alive, and its disk.</summary>
-    public IReadOnlyList<Candidate> Members() => [.. Voters.Select(static voter => new Candidate(voter.Id, voter.IsUp, TimeSpan.Zero))];
+    /// <summary>Returns the members as the mesh reports them to a node: whether each is alive or stopping, and its disk.</summary>
+    public MeshSnapshot MeshOf(SimulatedVoter self) => new(self.Id.Node, Voters.Select(static voter => voter.Member));
 
     public SimulatedVoter? Find(VoterId id) => Voters.FirstOrDefault(voter => voter.Id == id);
 

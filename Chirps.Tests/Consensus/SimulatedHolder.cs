@@ -150,6 +150,7 @@ internal sealed class SimulatedHolder
             }
 
             var voter = _world.Voters[_leader % _world.Voters.Count];
+            _leader += voter.IsUp ? 0 : 1;
             _world.Send(Number, voter.Number, () => voter.Run(() => question(voter, result => _world.Send(voter.Number, Number, () => Run(() =>
             {
                 if (!isDone && attempt == _attempt && result is { } known)

@@ -5,6 +5,7 @@ using Chirps.Consensus.State;
 using Chirps.Consensus.Storage;
 using Chirps.Consensus.Voting;
 using Chirps.Consensus.Wire;
+using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
 
 namespace Chirps.Tests.Consensus;
@@ -28,6 +29,10 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
     private ulong _read;
     private MeshInstant _pausedUntil;
     private MeshInstant _storedAt;
+    private MeshInstant? _leavingSince;
+    private bool _hasLeft;
+    private bool _isReleased;
+    private bool _isRecovering;
 
     public int Number => number;
 
@@ -39,10 +44,19 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
 
     public bool IsReady => IsUp && Core.IsReady;
 
+    /// <summary>This voter as the mesh reports it.</summary>
+    public Participant Member => new(Id.Node, IsUp ? MemberStatus.Alive : DownStatus, TimeSpan.Zero, new VoterView(Id))
+    {
+        Stop = _leavingSince is null ? StopPhase.None : StopPhase.Drained,
+        StoppingFor = world.Now - (_leavingSince ?? world.Now),
+    };
+
+    private MemberStatus DownStatus => _hasLeft ? MemberStatus.Left : MemberStatus.Dead;
+
     /// <summary>Starts the process from its disk. The first three voters form the initial group.</summary>
     public void Start()
     {
-        IsUp = true;
+        (IsUp, _hasLeft, _isReleased) = (true, false, false);
         var initial = _disks == 1 && number < 3 ? new Configuration(Enumerable.Range(0, 3).Select(static one => new VoterId(LeaseWorld.NameOf(one), 1))) : Configuration.None;
         Core = new RaftCore(Id, _settings, _disk.Hard, _disk.ToLog(initial), world.Random.Split($"{Id} {_lives}"), _clock());
         (_state, _keeper) = (new ConsensusState(), new SessionKeeper(LeaseWorld.LeaseTime));
@@ -63,7 +77,7 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
         if (IsUp)
         {
             world.Note($"{Id} crashes");
-            IsUp = false;
+            (IsUp, _leavingSince) = (false, null);
             _lives++;
             _proposals.Clear();
             _reads.Clear();
@@ -79,6 +93,55 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
         var lives = _lives;
         Run(() => Core.TryResign(_clock()));
         world.After(TimeSpan.FromMilliseconds(50), () => Crash(time), () => lives == _lives);
+    }
+
+    /// <summary>Shuts down gracefully: asks the others until a leader releases it, like the real node.</summary>
+    public void Leave(TimeSpan time)
+    {
+        if (!IsUp || _leavingSince is not null)
+        {
+            return;
+        }
+
+        world.Note($"{Id} begins to leave");
+        var (lives, since) = (_lives, world.Now);
+        _leavingSince = since;
+        Ask();
+
+        void Ask()
+        {
+            if (!VoterPlan.NeedsLeaderToStop(Core.Configuration.Voters.Count > 0 ? Core.Configuration.Voters : [Id], world.MeshOf(this)) || world.Now - since > TimeSpan.FromSeconds(10))
+            {
+                Exit();
+                return;
+            }
+
+            foreach (var voter in world.Voters)
+            {
+                world.Send(number, voter.Number, () => voter.Run(() => voter.Release(this, () => world.Send(voter.Number, number, Exit))));
+            }
+
+            world.After(TimeSpan.FromMilliseconds(25), Ask, () => lives == _lives);
+        }
+
+        void Exit()
+        {
+            if (lives == _lives)
+            {
+                _hasLeft = true;
+                Crash(time);
+            }
+        }
+    }
+
+    /// <summary>Continues as the only voter. As on the real node, renewals get no answer until the fences are raised, so no holder uses a lease.</summary>
+    public void Recover()
+    {
+        Crash(TimeSpan.Zero);
+        Start();
+        _isRecovering = true;
+        Run(() => Core.TakeOver(_clock()));
+        world.After(TimeSpan.FromMilliseconds(100), () => Run(() => Propose(new RaiseCommand(_state.Revision + RecoveryPlan.RevisionGap), _ => _isRecovering = false)));
     }
 
     /// <summary>Restarts the process with an empty disk.</summary>
@@ -162,9 +225,19 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
         return true;
     }
 
+    /// <summary>Answers a <see cref="LeaveRequest"/>, if the node can stop.</summary>
+    private void Release(SimulatedVoter leaving, Action released) => Read(state =>
+    {
+        if (state is not null && Core.IsSettled && leaving._leavingSince is not null && _plan.MayStop(leaving.Id.Node, Core.Configuration.Voters, world.MeshOf(this)))
+        {
+            _isReleased |= leaving == this;
+            released();
+        }
+    });
+
     private void Read(Action<ConsensusState?> read)
     {
-        if (Core.TryRead(++_read))
+        if (!_isRecovering && Core.TryRead(++_read))
         {
             _reads[_read] = read;
         }
@@ -207,7 +280,7 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
 
     private void Steer()
     {
-        if (Core.IsReady && world.Random.Next(20) == 0 && _plan.Next(Core.Configuration.Voters, Core.Answering, world.Members()) is { } step)
+        if (Core.IsReady && !_isReleased && world.Random.Next(20) == 0 && _plan.Next(Core.Configuration.Voters, Core.Answering, world.MeshOf(this)) is { } step)
         {
             var next = step.Joins ? Core.Configuration.With(step.Voter) : Core.Configuration.Without(step.Voter);
             if (Core.TryChange(next, out _))

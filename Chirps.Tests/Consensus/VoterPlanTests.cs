@@ -1,12 +1,13 @@
-using Chirps.Consensus.Raft;
 using Chirps.Consensus.Voting;
 using Chirps.Engine.Membership;
 
 namespace Chirps.Tests.Consensus;
 
+/// <summary>The changes that leader a makes. Members are written in <see cref="MeshNotation"/>.</summary>
 public sealed class VoterPlanTests
 {
     private static readonly VoterPlan _free = new([], TimeSpan.FromSeconds(30));
+    private static readonly VoterPlan _named = new([MemberId.Parse("a"), MemberId.Parse("b"), MemberId.Parse("c")], TimeSpan.FromSeconds(30));
 
     [Theory]
     [InlineData("a#1", "a#1", null)]
@@ -15,36 +16,82 @@ public sealed class VoterPlanTests
     [InlineData("a#1 b#2", "a#1 b#2 c#3", "+c#3")]
     [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3 d#4", null)]
     [InlineData("a#1 b#2 c#3", "a#1 b#2 c#9", "-c#3")] // c is back with another disk
-    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3-10 d#4", null)] // c has been away for only 10 seconds
-    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3-40 d#4", "-c#3")]
-    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3-40", null)] // no member can replace c
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,dead=10 d#4", null)] // c has been away for only 10 seconds
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,dead=40 d#4", "-c#3")]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,dead=40", null)] // no member can replace c
     [InlineData("a#1 b#2", "a#1 b#2 d", null)] // d does not run the service
-    [InlineData("a#1 b#2 c#3", "a#1 b#9 c#3-10", null)] // a and c would have no majority, even if b returned with its old disk
-    [InlineData("a#1 b#2 c#3", "a#1 b#9 c#3!", null)]
+    [InlineData("a#1 b#2 c#3", "a#1 b#9 c#3,dead=10", null)] // a and c would have no majority, even if b returned with its old disk
+    [InlineData("a#1 b#2 c#3", "a#1 b#9 c#3,silent", null)]
     [InlineData("a#1 b#2 c#3", "a#1 b#9 c#8", null)]
-    [InlineData("a#1 b#2 c#3", "a#1 b#2-10 c#3-40 d#4", null)]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2,dead=10 c#3,dead=40 d#4", null)]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,left d#4", "-c#3")]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,left", null)]
+    [InlineData("a#1 b#2", "a#1 b#2 c#3,refused d#4", "+d#4")]
+    [InlineData("a#1 b#2 c#3 d#4", "a#1 b#2 c#3 d#4", "-b#2")]
     [InlineData("a#1 b#2", "a#1 b#9", "-b#2")] // a is a majority of itself
     public void Without_configured_voters_the_group_grows_to_three_and_replaces_lost_ones(string voters, string members, string? next) => Assert.Equal(next, Next(_free, voters, members));
 
     [Theory]
     [InlineData("a#1", "a#1 b#2 c#3 d#4", "+b#2")]
-    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3-999 d#4", null)]
-    [InlineData("a#1 b#2 d#4", "a#1 b#2-10 c#3 d#4", "+c#3")] // a and b would have no majority without d
-    [InlineData("a#1 b#2 c#3 d#4", "a#1 b#2-10 c#3 d#4", "-d#4")]
-    [InlineData("a#1 b#2 c#3 d#4", "a#1 b#2-10 c#3-10 d#4", null)]
-    [InlineData("a#1 b#2 c#3 d#4 e#5", "a#1 b#2 c#3-10 d#4 e#5-10", "-e#5")] // d is needed until e has left
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,dead=999 d#4", null)]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2,drained c#3,left d#4", null)]
+    [InlineData("a#1 b#2 d#4", "a#1 b#2,dead=10 c#3 d#4", "+c#3")] // a and b would have no majority without d
+    [InlineData("a#1 b#2 c#3 d#4", "a#1 b#2,dead=10 c#3 d#4", "-d#4")]
+    [InlineData("a#1 b#2 c#3 d#4", "a#1 b#2,dead=10 c#3,dead=10 d#4", null)]
+    [InlineData("a#1 b#2 c#3 d#4 e#5", "a#1 b#2 c#3,dead=10 d#4 e#5,dead=10", "-e#5")] // d is needed until e has left
     public void Configured_voters_are_not_replaced_by_other_members(string voters, string members, string? next)
-        => Assert.Equal(next, Next(new VoterPlan([MemberId.Parse("a"), MemberId.Parse("b"), MemberId.Parse("c")], TimeSpan.FromSeconds(30)), voters, members));
+        => Assert.Equal(next, Next(_named, voters, members));
 
-    /// <param name="plan">The plan under test.</param>
-    /// <param name="voters">The current voters, separated by spaces.</param>
-    /// <param name="members">The members, in the same format. <c>-10</c> marks one that has been away for 10 seconds, <c>!</c> one that is alive but does not answer the leader.</param>
+    [Theory]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,draining d#4", "+d#4 -c#3")]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,signaled d#4", "")] // the signals for the other nodes may follow
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,drained", "")] // a and b are a majority
+    [InlineData("a#1 b#2 c#3", "a#1 b#2,drained c#3,left", "-c#3 -b#2")]
+    [InlineData("a#1 b#2 c#3", "a#1,drained b#2 c#3,dead=5", "-c#3 -a#1")]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2,drained c#3,dead=5 d#4", "+d#4 -c#3")]
+    [InlineData("a#1 b#2 c#3", "a#1,drained b#2,drained c#3", "-b#2 -a#1")] // the leader removes itself last
+    [InlineData("a#1 b#2 c#3", "a#1,drained b#2,drained c#3,drained d#4,draining e#5", "+e#5 -b#2 -c#3 -a#1")]
+    [InlineData("a#1 b#2 c#3", "a#1,drained b#2,drained c#3,drained d#4 e#5 f#6", "+d#4 -b#2 +e#5 -c#3 +f#6 -a#1")]
+    [InlineData("a#1 b#2 c#3", "a#1,drained b#2,drained c#3,draining d#4,draining", "")] // all nodes stop
+    [InlineData("a#1", "a#1,drained b#2", "+b#2 -a#1")]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,drained d#4,legacy e#5", "+e#5 -c#3")]
+    [InlineData("a#1", "a#1,drained b", "")]
+    public void Stopping_voters_hand_over_to_nodes_that_stay(string voters, string members, string changes)
+    {
+        var made = new List<string>();
+        for (var current = voters.Split(' '); made.Count < 10 && Next(_free, string.Join(' ', current), members) is { } next;)
+        {
+            made.Add(next);
+            current = next[0] == '+' ? [.. current, next[1..]] : [.. current.Except([next[1..]])];
+        }
+
+        Assert.Equal(changes, string.Join(' ', made));
+    }
+
+    [Theory]
+    [InlineData(false, "a#1 b#2 d#4", "a#1 b#2 c#3,drained d#4", true)]
+    [InlineData(false, "a#1 b#2 c#3", "a#1 b#2 c#3,drained d#4", false)] // d gets the seat first
+    [InlineData(false, "a#1 b#2 c#3", "a#1 b#2 c#3,drained", true)]
+    [InlineData(false, "a#1 b#2 c#3", "a#1 b#2,left c#3,drained", false)]
+    [InlineData(false, "a#1 b#2 c#3", "a#1,drained b#2,drained c#3,drained d#4,draining", false)] // d still needs the voters
+    [InlineData(false, "a#1 b#2 c#3", "a#1,drained b#2,drained c#3,drained d#4,drained", true)]
+    [InlineData(true, "a#1 b#2 c#3", "a#1 b#2,left c#3,drained d#4", true)]
+    [InlineData(true, "a#1 b#2 c#3", "a#1,draining b#2,left c#3,drained", false)]
+    public void The_leader_releases_voter_c_when_the_others_can_do_without_it(bool isNamed, string voters, string members, bool mayStop)
+        => Assert.Equal(mayStop, (isNamed ? _named : _free).MayStop(MemberId.Parse("c"), MeshNotation.Voters(voters), MeshNotation.Parse(members)));
+
+    [Theory]
+    [InlineData("a#1,drained b#2 c#3", true)]
+    [InlineData("a#1,drained b#2,dead=5 c#3,left d#4", false)]
+    [InlineData("a#1,drained b#2,drained c#3,drained d", false)]
+    public void A_stopping_voter_does_not_wait_for_a_leader_that_cannot_help(string members, bool waits)
+        => Assert.Equal(waits, VoterPlan.NeedsLeaderToStop(MeshNotation.Voters("a#1 b#2 c#3"), MeshNotation.Parse(members)));
+
     private static string? Next(VoterPlan plan, string voters, string members)
     {
-        var known = members.Split(' ').Select(static text => text.Split('-') is var parts && parts.Length > 1
-            ? new Candidate(VoterId.Parse(parts[0]), false, TimeSpan.FromSeconds(int.Parse(parts[1], null)))
-            : new Candidate(VoterId.Parse(text.TrimEnd('!')), true, default)).ToArray();
-        var answering = members.Split(' ').Where(static text => !text.Contains('-') && !text.EndsWith('!')).Select(VoterId.Parse).ToHashSet();
-        return plan.Next([.. voters.Split(' ').Select(VoterId.Parse)], answering, known) is { } step ? $"{(step.Joins ? '+' : '-')}{step.Voter.Node}#{step.Voter.Life:x}" : null;
+        var mesh = MeshNotation.Parse(members);
+        var answering = mesh.Members.Where(member => member.IsAlive && !members.Contains($"{MeshNotation.Short(member.View?.Self ?? member.Node)},silent", StringComparison.Ordinal));
+        var next = plan.Next(MeshNotation.Voters(voters), answering.Select(static member => member.View?.Self ?? member.Node).ToHashSet(), mesh);
+        return next is { } change ? $"{(change.Joins ? '+' : '-')}{MeshNotation.Short(change.Voter)}" : null;
     }
 }

@@ -183,6 +183,36 @@ public sealed class ReleasedNodeTests : IDisposable
         Assert.All(fences.Zip(fences.Skip(1)), static pair => Assert.InRange(pair.Second - pair.First, 1, 100_000));
     }
 
+    [Theory]
+    [InlineData("0.3")]
+    public async Task A_seat_moves_to_a_released_node_and_the_group_continues_when_that_node_is_upgraded(string version)
+    {
+        var first = await StartAsync("new", MeshFixture.ReservedAddress(), null);
+        var old = await StartAsync("old", MeshFixture.ReservedAddress(), first.Mesh, ReleasedVersion.Of(version).Program);
+        var fences = new List<long> { await FenceAsync(old) };
+        await first.AwaitAsync("/state", static state => KeysOf(state, "old").Contains(MeshNode.VoterKey));
+
+        await first.StopAsync();
+        fences.Add(await FenceAsync(old));
+        await old.StopAsync();
+        fences.Add(await FenceAsync(await StartAsync("old", old.Mesh, first.Mesh)));
+
+        Assert.All(fences.Zip(fences.Skip(1)), static pair => Assert.InRange(pair.Second - pair.First, 1, 100_000));
+    }
+
+    [Theory]
+    [InlineData("0.3")]
+    public async Task A_released_seed_counts_for_the_majority_that_founds_a_group(string version)
+    {
+        string[] addresses = [MeshFixture.ReservedAddress(), MeshFixture.ReservedAddress(), MeshFixture.ReservedAddress()];
+        string[] seeds = [.. addresses.Select(static (address, index) => $"--Chirps:Mesh:Seeds:Nodes:{index}={address}")];
+        var nodes = await Task.WhenAll(StartAsync("old", addresses[1], null, ReleasedVersion.Of(version).Program, seeds), StartAsync("new", addresses[2], null, null, seeds));
+
+        await FenceAsync(nodes[0]);
+
+        await nodes[0].AwaitAsync("/api/leases", static reply => reply.GetProperty("voters").EnumerateArray().Select(static voter => voter.GetString()).SequenceEqual(["new"]));
+    }
+
     /// <summary>Takes a lease through a node, and releases it.</summary>
     private static async Task<long> FenceAsync(SiloProcess node)
     {

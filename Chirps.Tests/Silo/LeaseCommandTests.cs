@@ -84,6 +84,20 @@ public sealed class LeaseCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_node_names_the_voters_that_it_waits_for_and_an_operator_can_override_that()
+    {
+        await using var silo = new RunningSilo();
+        await silo.StartAsync("--Chirps:Consensus:Voters:0=solo", "--Chirps:Consensus:Voters:1=other", "--Chirps:Consensus:LeaseTime=500ms");
+        await silo.RunAsync("leases", "revoke", "any"); // the first use
+        await MeshFixture.Eventually("the node waits", async () => (await silo.RunAsync("leases")).Output.StartsWith("Leases are not available: waiting for other:", StringComparison.Ordinal));
+
+        var (founded, again) = (await silo.RunAsync("leases", "found"), await silo.RunAsync("leases", "found"));
+
+        Assert.Equal((ExitCode.Ok, ExitCode.Failed), (founded.Code, again.Code));
+        await MeshFixture.Eventually("the node votes", async () => (await silo.RunAsync("leases")).Output.StartsWith("No lease is held. Voters: solo", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Recovery_is_refused_while_a_majority_works()
     {
         await LockAsync("any", "true"); // creates the group

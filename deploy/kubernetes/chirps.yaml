@@ -10,6 +10,7 @@
 # To lock out a pod: kubectl exec authority-0 -- chirps certs revoke chirps-3
 #
 # Durable messages are stored by chirps-0, the first seed, on its own volume; it listens at the same port. To use your own Iggy server, set Chirps__Backends__Iggy__Url.
+# Leases are stored by chirps-0 to chirps-2. They are named as the voters, so that pods with empty volumes never found a second group. If you use leases, keep at least three pods.
 # The pods meet the restricted Pod Security Standard. To ask a node: kubectl exec chirps-1 -- chirps members
 apiVersion: v1
 kind: Service
@@ -84,6 +85,9 @@ spec:
             - { name: Chirps__Mesh__Seeds__Nodes__0, value: "chirps-0.chirps:42000" }
             - { name: Chirps__Mesh__Seeds__Nodes__1, value: "chirps-1.chirps:42000" }
             - { name: Chirps__Mesh__Seeds__Nodes__2, value: "chirps-2.chirps:42000" }
+            - { name: Chirps__Consensus__Voters__0, value: chirps-0 }
+            - { name: Chirps__Consensus__Voters__1, value: chirps-1 }
+            - { name: Chirps__Consensus__Voters__2, value: chirps-2 }
             - { name: Chirps__Tls__InvitationPath, value: /secret/invitation }
             - { name: Chirps__Silo__HttpAddress, value: "0.0.0.0:8080" }
             - { name: Chirps__Http__TokenFile, value: /secret/token }
@@ -176,6 +180,9 @@ spec:
             - { name: Chirps__Mesh__Seeds__Nodes__0, value: "chirps-0.chirps:42000" }
             - { name: Chirps__Mesh__Seeds__Nodes__1, value: "chirps-1.chirps:42000" }
             - { name: Chirps__Mesh__Seeds__Nodes__2, value: "chirps-2.chirps:42000" }
+            - { name: Chirps__Consensus__Voters__0, value: chirps-0 }
+            - { name: Chirps__Consensus__Voters__1, value: chirps-1 }
+            - { name: Chirps__Consensus__Voters__2, value: chirps-2 }
             - { name: Chirps__Tls__CaPath, value: /secret/ca.crt }
             - { name: Chirps__Tls__CaKeyPath, value: /secret/ca.key }
             - { name: Chirps__Silo__HttpAddress, value: "0.0.0.0:8080" }

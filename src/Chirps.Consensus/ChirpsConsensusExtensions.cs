@@ -1,3 +1,4 @@
+using System.Text;
 using Chirps.Consensus.Http;
 using Chirps.Consensus.Leases;
 using Chirps.Consensus.Owners;
@@ -5,6 +6,7 @@ using Chirps.Consensus.Schedules;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.Values;
 using Chirps.Consensus.Voting;
+using Chirps.Hosting;
 using Chirps.Hosting.Http;
 using Chirps.Node;
 using Chirps.Node.Raft;
@@ -35,7 +37,8 @@ public static class ChirpsConsensusExtensions
             provider.GetRequiredService<IRaftTransport>(),
             provider.GetRequiredService<ConsensusOptions>(),
             provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<ILoggerFactory>().CreateLogger("Chirps.Consensus")));
+            provider.GetRequiredService<RepeatedWarnings>().CreateLogger("Chirps.Consensus")));
+        services.AddSingleton(new InitialKeyValue(MeshNode.VoterKey, Encoding.UTF8.GetBytes(VoterView.Starting)));
         services.AddSingleton<ConsensusClient>();
         services.AddSingleton(static provider => new SessionHolder(provider.GetRequiredService<ConsensusClient>()));
         services.AddSingleton<ILeases, LeaseService>();

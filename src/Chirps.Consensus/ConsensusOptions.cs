@@ -11,8 +11,8 @@ public sealed class ConsensusOptions
     internal const string Name = "Consensus";
 
     /// <summary>The names of the nodes that vote. Must be the same on every node.</summary>
-    /// <remarks>Name three or five nodes in production. The first one founds the group when a majority of them has confirmed that none exists.</remarks>
-    /// <value>Empty: the node without seeds, or the first seed, founds the group. As soon as the mesh has three nodes, three of them vote.</value>
+    /// <remarks>Name three or five nodes if their names and disks are permanent. The group is founded when all of them have confirmed that none exists. They keep their seats when they stop, so a majority of them must run.</remarks>
+    /// <value>Empty: the group is founded by a node without seeds, or when a majority of the seeds has confirmed that none exists. Three members vote as soon as there are three, and hand over their seats when they stop.</value>
     public IList<string> Voters { get; set; } = [];
 
     /// <summary>How long a process keeps its leases without an answer from the leader. Other processes can acquire them slightly later.</summary>
@@ -21,7 +21,7 @@ public sealed class ConsensusOptions
     [Between("200ms", "10m")]
     public TimeSpan LeaseTime { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a voter can be unavailable before another member replaces it. Has no effect if <see cref="Voters"/> is set.</summary>
+    /// <summary>How long a voter can be unavailable before another member replaces it. One that stops gracefully is replaced at once. Has no effect if <see cref="Voters"/> is set.</summary>
     /// <value>30 seconds.</value>
     [Between("1s", "1d")]
     public TimeSpan ReplaceAfter { get; set; } = TimeSpan.FromSeconds(30);

@@ -134,6 +134,9 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <summary>The metrics of this node.</summary>
     public MetricTable Metrics => _metrics.Table;
 
+    /// <summary>Hands over what the mesh needs from this node. Called before it leaves.</summary>
+    internal Func<CancellationToken, Task>? BeforeLeave { get; set; }
+
     /// <summary>The links to the peers.</summary>
     internal PeerConnections Connections => _connections;
 
@@ -219,6 +222,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <inheritdoc />
     public async Task LeaveAsync(CancellationToken cancellationToken = default)
     {
+        await (BeforeLeave?.Invoke(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
         _leaving = true;
         _known.Keep(Membership);
         while (!_loop.TryPost((engine, now) => engine.Leave(now)) && !_loop.Left.IsCompleted)

@@ -7,7 +7,7 @@ using Chirps.Silo.Commands.Display;
 
 namespace Chirps.Silo.Commands.Leases;
 
-/// <summary>Shows leases with their holders and waiters, revokes a lease, and recovers the voters.</summary>
+/// <summary>Shows leases with their holders and waiters, revokes a lease, and recovers or founds the group of voters.</summary>
 internal static class LeasesCommand
 {
     public static Command Make(NodeAccess access)
@@ -23,6 +23,12 @@ internal static class LeasesCommand
         {
             await call.Node.PostAsync<JsonElement>("/api/leases/recover", null, cancellationToken);
             Confirm(call, new { recovered = true }, "The node is the only voter now. Other members are added to the voters as they connect.");
+            return ExitCode.Ok;
+        });
+        var found = access.Serve(new Command("found", "Begin with no leases and values, without waiting for nodes that do not answer"), async (call, cancellationToken) =>
+        {
+            await call.Node.PostAsync<JsonElement>("/api/leases/found", null, cancellationToken);
+            Confirm(call, new { founded = true }, "The node has founded a new group of voters. Other members are added to it as they connect.");
             return ExitCode.Ok;
         });
         var list = access.Serve(new Command("leases", "Show the leases, their holders and waiters"), async (call, cancellationToken) =>
@@ -41,6 +47,7 @@ internal static class LeasesCommand
         });
         list.Subcommands.Add(revoke);
         list.Subcommands.Add(recover);
+        list.Subcommands.Add(found);
         return list;
     }
 
@@ -71,10 +78,12 @@ internal static class LeasesCommand
 
         if (reply.Voters.Count == 0)
         {
-            call.WriteLine("No node has used a lease yet.");
+            call.WriteLine(reply.Problem is { } problem ? $"Leases are not available: {Plain.Line(problem)}." : "No node has used a lease yet.");
             return;
         }
 
-        call.WriteLine($"{(reply.Leases.Count == 0 ? "No lease is held. " : "")}Voters: {string.Join(", ", reply.Voters)}{(reply.Leader is { } leader ? $"; {leader} leads" : "")}.");
+        var none = reply.Leases.Count == 0 ? "No lease is held. " : "";
+        var leader = reply.Leader is null ? "" : $"; {reply.Leader} leads";
+        call.WriteLine($"{none}Voters: {string.Join(", ", reply.Voters)}{leader}.");
     }
 }

@@ -20,6 +20,9 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
         group.MapPost("/recover", static async (VoterNode node, CancellationToken cancellationToken) => await node.RecoverAsync(cancellationToken) is { } problem
             ? Results.Conflict(new { error = problem })
             : Results.Ok(new { recovered = true }));
+        group.MapPost("/found", static async (VoterNode node, CancellationToken cancellationToken) => await node.FoundAsync(cancellationToken) is { } problem
+            ? Results.Conflict(new { error = problem })
+            : Results.Ok(new { founded = true }));
         group.MapGet("/hold", static IResult (string name, HeldLeases held, CancellationToken cancellationToken, double? milliseconds = null)
             => name.Length is 0 or > LeaseService.NameLengthMax ? Results.BadRequest(new { error = $"name: must have 1 to {LeaseService.NameLengthMax} characters" })
                 : milliseconds is < 0 or > int.MaxValue ? Results.BadRequest(new { error = $"milliseconds: must be between 0 and {int.MaxValue}" })
@@ -33,20 +36,18 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
         var leader = node.Status is { Leader.Length: > 0 } status ? Raft.VoterId.Parse(status.Leader).Node.ToString() : null;
         if (voters.Length == 0)
         {
-            return Results.Ok(new LeasesReply([], null, [])); // without voters there are no leases; asking for them would found the group
+            return Results.Ok(new LeasesReply([], null, [], node.Problem)); // without voters there are no leases; asking for them would found the group
         }
 
         return await MajorityAnswer.WithinAsync(_patience, leases.ListAsync, cancellationToken) is { } list
             ? Results.Ok(new LeasesReply(voters, leader, [.. list.Select(static lease => new LeaseReply(lease.Name, lease.Holder.Node.Value, lease.Holder.Fence, [.. lease.Waiting.Select(static one => one.Value)]))]))
-            : NoMajority(voters);
+            : NoMajority(node);
     }
 
     private static async Task<IResult> RevokeAsync(string name, ILeases leases, VoterNode node, CancellationToken cancellationToken)
         => await MajorityAnswer.WithinAsync<bool?>(_patience, async token => await leases.RevokeAsync(name, token), cancellationToken) is { } isHeld
             ? isHeld ? Results.Ok(new { revoked = true }) : Results.NotFound(new { error = $"the lease '{name}' is free" })
-            : NoMajority([.. node.Voters.Select(static voter => voter.Node.ToString())]);
+            : NoMajority(node);
 
-    private static IResult NoMajority(string[] voters) => Results.Json(
-        new { error = $"no majority of the voters ({string.Join(", ", voters)}) can be reached. If their disks are lost, run chirps leases recover on a voter that still has its disk" },
-        statusCode: StatusCodes.Status503ServiceUnavailable);
+    private static IResult NoMajority(VoterNode node) => Results.Json(new { error = node.ExplainTimeout() }, statusCode: StatusCodes.Status503ServiceUnavailable);
 }

@@ -4,7 +4,8 @@ namespace Chirps.Consensus.Http;
 /// <param name="Voters">The nodes that vote.</param>
 /// <param name="Leader">The leading voter; <see langword="null"/> if the node does not know it.</param>
 /// <param name="Leases">All leases that are currently held.</param>
-internal sealed record LeasesReply(IReadOnlyList<string> Voters, string? Leader, IReadOnlyList<LeaseReply> Leases);
+/// <param name="Problem">Whom the node waits for before a group of voters is founded; <see langword="null"/> if it does not wait.</param>
+internal sealed record LeasesReply(IReadOnlyList<string> Voters, string? Leader, IReadOnlyList<LeaseReply> Leases, string? Problem = null);
 
 /// <summary>A lease.</summary>
 internal sealed record LeaseReply(string Name, string Holder, long Fence, IReadOnlyList<string> Waiting);

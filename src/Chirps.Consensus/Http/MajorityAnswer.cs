@@ -4,10 +4,10 @@ namespace Chirps.Consensus.Http;
 internal static class MajorityAnswer
 {
     /// <summary>Returns the answer; the default value if no majority answers in time.</summary>
-    public static async Task<T?> WithinAsync<T>(TimeSpan patience, Func<CancellationToken, Task<T>> ask, CancellationToken cancellationToken)
+    public static async Task<T?> WithinAsync<T>(TimeSpan timeout, Func<CancellationToken, Task<T>> ask, CancellationToken cancellationToken)
     {
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timer.CancelAfter(patience);
+        timer.CancelAfter(timeout);
         try
         {
             return await ask(timer.Token).ConfigureAwait(false);

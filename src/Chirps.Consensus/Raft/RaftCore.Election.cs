@@ -10,15 +10,19 @@ internal sealed partial class RaftCore
     /// <summary>Starts an election now. Safe to call on a mere suspicion that the leader has failed: the pre-vote fails while a majority still hears it.</summary>
     public void Campaign(MeshInstant now)
     {
+        if (Role != RaftRole.Leader)
+        {
+            // Also on a replica that does not vote, which would otherwise name a former leader for ever.
+            (_leader, _leaderIsQuiet) = (default, false);
+        }
+
+        RearmElection(now);
         if (Role == RaftRole.Leader || !MayCampaign)
         {
-            RearmElection(now);
             return;
         }
 
         Role = RaftRole.PreCandidate;
-        (_leader, _leaderIsQuiet) = (default, false);
-        RearmElection(now);
         _votes.Clear();
         _votes.Add(Self);
         if (HasQuorum(_votes))

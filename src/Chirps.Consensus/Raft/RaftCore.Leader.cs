@@ -238,7 +238,9 @@ internal sealed partial class RaftCore
         Commit = majority;
         if (_log.ConfigurationIndex <= Commit && !Configuration.Contains(Self))
         {
-            BecomeFollower(now, _term, default); // it leads until its own removal is committed (dissertation, section 4.2.2)
+            // It leads until its own removal is committed (dissertation, section 4.2.2). The others need not wait for an election timeout.
+            _messages.Enqueue(new Outbound(Peers().MaxBy(MatchOf), new RaftMessage(MessageKind.TakeOver, _term)));
+            BecomeFollower(now, _term, default);
         }
     }
 }

@@ -99,8 +99,14 @@ internal sealed partial class RaftCore
     /// <summary>The current voters.</summary>
     public Configuration Configuration => _log.Configuration;
 
+    /// <summary>The voters as of the last committed entry. Until a restarted replica has learned what is committed, the current voters.</summary>
+    public Configuration CommittedConfiguration => Commit > _log.Snapshot.Index ? _log.ConfigurationAt(Commit) : Configuration;
+
     /// <summary>Whether this replica leads and knows every committed entry. It does once an entry of the current term is committed (Raft paper, section 8).</summary>
     public bool IsReady => Role == RaftRole.Leader && Commit >= _firstOfTerm;
+
+    /// <summary>Whether this replica <see cref="IsReady"/>, and no change of the voters is in progress.</summary>
+    public bool IsSettled => IsReady && _log.ConfigurationIndex <= Commit;
 
     /// <summary>An upper bound: no earlier leader was confirmed by a majority after this instant. Valid while this replica leads.</summary>
     /// <remarks>

@@ -112,13 +112,8 @@ internal sealed class ConsensusClient(VoterNode node) : IDisposable
 
     private MemberId[] Voters()
     {
-        MemberId[] voters = [.. node.Voters.Select(static voter => voter.Node)];
-        if (voters.Length == 0)
-        {
-            node.Want();
-        }
-
-        return voters;
+        node.Want();
+        return [.. node.Voters.Select(static voter => voter.Node)];
     }
 
     private (MemberId Target, CancellationToken Change) Target()

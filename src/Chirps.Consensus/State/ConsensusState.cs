@@ -27,6 +27,9 @@ internal sealed partial class ConsensusState : IReplicatedState<ConsensusState>
 
     public long Bytes { get; private set; }
 
+    /// <summary>The keys of all values.</summary>
+    public IEnumerable<string> Keys => _values.Keys;
+
     /// <summary>The open sessions.</summary>
     public IReadOnlyCollection<Guid> Sessions => _holders.Keys;
 

@@ -2,19 +2,23 @@ using Chirps.Consensus.Replication;
 
 namespace Chirps.Consensus.Voting;
 
-/// <summary>What a voter stores beside its log: the id of the disk, the group that it belongs to, and the session of the process.</summary>
+/// <summary>What a voter stores beside its log: the id of the disk, the group that it belongs to, the last known voters, and the session of the process. Nodes that do not vote store it too.</summary>
 /// <remarks>Only one process at a time uses the directory, because the mesh node has locked its name there.</remarks>
 internal sealed class VoterDisk
 {
     private const string GroupFile = "group";
     private const string DiskFile = "disk";
     private const string SessionFile = "session";
+    private const string VotersFile = "voters";
     private const string FoundedMark = "founded";
+    private const string RecoveringMark = "recovering";
 
     private readonly string _directory;
 
     // Sessions are stored on the threads of callers, also while the directory is being moved.
     private readonly Lock _moving = new();
+
+    private GroupRecord? _written;
 
     /// <exception cref="IOException">The directory cannot be written.</exception>
     public VoterDisk(string directory)
@@ -22,7 +26,8 @@ internal sealed class VoterDisk
         _directory = directory;
         Id = ReadId();
         var words = ReadText(GroupFile).Split(' ');
-        (Origin, HasFounded) = (Origin.Parse(words[0]), words is [_, FoundedMark]);
+        (Origin, HasFounded, IsRecovering) = (Origin.Parse(words[0]), words.Contains(FoundedMark), words.Contains(RecoveringMark));
+        Remembered = _written = GroupRecord.Parse(ReadText(VotersFile));
     }
 
     /// <summary>The directory of the log and the snapshots.</summary>
@@ -40,11 +45,30 @@ internal sealed class VoterDisk
     /// <summary>Whether this voter founded the group, as its only member.</summary>
     public bool HasFounded { get; private set; }
 
+    /// <summary>Whether a recovery has begun and is not complete. The replica must not serve requests until it is.</summary>
+    public bool IsRecovering { get; private set; }
+
+    /// <summary>The group that this node has last known; <see langword="null"/> if there is none.</summary>
+    public GroupRecord? Remembered { get; private set; }
+
     /// <summary>Stores the group. Call it before the replica stores anything.</summary>
-    public void Join(Origin origin, bool founds)
+    public void Join(Origin origin, bool founds, bool recovers = false)
     {
-        AtomicFile.Write(Path.Combine(_directory, GroupFile), founds ? $"{origin} {FoundedMark}" : $"{origin}", AtomicFile.OwnerOnly);
-        (Origin, HasFounded) = (origin, founds);
+        var text = $"{origin} {(founds ? FoundedMark : "")} {(recovers ? RecoveringMark : "")}";
+        AtomicFile.Write(Path.Combine(_directory, GroupFile), text.TrimEnd(), AtomicFile.OwnerOnly);
+        (Origin, HasFounded, IsRecovering) = (origin, founds, recovers);
+    }
+
+    /// <summary>Stores the group that this node knows, if it has changed.</summary>
+    /// <exception cref="IOException">It is remembered only in memory. The next call tries again.</exception>
+    public void Remember(GroupRecord? group)
+    {
+        if (group is not null && group != _written)
+        {
+            Remembered = group;
+            AtomicFile.Write(Path.Combine(_directory, VotersFile), group.ToString(), AtomicFile.OwnerOnly);
+            _written = group;
+        }
     }
 
     /// <summary>Stores the session of this process.</summary>
@@ -70,7 +94,7 @@ internal sealed class VoterDisk
             DiskSync.Name(aside);
         }
 
-        (Id, Origin, HasFounded) = (ReadId(), default, false);
+        (Id, Origin, HasFounded, IsRecovering, Remembered, _written) = (ReadId(), default, false, false, null, null);
         return aside;
     }
 

@@ -85,6 +85,7 @@ internal sealed partial class VoterNode
             AcquireRequest acquire => await AcquireAsync(running, acquire).ConfigureAwait(false),
             ReadRequest read => await ReadAsync(running, null, state => ValueOf(state, read.Key)).ConfigureAwait(false),
             ListRequest => await ReadAsync(running, null, static state => new ListReply([.. state.Leases.Select(static lease => new LeaseRow(lease.Name, lease.Fence, lease.Nodes))])).ConfigureAwait(false),
+            WatchRequest when !IsVoter => new NotLeaderReply(),
             WatchValueRequest watch => await WatchAsync(running, watch).ConfigureAwait(false),
             WatchLeaseRequest watch => await WatchAsync(running, watch).ConfigureAwait(false),
             _ => DeclinedReply.Refused,

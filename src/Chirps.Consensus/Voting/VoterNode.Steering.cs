@@ -1,48 +1,54 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
-using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
 using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
+using Chirps.Engine.State;
 using Chirps.Node;
 
 namespace Chirps.Consensus.Voting;
 
-/// <content>Founds and joins groups, and changes the voters.</content>
+/// <content>The loop that follows the mesh: it stores and publishes what this node knows, joins and leaves groups, and changes the voters while this node leads.</content>
 internal sealed partial class VoterNode
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _shortPause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan _askTime = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan _seedTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _requestTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly SemaphoreSlim _woken = new(0);
+    /// <summary>How long a member that did not start a replica is passed over.</summary>
+    private static readonly TimeSpan _refusalTime = TimeSpan.FromSeconds(5);
+
+    private readonly ChangeSignal _changed = new();
+    private readonly ConcurrentDictionary<MemberId, long> _refusedAt = [];
+    private volatile PublishedViews? _views;
     private volatile bool _isWanted;
-    private string _told = "";
-    private DateTimeOffset _seedAskedAt;
-    private bool _isFirstSeed;
+    private volatile bool _hasJoined;
+    private string _published = "";
 
-    /// <summary>Requests a group of voters for this node. A mesh that does not use leases has no voters, and no traffic between them.</summary>
+    /// <summary>Records that something on this node uses the voters. A mesh that does not use leases has no voters, and no traffic between them.</summary>
     public void Want()
     {
         if (!_isWanted)
         {
             _isWanted = true;
-            _woken.Release();
+            _changed.Raise();
         }
     }
 
     private async Task SteerAsync()
     {
+        using var views = _mesh.WatchState(MeshNode.VoterKey);
+        _ = _changed.FollowAsync(views.Changes, _stopping.Token);
         while (!_stopping.IsCancellationRequested)
         {
-            var pause = _pause;
+            var (changed, pause) = (_changed.Next, _pause);
             try
             {
                 pause = await StepAsync().ConfigureAwait(false);
             }
-            catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+            catch (Exception) when (_stopping.IsCancellationRequested || _mesh.Membership.Self.Status == MemberStatus.Left)
             {
                 return;
             }
@@ -51,197 +57,235 @@ internal sealed partial class VoterNode
                 LogFailed(exception);
             }
 
-            await Task.WhenAny(_woken.WaitAsync(pause, _stopping.Token)).ConfigureAwait(false);
+            await changed.WaitAsync(pause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     /// <returns>How long to wait before the next step.</returns>
     private async Task<TimeSpan> StepAsync()
     {
-        var newest = Newest();
+        var mesh = await ExclusiveAsync(RefreshAsync, _stopping.Token).ConfigureAwait(false);
+        ReportProblem();
         if (_running is null)
         {
-            // If a group exists, wait until its leader asks this node to join.
-            await TellAsync().ConfigureAwait(false);
-            var isWanted = newest is null && (_isWanted || Array.Exists(Views(), static view => view.IsWanted));
-            if (!isWanted || !await MayFoundAsync().ConfigureAwait(false))
-            {
-                return isWanted && _isWanted ? _shortPause : _pause;
-            }
-
-            await FoundAsync().ConfigureAwait(false);
-            return _shortPause;
+            // If a group exists, its leader asks this node to join when it is needed.
+            return await TryFoundAsync(mesh).ConfigureAwait(false);
         }
 
-        if (newest is not null && newest.Origin.CompareTo(_disk.Origin) > 0)
+        _waiting = null;
+        if (Status is { Role: RaftRole.Leader })
         {
-            await GiveUpAsync().ConfigureAwait(false);
-            return _shortPause;
+            return await ExclusiveAsync(ChangeVotersAsync, _stopping.Token).ConfigureAwait(false);
         }
 
-        await TellAsync().ConfigureAwait(false);
-        return Status is { Role: RaftRole.Leader } status && await ChangeVotersAsync(_running.Raft, VotersOf(status)).ConfigureAwait(false) ? _shortPause : _pause;
+        // Clients find a new voter only when it is published.
+        var isChanging = Status is { Leader.Length: > 0 } status && mesh.Group?.Voters.SequenceEqual(VotersOf(status)) != true;
+        return isChanging ? _shortPause : _pause;
     }
 
-    /// <summary>Publishes the disk of this node and the voters that it knows.</summary>
-    private async Task TellAsync()
+    /// <summary>Runs one operation at a time that uses the disk, or starts, stops or reconfigures the replica.</summary>
+    private async Task<T> ExclusiveAsync<T>(Func<Task<T>> operation, CancellationToken cancellationToken)
     {
-        var status = Status;
-        var voters = status is null ? [] : VotersOf(status);
-        var isWanted = _isWanted && status is null;
-        var mark = $"{Self} {_disk.Origin} {string.Join(',', voters)} {isWanted}";
-        if (mark != _told)
-        {
-            var view = new VoterView(Self, _disk.Origin, status?.Commit ?? 0, voters, isWanted);
-            await _mesh.SetReservedAsync(MeshNode.VoterKey, Encoding.UTF8.GetBytes(view.Encode()), _stopping.Token).ConfigureAwait(false);
-            _told = mark;
-        }
-    }
-
-    /// <summary>Whether this node has to found a group now. Waits until holders of leases from a lost group have noticed their loss, and members that know a group have had time to report it.</summary>
-    private async Task<bool> MayFoundAsync()
-    {
-        if (_time.GetUtcNow() - _startedAt < SessionKeeper.PatienceFor(_options.LeaseTime))
-        {
-            return false;
-        }
-
-        if (_options.Voters.Count == 0)
-        {
-            return _mesh.Options.Mesh.Seeds.Nodes.Count == 0 || await IsFirstSeedAsync().ConfigureAwait(false);
-        }
-
-        if (_options.Voters[0] != _transport.Self.ToString())
-        {
-            return false;
-        }
-
-        var replies = await Task.WhenAll(_options.Voters.Skip(1).Select(name => SendAsync(MemberId.Parse(name), new IsBlankRequest(), _askTime, _stopping.Token))).ConfigureAwait(false);
-        var answered = Array.FindAll(replies, static reply => reply is not NoReply);
-        return Array.TrueForAll(answered, static reply => reply is AcceptedReply) && answered.Length + 1 > _options.Voters.Count / 2;
-    }
-
-    /// <summary>Whether this node is the first seed. Resolves names only every few seconds.</summary>
-    private async Task<bool> IsFirstSeedAsync()
-    {
-        if (_time.GetUtcNow() - _seedAskedAt > _seedTime)
-        {
-            _isFirstSeed = await FirstSeed.IsSelfAsync(_mesh, _time, _stopping.Token).ConfigureAwait(false);
-            _seedAskedAt = _time.GetUtcNow();
-        }
-
-        return _isFirstSeed;
-    }
-
-    private async Task FoundAsync()
-    {
-        await _changing.WaitAsync(_stopping.Token).ConfigureAwait(false);
+        await _changing.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            if (_running is not null)
+            _stopping.Token.ThrowIfCancellationRequested();
+            return await operation().ConfigureAwait(false);
+        }
+        finally
+        {
+            _changing.Release();
+        }
+    }
+
+    /// <summary>Updates what this node knows, stores and publishes about the group. Call it exclusively.</summary>
+    private async Task<MeshSnapshot> RefreshAsync()
+    {
+        if (_disk.IsRecovering)
+        {
+            await CompleteRecoveryAsync().ConfigureAwait(false);
+        }
+
+        var origin = _disk.Origin;
+        var replica = await InspectAsync((core, _) => new GroupRecord(origin, core.Commit, core.CommittedConfiguration.Voters)).ConfigureAwait(false);
+        var mesh = _known = Observe(VoterView.Of(Self, origin, _disk.Remembered, replica));
+        if (mesh.MustRetire)
+        {
+            await RetireAsync().ConfigureAwait(false);
+            mesh = _known = Observe(VoterView.Of(Self, _disk.Origin, _disk.Remembered));
+        }
+
+        try
+        {
+            _disk.Remember(mesh.ToRemember(_disk.Remembered));
+        }
+        catch (IOException exception)
+        {
+            LogFailed(exception); // a node with a full disk can still use the voters
+        }
+
+        var view = VoterView.Of(Self, _disk.Origin, _disk.Remembered) with { IsWanted = _isWanted && FoundingPlan.HasNoGroup(mesh) };
+        var text = view.Encode();
+        if (text != _published)
+        {
+            await _mesh.SetReservedAsync(MeshNode.VoterKey, Encoding.UTF8.GetBytes(text), _stopping.Token).ConfigureAwait(false);
+            _published = text;
+        }
+
+        return mesh;
+    }
+
+    /// <summary>Returns the mesh as this node sees it now. Thread-safe.</summary>
+    private MeshSnapshot Observe(VoterView own)
+    {
+        var (now, membership, published) = (_time.GetUtcNow(), _mesh.Membership, Published());
+        return new MeshSnapshot(own.Self.Node, membership.Members.Select(member =>
+        {
+            if (member.Id == own.Self.Node)
+            {
+                return WithStop(new Participant(member.Id, member.Status, _time.GetElapsedTime(_startedAt), own), member);
+            }
+
+            var hasPublished = published.ByProcess.TryGetValue((member.Id, member.Generation), out var view);
+            var participant = new Participant(member.Id, member.Status, now - membership.Since(member), view)
+            {
+                IsStarting = hasPublished && view is null,
+                HasRefusedSeat = _refusedAt.ContainsKey(member.Id),
+            };
+            return WithStop(participant, member);
+        }));
+    }
+
+    /// <summary>Returns what the members have published. Decoded again only after a key-value has changed.</summary>
+    private PublishedViews Published()
+    {
+        var states = _mesh.ClusterState;
+        if (_views is { } known && ReferenceEquals(known.States, states))
+        {
+            return known;
+        }
+
+        var views = new Dictionary<(MemberId, Generation), VoterView?>();
+        foreach (var state in states)
+        {
+            if (state.Find(MeshNode.VoterKey) is { } entry)
+            {
+                var view = VoterView.Decode(Encoding.UTF8.GetString(entry.Value.Span));
+                views[(state.Owner, state.Generation)] = view?.Self.Node == state.Owner ? view : null;
+            }
+        }
+
+        return _views = new PublishedViews(states, views);
+    }
+
+    /// <summary>Starts a replica when the leader of a group wants to add this node as a voter. Call it exclusively.</summary>
+    private bool Join(Origin origin)
+    {
+        if (origin.IsNone || _stop != StopPhase.None)
+        {
+            return false;
+        }
+
+        if (_disk.Origin.IsNone)
+        {
+            _disk.Join(origin, founds: false);
+        }
+
+        if (_disk.Origin != origin)
+        {
+            return false;
+        }
+
+        _running ??= Start(recovers: false);
+        _hasJoined = true;
+        _changed.Raise();
+        return true;
+    }
+
+    /// <summary>Leaves this node's group after the mesh has chosen another one, because two groups could grant the same lease twice. The node can then join the remaining group.</summary>
+    private async Task RetireAsync()
+    {
+        var revision = await InspectAsync(static (_, state) => state.Revision).ConfigureAwait(false);
+        await StopReplicaAsync().ConfigureAwait(false);
+        LogGaveUp(_disk.Retire(_time.GetUtcNow()));
+
+        // The next fences of the remaining group must be higher than those granted here.
+        _ = AskToRaiseAsync(revision + (long)_options.LeaseTime.TotalMicroseconds, _stopping.Token);
+    }
+
+    private async Task AskToRaiseAsync(long revision, CancellationToken stopping)
+    {
+        var request = new ChangeRequest(new RaiseCommand(revision));
+        while (!stopping.IsCancellationRequested)
+        {
+            var replies = await Task.WhenAll(Voters.Select(voter => SendAsync(voter.Node, request, _requestTimeout, CancellationToken.None))).ConfigureAwait(false);
+            if (replies.Any(static reply => reply is CommandReply))
             {
                 return;
             }
 
-            var now = _time.GetUtcNow();
-            _disk.Join(Origin.Found(now, Chance()), founds: true);
-            Start(recovers: false);
-            _running!.Raft.Campaign(Group);
-            while (await RaiseAsync(_running).ConfigureAwait(false) is not null)
-            {
-                await Task.Delay(_shortPause / 10, _time, _stopping.Token).ConfigureAwait(false);
-            }
-
-            LogFounded();
-        }
-        finally
-        {
-            _changing.Release();
-        }
-    }
-
-    /// <summary>Starts a replica when the leader of a group wants to add this node as a voter.</summary>
-    private async Task<bool> JoinAsync(Origin origin)
-    {
-        await _changing.WaitAsync(_stopping.Token).ConfigureAwait(false);
-        try
-        {
-            if (_running is null && !origin.IsNone)
-            {
-                _disk.Join(origin, founds: false);
-                Start(recovers: false);
-            }
-
-            return _disk.Origin == origin;
-        }
-        finally
-        {
-            _changing.Release();
-        }
-    }
-
-    /// <summary>Leaves this node's group after an older one was found, because two groups could grant the same lease twice. The nodes can then join the remaining group.</summary>
-    private async Task GiveUpAsync()
-    {
-        await _changing.WaitAsync(_stopping.Token).ConfigureAwait(false);
-        try
-        {
-            var revision = await LookAsync(_running!.Raft, static (_, state) => state.Revision).ConfigureAwait(false);
-            await _running.Raft.DisposeAsync().ConfigureAwait(false);
-            _running = null;
-            LogGaveUp(_disk.Retire(_time.GetUtcNow()));
-
-            // The next fences of the remaining group must be higher than those granted here.
-            _ = AskToRaiseAsync(revision + (long)_options.LeaseTime.TotalMicroseconds);
-        }
-        finally
-        {
-            _changing.Release();
+            await Task.Delay(_pause, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     /// <summary>Reads from the local replica, without asking the others.</summary>
-    /// <returns>What was read; the default value if the replica has stopped.</returns>
-    private async Task<T?> LookAsync<T>(RaftNode<ConsensusState> raft, Func<RaftCore, ConsensusState, T> look)
+    /// <returns>What was read; the default value if there is no replica, or it has stopped.</returns>
+    private async Task<T?> InspectAsync<T>(Func<RaftCore, ConsensusState, T> read)
     {
-        var seen = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        return raft.Post(Group, (_, core, state) => seen.TrySetResult(look(core, state))) ? await seen.Task.WaitAsync(_stopping.Token).ConfigureAwait(false) : default;
+        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (_running?.Raft is not { } raft || !raft.Post(Group, (_, core, state) => result.TrySetResult(read(core, state))))
+        {
+            return default;
+        }
+
+        // A replica that fails skips its inputs.
+        while (!result.Task.IsCompleted && Status?.Failure is null && !raft.Failure.IsCompleted)
+        {
+            await ((Task)result.Task.WaitAsync(_pause, _stopping.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _stopping.Token.ThrowIfCancellationRequested();
+        }
+
+        return result.Task.IsCompleted ? await result.Task.ConfigureAwait(false) : default;
     }
 
-    private async Task AskToRaiseAsync(long revision)
+    /// <summary>Makes the next change, if any, to reach the intended set of voters. Call it exclusively.</summary>
+    /// <returns>How long to wait before the next one.</returns>
+    private async Task<TimeSpan> ChangeVotersAsync()
     {
-        var request = new ChangeRequest(new RaiseCommand(revision));
-        for (var isDone = false; !isDone && !_stopping.IsCancellationRequested;)
+        if (_running?.Raft is not { } raft || _isReleased)
         {
-            var replies = await Task.WhenAll(Voters.Select(voter => SendAsync(voter.Node, request, _askTime))).ConfigureAwait(false);
-            isDone = replies.Any(static reply => reply is CommandReply);
-            await Task.Delay(_pause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    /// <summary>Makes the next change, if any, to reach the intended set of voters.</summary>
-    /// <returns>Whether a change was made or tried.</returns>
-    private async Task<bool> ChangeVotersAsync(RaftNode<ConsensusState> raft, IReadOnlyList<VoterId> voters)
-    {
-        var lives = Views().ToDictionary(static view => view.Self.Node, static view => view.Self);
-        var (now, view) = (_time.GetUtcNow(), _mesh.Membership);
-        var members = view.Members.Select(member => new Candidate(lives.GetValueOrDefault(member.Id, member.Id), member.Status == MemberStatus.Alive, now - view.Since(member))).ToArray();
-        if (await LookAsync(raft, static (core, _) => core.Answering).ConfigureAwait(false) is not { } answering || _plan.Next(voters, answering, members) is not { } next)
-        {
-            return false;
+            return _pause;
         }
 
-        if (next.Joins)
+        foreach (var expired in _refusedAt.Where(refusal => _time.GetElapsedTime(refusal.Value) > _refusalTime))
         {
-            var reply = await SendAsync(next.Voter.Node, new JoinRequest(_disk.Origin), _askTime, _stopping.Token).ConfigureAwait(false);
-            if (reply is not AcceptedReply)
-            {
-                return false;
-            }
+            _refusedAt.TryRemove(expired);
         }
 
-        var changed = await raft.ChangeAsync(Group, next.Voter, next.Joins).ConfigureAwait(false);
+        var isHandingOver = Voters.Any(voter => _known.Find(voter.Node) is { IsAlive: true, Stop: not StopPhase.None });
+        if (isHandingOver)
+        {
+            // An idle leader sends few heartbeats. A read shows at once which voters answer.
+            await raft.ReadAsync(Group, static _ => { }).WaitAsync(_stopping.Token).ConfigureAwait(false);
+        }
+
+        var (voters, answering) = await InspectAsync(static (core, _) => (core.Configuration.Voters, core.Answering)).ConfigureAwait(false);
+        if (voters is null || _plan.Next(voters, answering, Observe(_known.Own)) is not { } next)
+        {
+            return isHandingOver ? _shortPause : _pause;
+        }
+
+        if (next.Joins && await SendAsync(next.Voter.Node, new JoinRequest(_disk.Origin), _requestTimeout, _stopping.Token).ConfigureAwait(false) is not AcceptedReply)
+        {
+            _refusedAt[next.Voter.Node] = _time.GetTimestamp();
+            return _shortPause;
+        }
+
+        var changed = await raft.ChangeAsync(Group, next.Voter, next.Joins).WaitAsync(_stopping.Token).ConfigureAwait(false);
         LogChanged(next.Voter.ToString(), next.Joins ? "joins" : "leaves", changed.Kind);
-        return true;
+        return changed.Kind == AnswerKind.Applied ? TimeSpan.Zero : _shortPause;
     }
+
+    /// <summary>The decoded key-values of the members. A process that is still starting has the key, but no view.</summary>
+    private sealed record PublishedViews(IReadOnlyList<NodeStateView> States, Dictionary<(MemberId, Generation), VoterView?> ByProcess);
 }

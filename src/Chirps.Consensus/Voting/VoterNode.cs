@@ -1,12 +1,10 @@
-using System.Security.Cryptography;
-using System.Text;
+using System.Net;
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
 using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
-using Chirps.Engine.State;
 using Chirps.Node;
 using Chirps.Node.Raft;
 
@@ -21,7 +19,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
     /// <summary>The number of the only group.</summary>
     private const ulong Group = 1;
 
-    private static readonly TimeSpan _closePatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _closeTimeout = TimeSpan.FromSeconds(1);
 
     private readonly MeshNode _mesh;
     private readonly IRaftTransport _transport;
@@ -30,32 +28,38 @@ internal sealed partial class VoterNode : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly VoterDisk _disk;
+    private readonly IReadOnlyList<MemberId> _named;
     private readonly VoterPlan _plan;
+    private readonly SeedElectors _seeds;
     private readonly SemaphoreSlim _changing = new(1);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly DateTimeOffset _startedAt;
+    private readonly long _startedAt;
     private readonly Task _steering;
     private volatile Running? _running;
-    private volatile Known? _views;
+    private volatile MeshSnapshot _known;
     private int _isDisposed;
 
     /// <exception cref="IOException">The directory cannot be written.</exception>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
     public VoterNode(MeshNode mesh, IRaftTransport transport, ConsensusOptions options, TimeProvider time, ILogger logger)
     {
-        (_mesh, _transport, _options, _time, _logger, _startedAt) = (mesh, transport, options, time, logger, time.GetUtcNow());
+        (_mesh, _transport, _options, _time, _logger, _startedAt) = (mesh, transport, options, time, logger, time.GetTimestamp());
         var directory = options.DataDirectory.Length > 0 ? options.DataDirectory : Path.Combine(mesh.Options.Mesh.DataDirectory, "consensus", transport.Self.ToString());
         _disk = new VoterDisk(directory);
-        _plan = new VoterPlan([.. options.Voters.Select(MemberId.Parse)], options.ReplaceAfter);
-        Metrics = new ConsensusMetrics(mesh.Metrics, () => Status is { Leader.Length: > 0 } status && VotersOf(status).Contains(Self));
-        if (!_disk.Origin.IsNone)
+        _named = [.. options.Voters.Select(MemberId.Parse)];
+        _plan = new VoterPlan(_named, options.ReplaceAfter);
+        _seeds = new SeedElectors(mesh.Options.Mesh, Dns.GetHostAddressesAsync, time);
+        _known = Observe(VoterView.Of(Self, _disk.Origin, _disk.Remembered));
+        Metrics = new ConsensusMetrics(mesh.Metrics, () => IsVoter && Status is { Leader.Length: > 0 });
+        if (!_disk.Origin.IsNone && !_disk.IsRecovering)
         {
-            Start(recovers: false);
+            _running = Start(recovers: false);
         }
 
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
         _requests = transport.Open(RequestsNumber, new RaftGroupOptions { Arrived = Serve });
         mesh.AddCheck(Check);
+        mesh.BeforeLeave = HandOverAsync;
         _steering = Task.Run(SteerAsync);
     }
 
@@ -67,10 +71,34 @@ internal sealed partial class VoterNode : IAsyncDisposable
     public VoterId Self => new(_transport.Self, _disk.Life);
 
     /// <summary>The current voters, as far as this node knows.</summary>
-    public IReadOnlyList<VoterId> Voters => (Status is { Voters.Length: > 0 } status ? VotersOf(status) : []) is var own && own.Contains(Self) ? own : Newest()?.Voters ?? own;
+    public IReadOnlyList<VoterId> Voters
+    {
+        get
+        {
+            var (known, status) = (_known.Group, Status);
+            var own = status is null ? [] : VotersOf(status);
+            if (known is null)
+            {
+                return own;
+            }
+
+            // The log of a voter that was removed still lists it.
+            var isRemoved = known.Origin == _disk.Origin && known.Commit > status?.Commit && !known.Voters.Contains(Self);
+            return own.Contains(Self) && !isRemoved ? own : known.Voters;
+        }
+    }
+
+    /// <summary>Whether this node is one of the <see cref="Voters"/> and runs a replica. The replica of a former voter is outdated.</summary>
+    public bool IsVoter => _running is not null && Voters.Contains(Self);
+
+    /// <summary>The group that this node uses; the default value if it knows none. Another group has other terms, and may have other leases and values.</summary>
+    public Origin Origin => _known.Group?.Origin ?? default;
 
     /// <summary>A recent status of the local replica; <see langword="null"/> if there is none.</summary>
     public GroupStatus? Status => _running?.Raft.Status is [var status, ..] ? status : null;
+
+    /// <summary>How long after its last renewal a holder has certainly noticed that its leases have expired.</summary>
+    private TimeSpan SessionTimeout => SessionKeeper.PatienceFor(_options.LeaseTime);
 
     public async ValueTask DisposeAsync()
     {
@@ -79,75 +107,64 @@ internal sealed partial class VoterNode : IAsyncDisposable
             return;
         }
 
-        // Hand over first: pending requests are then answered with the name of the next leader.
-        var running = _running;
-        if (running is not null && Voters.Any(IsOther) && running.Raft.ResignAsync(Group) is var resigning && await Task.WhenAny(resigning, Task.Delay(_closePatience)).ConfigureAwait(false) == resigning)
-        {
-            // If no voter took over in time, the answer is Busy, and a client would ask this node again.
-            _successor = await resigning.ConfigureAwait(false) is { Kind: AnswerKind.NotLeader } next ? next : _successor;
-        }
-
+        await ResignAsync().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
         Answered();
-        await _allAnswered.Task.WaitAsync(_closePatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _allAnswered.Task.WaitAsync(_closeTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _requests.Dispose();
-        if (running is not null)
-        {
-            await running.Raft.DisposeAsync().ConfigureAwait(false);
-        }
-
         await _steering.ConfigureAwait(false);
+        await _changing.WaitAsync().ConfigureAwait(false);
+        await StopReplicaAsync().ConfigureAwait(false);
+        _changing.Release();
         _stopping.Dispose();
-        _woken.Dispose();
     }
 
     /// <summary>Stores the session of this process, so that the next process can end it.</summary>
     /// <returns>The previous session; empty if there is none.</returns>
     public Guid ReplaceSession(Guid session) => _disk.ReplaceSession(session);
 
-    /// <summary>Continues with this voter alone, after an operator has confirmed that the other voters have lost their disks. If one of them returns, it leaves its old group.</summary>
-    /// <returns>The reason if this is not possible; <see langword="null"/> on success.</returns>
-    public async Task<string?> RecoverAsync(CancellationToken cancellationToken)
-    {
-        await _changing.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            if (_running is not { } running || Status is not { } status || !VotersOf(status).Contains(Self))
-            {
-                return $"{_transport.Self} does not vote. Run the command on one of {string.Join(", ", Voters.Select(static voter => voter.Node))} that still has its disk";
-            }
-
-            if (await HasMajorityAsync(cancellationToken).ConfigureAwait(false))
-            {
-                return "a majority of the voters can be reached, so there is nothing to recover";
-            }
-
-            await running.Raft.DisposeAsync().ConfigureAwait(false);
-            _disk.Join(_disk.Origin.Recover(Chance()), _disk.HasFounded);
-            Start(recovers: true);
-            LogRecovered(_transport.Self.ToString());
-            return null;
-        }
-        finally
-        {
-            _changing.Release();
-        }
-    }
-
     /// <summary>Whether a majority of the voters can commit a command at this moment.</summary>
-    public async Task<bool> HasMajorityAsync(CancellationToken cancellationToken)
-    {
-        var replies = await Task.WhenAll(Voters.Select(voter => SendAsync(voter.Node, ReadRequest.Probe, TimeSpan.FromSeconds(1), cancellationToken))).ConfigureAwait(false);
-        return replies.Any(static reply => reply is ValueReply);
-    }
-
-    private bool IsOther(VoterId voter) => voter != Self && _mesh.Membership.TryGet(voter.Node, out var member) && member.Status == MemberStatus.Alive;
-
-    private static ulong Chance() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+    public Task<bool> HasMajorityAsync(CancellationToken cancellationToken) => HasLeaderAsync(Voters.Select(static voter => voter.Node), cancellationToken);
 
     private static IReadOnlyList<VoterId> VotersOf(GroupStatus status) => status.Voters.Length == 0 ? [] : [.. status.Voters.Split(',').Select(VoterId.Parse)];
 
-    private void Start(bool recovers)
+    /// <summary>Whether one of the nodes leads a group, as a majority of its voters has just confirmed.</summary>
+    private async Task<bool> HasLeaderAsync(IEnumerable<MemberId> nodes, CancellationToken cancellationToken)
+    {
+        var replies = await Task.WhenAll(nodes.Select(node => SendAsync(node, ReadRequest.Probe, _requestTimeout, cancellationToken))).ConfigureAwait(false);
+        return replies.Any(static reply => reply is ValueReply);
+    }
+
+    /// <summary>Lets another voter lead. Pending requests are then answered with its name.</summary>
+    private async Task ResignAsync()
+    {
+        var mesh = Observe(_known.Own);
+        var hasSuccessor = Voters.Any(voter => voter != Self && mesh.Find(voter.Node) is { IsAlive: true, Stop: not StopPhase.Drained });
+        if (_running is not { } running || !hasSuccessor)
+        {
+            return;
+        }
+
+        var resigning = running.Raft.ResignAsync(Group);
+        await ((Task)resigning.WaitAsync(_closeTimeout)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // If no voter took over in time, the answer is Busy, and a client would ask this node again.
+        if (resigning.IsCompleted && await resigning.ConfigureAwait(false) is { Kind: AnswerKind.NotLeader } next)
+        {
+            _successor = next;
+        }
+    }
+
+    private async Task StopReplicaAsync()
+    {
+        if (_running is { } running)
+        {
+            _running = null;
+            await running.Raft.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private Running Start(bool recovers)
     {
         var duty = new GroupDuty(new SessionKeeper(_options.LeaseTime));
         var raft = new RaftNode<ConsensusState>(_transport, new RaftNodeOptions
@@ -163,43 +180,8 @@ internal sealed partial class VoterNode : IAsyncDisposable
             LogFileBytes = 16 * 1024 * 1024,
             MessageBytes = Math.Min(_mesh.Options.Limits.ControlBytes, Math.Min(_mesh.Options.Raft.PeerQueueBytes, _mesh.Options.Raft.GroupQueueBytes)),
         }, _logger, duty);
-        _running = new Running(raft, duty);
+        return new Running(raft, duty);
     }
-
-    /// <summary>Returns the latest list of voters that a member has published for the group with the highest rank.</summary>
-    private VoterView? Newest() => Views().Where(static view => view.Voters.Count > 0).MaxBy(static view => (view.Origin, view.Commit));
-
-    /// <summary>Returns what the members have published. Decoded again only after a key-value has changed.</summary>
-    private VoterView[] Views()
-    {
-        var states = _mesh.ClusterState;
-        if (_views is not { } known || !ReferenceEquals(known.States, states))
-        {
-            var views = states.Select(static state => state.Find(MeshNode.VoterKey) is { } entry && VoterView.Decode(Encoding.UTF8.GetString(entry.Value.Span)) is { } view && view.Self.Node == state.Owner ? view : null);
-            _views = known = new Known(states, [.. views.OfType<VoterView>()]);
-        }
-
-        return known.Views;
-    }
-
-    /// <summary>Checks whether this voter works, so that an operator can stop the next node.</summary>
-    private HealthCheck Check()
-    {
-        const string Name = "voter";
-        if (Status?.Failure is { } failure)
-        {
-            return new(Name, false, $"this voter has stopped: {failure}");
-        }
-
-        var voters = Newest()?.Voters ?? [];
-        return _running?.Raft.Failure.IsCompleted == true ? new(Name, false, "the disk failed. This node does not vote until the process is restarted; see the log")
-            : _options.Voters.Contains(_transport.Self.ToString()) && voters.Count > 0 && !voters.Contains(Self) ? new(Name, false, "waiting to be added to the voters again")
-            : Status is not { } status || !VotersOf(status).Contains(Self) ? new(Name, true, "ok")
-            : status.Leader.Length > 0 ? new(Name, true, "ok")
-            : new(Name, false, $"no majority of the voters ({string.Join(", ", VotersOf(status).Select(static voter => voter.Node))}) can be reached. If their disks are lost, run chirps leases recover");
-    }
-
-    private sealed record Known(IReadOnlyList<NodeStateView> States, VoterView[] Views);
 
     /// <summary>A replica with its additional work.</summary>
     private sealed record Running(RaftNode<ConsensusState> Raft, GroupDuty Duty)
@@ -208,17 +190,11 @@ internal sealed partial class VoterNode : IAsyncDisposable
         public bool IsRaised { get; set; }
     }
 
-    [LoggerMessage(6000, LogLevel.Information, "Founded the group of voters for leases and agreed values")]
-    private partial void LogFounded();
-
     [LoggerMessage(6001, LogLevel.Information, "{Voter} {Change} the voters: {Answer}")]
     private partial void LogChanged(string voter, string change, AnswerKind answer);
 
     [LoggerMessage(6002, LogLevel.Warning, "Found two groups of voters, and left the group of this node. Its leases and values are lost. Its files were moved to {Directory}")]
     private partial void LogGaveUp(string directory);
-
-    [LoggerMessage(6003, LogLevel.Warning, "{Node} continues as the only voter, as requested by an operator. Other members are added when they are available")]
-    private partial void LogRecovered(string node);
 
     [LoggerMessage(6004, LogLevel.Error, "Changing the voters or answering a request failed. It will be retried")]
     private partial void LogFailed(Exception exception);

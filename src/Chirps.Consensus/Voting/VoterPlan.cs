@@ -3,13 +3,10 @@ using Chirps.Engine.Membership;
 
 namespace Chirps.Consensus.Voting;
 
-/// <summary>A member that can become a voter.</summary>
-/// <param name="Id">The node and its disk. The life is 0 if the disk is not known.</param>
-/// <param name="IsAlive">Whether the member is alive.</param>
-/// <param name="GoneFor">How long the member has not been alive.</param>
-internal readonly record struct Candidate(VoterId Id, bool IsAlive, TimeSpan GoneFor);
+/// <summary>A voter to add or to remove.</summary>
+internal readonly record struct VoterChange(VoterId Voter, bool Joins);
 
-/// <summary>Decides which members should vote. Only one voter can change at a time, so it returns one change after the other.</summary>
+/// <summary>The decisions of a leader about the voters. Only one voter can change at a time, so it returns one change after the other.</summary>
 /// <param name="named">The voters from the configuration; empty to choose them from the members.</param>
 /// <param name="replaceAfter">How long a voter can be unavailable before another member replaces it.</param>
 internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceAfter)
@@ -17,50 +14,129 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
     /// <summary>Three voters tolerate the loss of one. Two are worse than one, because the loss of either stops the group.</summary>
     private const int VotersWanted = 3;
 
+    /// <summary>How long a stopping voter keeps its seat at least. If all nodes get their signal within this time, the voters stay as they are.</summary>
+    private static readonly TimeSpan _signalSpread = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>Whether a node that has drained gains anything by asking the leader before it stops.</summary>
+    public static bool NeedsLeaderToStop(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
+        => mesh.Self.IsAlive && mesh.HasMajority(voters) && mesh.Members.Any(static member => member.IsAlive && member.View is not null && member.Stop != StopPhase.Drained);
+
     /// <summary>Returns the next change.</summary>
     /// <param name="voters">The current voters.</param>
     /// <param name="answering">The voters that answer the leader, and the leader.</param>
-    /// <param name="members">The members of the mesh.</param>
-    /// <returns>The voter to add or remove; <see langword="null"/> if no change is needed or possible.</returns>
-    public (VoterId Voter, bool Joins)? Next(IReadOnlyList<VoterId> voters, IReadOnlySet<VoterId> answering, IReadOnlyList<Candidate> members)
+    /// <param name="mesh">The mesh as the leader sees it.</param>
+    /// <returns>The change; <see langword="null"/> if none is needed or possible now.</returns>
+    public VoterChange? Next(IReadOnlyList<VoterId> voters, IReadOnlySet<VoterId> answering, MeshSnapshot mesh)
     {
-        var present = voters.Where(voter => answering.Contains(voter) && members.Any(member => member.IsAlive && member.Id == voter)).ToHashSet();
-        if (Wanted(voters, present, members) is not { } next)
+        if (Wanted(voters, mesh) is not { } next || voters.Any(voter => IsLeaving(voter, mesh) && mesh.Find(voter.Node)!.StoppingFor < _signalSpread))
         {
             return null;
         }
 
         // A leader obeys a change before it is committed, and cannot take it back. Without a majority of the new voters, the group would stop,
         // even if the removed voter returned with its disk.
-        var (count, presentCount) = next.Joins ? (voters.Count + 1, present.Count + 1) : (voters.Count - 1, present.Count(voter => voter != next.Voter));
-        return presentCount > count / 2 ? next : null;
+        var present = voters.Count(voter => voter != next.Voter && answering.Contains(voter) && IsPresent(voter, mesh));
+        var hasMajority = next.Joins ? present + 1 > (voters.Count + 1) / 2 : present > (voters.Count - 1) / 2;
+        return hasMajority ? next : null;
     }
 
-    private (VoterId Voter, bool Joins)? Wanted(IReadOnlyList<VoterId> voters, HashSet<VoterId> present, IReadOnlyList<Candidate> members)
+    /// <summary>Whether a node that has drained can stop without harm to the others.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="voters">The committed voters.</param>
+    /// <param name="mesh">The mesh as the leader sees it.</param>
+    public bool MayStop(MemberId node, IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
+    {
+        if (!voters.Any(voter => voter.Node == node))
+        {
+            return true;
+        }
+
+        if (named.Count == 0 && Wanted(voters, mesh) is not null)
+        {
+            return false;
+        }
+
+        // If the group ends with this voter, it first serves the other nodes that are stopping: they release their leases, and silos record their end.
+        return Staying(voters, mesh) > voters.Count / 2 || !mesh.Members.Any(static member => member.IsAlive && member.Stop == StopPhase.Draining);
+    }
+
+    private static bool IsPresent(VoterId voter, MeshSnapshot mesh) => mesh.Find(voter.Node) is { IsAlive: true } member && member.View?.Self == voter;
+
+    private static bool IsLeaving(VoterId voter, MeshSnapshot mesh) => IsPresent(voter, mesh) && mesh.Find(voter.Node)!.Stop != StopPhase.None;
+
+    private static int Staying(IReadOnlyList<VoterId> voters, MeshSnapshot mesh) => voters.Count(voter => IsPresent(voter, mesh) && !IsLeaving(voter, mesh));
+
+    private static bool IsAvailable(Participant member) => member is { IsAlive: true, View: not null, Stop: StopPhase.None, HasRefusedSeat: false };
+
+    /// <summary>Selects the voter that is missed least: absent ones, then stopping ones, and the leader after the others of its kind.</summary>
+    private static VoterChange RemoveOne(IEnumerable<VoterId> voters, MeshSnapshot mesh)
+    {
+        var ordered = voters
+            .OrderBy(voter => IsPresent(voter, mesh))
+            .ThenByDescending(voter => IsLeaving(voter, mesh))
+            .ThenBy(voter => voter == mesh.Own.Self)
+            .ThenByDescending(voter => mesh.Find(voter.Node)?.StoppingFor);
+        return new VoterChange(ordered.First(), Joins: false);
+    }
+
+    private VoterChange? Wanted(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
     {
         // The node is back with another disk, so the voter with the old disk is not expected to return.
-        var lost = voters.FirstOrDefault(voter => members.Any(member => member.IsAlive && member.Id.Life != 0 && member.Id.Node == voter.Node && member.Id != voter));
+        var lost = voters.FirstOrDefault(voter => mesh.Find(voter.Node)?.HasOtherDisk(voter) == true);
         if (!lost.IsDefault && voters.Count > 1)
         {
-            return (lost, false);
+            return new VoterChange(lost, Joins: false);
         }
 
-        var free = members.Where(member => member.IsAlive && member.Id.Life != 0 && !voters.Any(voter => voter.Node == member.Id.Node) && (named.Count == 0 || named.Contains(member.Id.Node)))
-            .Select(static member => member.Id).OrderBy(static id => id.Node).ToArray();
-        // A named voter joins before another one leaves for it, which may be needed for the majority until then.
-        var wanted = named.Count > 0 ? Math.Min(named.Count + 1, Configuration.VotersMax) : voters.Count > 1 || members.Count(static member => member.IsAlive && member.Id.Life != 0) >= VotersWanted ? VotersWanted : 1;
-        if (free.Length > 0 && voters.Count < wanted)
-        {
-            return (free[0], true);
-        }
-
-        // Other members may have been chosen before the configuration named the voters. Those that are away leave first.
-        var surplus = named.Count > 0 && (free.Length > 0 || voters.Count(voter => named.Contains(voter.Node)) == named.Count) ? voters.Where(voter => !named.Contains(voter.Node)).OrderBy(present.Contains).FirstOrDefault()
-            : named.Count == 0 && free.Length > 0 ? voters.FirstOrDefault(voter => IsGone(voter, members))
-            : default;
-        return surplus.IsDefault ? null : (surplus, false);
+        // Nodes of 0.3.0 come last, because they cannot hand the seat on.
+        var free = mesh.Members.OrderBy(static member => member.View?.IsLegacy).FirstOrDefault(member => IsAvailable(member) && !voters.Any(voter => voter.Node == member.Node) && (named.Count == 0 || named.Contains(member.Node)));
+        VoterChange? add = free is null ? null : new VoterChange(free.View!.Self, Joins: true);
+        return named.Count > 0 ? WantedOfNamed(voters, add, mesh) : WantedOfMembers(voters, add, mesh);
     }
 
-    private bool IsGone(VoterId voter, IReadOnlyList<Candidate> members)
-        => members.FirstOrDefault(member => member.Id.Node == voter.Node) is var member && (member.Id.IsDefault || (!member.IsAlive && member.GoneFor > replaceAfter));
+    private VoterChange? WantedOfNamed(IReadOnlyList<VoterId> voters, VoterChange? add, MeshSnapshot mesh)
+    {
+        // A named voter joins before another one leaves for it, which may be needed for the majority until then.
+        if (add is not null && voters.Count < Math.Min(named.Count + 1, Configuration.VotersMax))
+        {
+            return add;
+        }
+
+        // Other members may have been chosen before the configuration named the voters.
+        var others = voters.Where(voter => !named.Contains(voter.Node)).ToArray();
+        var hasAllNamed = voters.Count - others.Length == named.Count;
+        return others.Length > 0 && (add is not null || hasAllNamed) ? RemoveOne(others, mesh) : null;
+    }
+
+    private VoterChange? WantedOfMembers(IReadOnlyList<VoterId> voters, VoterChange? add, MeshSnapshot mesh)
+    {
+        if (voters.Count > VotersWanted)
+        {
+            return RemoveOne(voters, mesh);
+        }
+
+        var isAnyLeaving = voters.Any(voter => IsLeaving(voter, mesh));
+        if (add is null)
+        {
+            // A voter without a successor keeps its seat while the others are a majority, so that it counts again as soon as it returns.
+            var staying = Staying(voters, mesh);
+            return isAnyLeaving && staying > 0 && staying <= voters.Count / 2 ? RemoveOne(voters, mesh) : null;
+        }
+
+        var wanted = voters.Count > 1 || mesh.Members.Count(IsAvailable) >= VotersWanted ? VotersWanted : 1;
+        if (voters.Count < wanted)
+        {
+            return add;
+        }
+
+        var gone = voters.Where(voter => IsGone(mesh.Find(voter.Node))).ToArray();
+        if (gone.Length > 0)
+        {
+            return RemoveOne(gone, mesh);
+        }
+
+        return isAnyLeaving ? add : null;
+    }
+
+    private bool IsGone(Participant? member) => member is null || member.Status == MemberStatus.Left || (!member.IsAlive && member.StatusFor > replaceAfter);
 }

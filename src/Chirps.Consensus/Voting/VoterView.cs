@@ -6,40 +6,60 @@ using Chirps.Consensus.Wire;
 namespace Chirps.Consensus.Voting;
 
 /// <summary>What a node publishes about the voters, in its key-value <c>chirps/voter</c>.</summary>
+/// <remarks>
+/// The first five words are those of 0.3.0: the node, the group on its disk, a commit index, the voters, and <c>wanted</c>. A node of 0.3.0 leaves its own group for a higher one that it finds
+/// there. So a node that only remembers a group leaves the voters empty, and names the group after the sixth word.
+/// </remarks>
 /// <param name="Self">The node and its disk.</param>
-/// <param name="Origin">The group that it belongs to.</param>
-/// <param name="Commit">The commit index of the node, which shows how recent its list of voters is.</param>
-/// <param name="Voters">The voters; empty if the node does not know them.</param>
-/// <param name="IsWanted">Whether something on the node needs the voters. Until then, no group is founded.</param>
-internal sealed record VoterView(VoterId Self, Origin Origin, ulong Commit, IReadOnlyList<VoterId> Voters, bool IsWanted)
+/// <param name="Stored">The group of which the node stores a replica, also after it has ceased to vote.</param>
+/// <param name="Group">The group that the node votes in or remembers.</param>
+internal sealed record VoterView(VoterId Self, Origin Stored = default, GroupRecord? Group = null)
 {
+    /// <summary>The value of the key until the node has read its disk. It shows that the node has the service.</summary>
+    public const string Starting = "starting";
+
     private const string WantedMark = "wanted";
+
+    /// <summary>Whether the node is a voter of <see cref="Group"/>, as far as it knows.</summary>
+    public bool IsVoter { get; init; }
+
+    /// <summary>Whether something on the node waits for a group to be founded.</summary>
+    public bool IsWanted { get; init; }
 
     /// <summary>The version of the lease protocol that the node speaks.</summary>
     public int Protocol { get; init; } = VoterRequest.ProtocolVersion;
 
-    public string Encode() => string.Create(CultureInfo.InvariantCulture, $"{Self} {Origin} {Commit} {string.Join(',', Voters)} {(IsWanted ? WantedMark : "")} {Protocol}");
+    /// <summary>Whether the node runs 0.3.0. It remembers no group, and founds one only as the first seed or the first named voter.</summary>
+    public bool IsLegacy => Protocol == 1;
 
-    /// <returns>The content; <see langword="null"/> if the text has the format of another version.</returns>
+    /// <summary>Returns the view of a node of this version.</summary>
+    /// <param name="self">The node and its disk.</param>
+    /// <param name="stored">The group of its replica.</param>
+    /// <param name="remembered">The record on its disk.</param>
+    /// <param name="replica">The voters according to its replica, which can be behind or know none yet.</param>
+    public static VoterView Of(VoterId self, Origin stored, GroupRecord? remembered, GroupRecord? replica = null)
+    {
+        var isReplicaLater = replica is { Voters.Count: > 0 } && (remembered?.Origin != stored || replica.Commit > remembered.Commit);
+        var group = isReplicaLater ? replica : remembered;
+        return new VoterView(self, stored, group) { IsVoter = group?.Origin == stored && group.Voters.Contains(self) };
+    }
+
+    /// <returns>The content; <see langword="null"/> if the text has another format.</returns>
     public static VoterView? Decode(string text)
     {
-        if (text.Split(' ') is not [var self, var origin, var commit, var voters, var wanted, .. var later] || !VoterId.TryParse(self, out var id) || !ulong.TryParse(commit, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        if (text.Split(' ') is not [var self, var origin, var commit, var voters, var wanted, .. var rest] || !VoterId.TryParse(self, out var id))
         {
             return null;
         }
 
-        var names = new List<VoterId>();
-        foreach (var name in voters.Split(',', StringSplitOptions.RemoveEmptyEntries))
-        {
-            if (!VoterId.TryParse(name, out var voter))
-            {
-                return null;
-            }
+        var group = GroupRecord.Parse(voters.Length > 0 ? $"{origin} {commit} {voters}" : string.Join(' ', rest.Skip(1)));
+        var protocol = rest is [var word, ..] && int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : 1;
+        return new VoterView(id, Origin.Parse(origin), group) { IsVoter = voters.Length > 0 && group is not null, IsWanted = wanted == WantedMark, Protocol = protocol };
+    }
 
-            names.Add(voter);
-        }
-
-        var protocol = later is [var field, ..] && int.TryParse(field, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : 1;
-        return new VoterView(id, Origin.Parse(origin), number, names, wanted == WantedMark) { Protocol = protocol };
+    public string Encode()
+    {
+        var wanted = IsWanted ? WantedMark : "";
+        return IsVoter ? $"{Self} {Group} {wanted} {Protocol}" : $"{Self} {Stored} 0  {wanted} {Protocol} {Group}";
     }
 }

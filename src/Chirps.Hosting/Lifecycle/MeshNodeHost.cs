@@ -14,10 +14,19 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
     private readonly Lazy<MeshNode> _node;
     private readonly ILogger<MeshNodeHost> _logger;
 
-    public MeshNodeHost(MeshOptions options, IMeterFactory meters, RepeatedWarnings loggers, TimeProvider wallClock, IBackendFactory storing)
+    public MeshNodeHost(MeshOptions options, IMeterFactory meters, RepeatedWarnings loggers, TimeProvider wallClock, IBackendFactory storing, IEnumerable<InitialKeyValue> keyValues)
     {
         _logger = loggers.CreateLogger<MeshNodeHost>();
-        _node = new Lazy<MeshNode>(() => MeshNode.Start(options, storing, meters, loggers, wallClock, _cancelling.Token));
+        _node = new Lazy<MeshNode>(() =>
+        {
+            var node = MeshNode.Start(options, storing, meters, loggers, wallClock, _cancelling.Token);
+            foreach (var (key, value) in keyValues)
+            {
+                _ = node.SetReservedAsync(key, value, CancellationToken.None);
+            }
+
+            return node;
+        });
     }
 
     /// <summary>The node. Starting it takes some tens of milliseconds; joining the mesh continues in the background.</summary>

@@ -1,0 +1,105 @@
+using Chirps.Node;
+using Chirps.Tests.Node;
+
+namespace Chirps.Tests.Consensus;
+
+/// <summary>The seats of real nodes that stop gracefully.</summary>
+public sealed class HandoverTests : IAsyncLifetime
+{
+    private readonly VoterMesh _mesh = new();
+
+    public async Task InitializeAsync()
+    {
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+        await _mesh.WriteAsync('a', "kept");
+    }
+
+    public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
+
+    [Theory]
+    [InlineData("a b c")]
+    [InlineData("abc")]
+    public async Task A_rolling_update_with_new_names_keeps_the_values(string stops)
+    {
+        await JoinAsync("def");
+
+        foreach (var names in stops.Split(' '))
+        {
+            await _mesh.StopAsync(names);
+        }
+
+        await _mesh.VoteAsync("def");
+        Assert.Equal("kept", await _mesh.ReadAsync('d'));
+    }
+
+    [Fact]
+    public async Task The_last_of_five_nodes_votes_alone_and_restarts_without_its_seeds()
+    {
+        await JoinAsync("de");
+
+        foreach (var name in "badc")
+        {
+            await _mesh.StopAsync($"{name}");
+        }
+
+        await _mesh.VoteAsync("e");
+        await _mesh.StopAsync("e");
+        await _mesh.StartAsync("e");
+        Assert.Equal("kept", await _mesh.ReadAsync('e'));
+    }
+
+    [Fact]
+    public async Task Nodes_that_were_stopped_one_by_one_wait_for_the_last_one_and_continue()
+    {
+        await _mesh.StopAsync("a");
+        await _mesh.StopAsync("b");
+        await _mesh.WriteAsync('c', "later");
+        await _mesh.StopAsync("c");
+
+        await _mesh.StartAsync("ab");
+        await _mesh.WaitsAsync('a', "Waiting for c. If their disks are lost, run chirps leases recover");
+        await _mesh.StartAsync("c");
+
+        await _mesh.VoteAsync("abc");
+        Assert.Equal("later", await _mesh.ReadAsync('a'));
+    }
+
+    [Fact]
+    public async Task Any_two_voters_continue_after_all_were_stopped_at_once()
+    {
+        await _mesh.StopAsync("abc");
+
+        await _mesh.StartAsync("bc");
+
+        Assert.Equal(("kept", "abc"), (await _mesh.ReadAsync('b'), _mesh.VotersOf('b')));
+    }
+
+    [Fact]
+    public async Task A_voter_without_a_successor_keeps_its_seat_and_counts_again_when_it_returns()
+    {
+        await _mesh.StopAsync("a");
+        await _mesh.CrashAsync("b");
+
+        await _mesh.StartAsync("a");
+
+        Assert.Equal("kept", await _mesh.ReadAsync('a'));
+    }
+
+    [Fact]
+    public async Task A_node_that_leaves_the_mesh_while_its_host_runs_hands_over_too()
+    {
+        await _mesh.Get<IMesh>('a').LeaveAsync();
+        await _mesh.Get<IMesh>('b').LeaveAsync();
+
+        await _mesh.VoteAsync("c");
+        Assert.Equal("kept", await _mesh.ReadAsync('c'));
+    }
+
+    /// <summary>Starts nodes, and waits until the voters know that they can vote.</summary>
+    private async Task JoinAsync(string names)
+    {
+        await _mesh.StartAsync(names);
+        await MeshFixture.Eventually($"the voters know {names}", () => "abc".All(voter => _mesh.Get<MeshNode>(voter).ClusterState.Count(static state => state.Find(MeshNode.VoterKey)?.Value.Length > 10) == 3 + names.Length));
+    }
+}

@@ -1,0 +1,78 @@
+using Chirps.Tests.Node;
+
+namespace Chirps.Tests.Consensus;
+
+/// <summary>Real voters that were replaced, and groups that have lost their majority.</summary>
+public sealed class RecoveryTests : IAsyncLifetime
+{
+    private readonly VoterMesh _mesh = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task A_replaced_voter_learns_it_and_cannot_recover_the_working_group()
+    {
+        _mesh.ReplaceAfter = TimeSpan.FromSeconds(1);
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+        await _mesh.CrashAsync("c");
+        var version = await _mesh.WriteAsync('a', "later");
+        await _mesh.StartAsync("d");
+        await _mesh.VoteAsync("abd");
+
+        await _mesh.StartAsync("c");
+
+        await MeshFixture.Eventually("c knows that it was replaced", () => _mesh.VotersOf('c') == "abd" && _mesh.Health('c') is { IsGood: true, Text: "ok" });
+        Assert.Equal(version, (await _mesh.Get<IAgreedValues>('c').WatchAsync("key").FirstAsync().AsTask().WaitAsync(MeshFixture.Patience)).Version);
+        Assert.StartsWith("a majority of the voters", await _mesh.Voter('c').RecoverAsync(CancellationToken.None), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task After_a_recovery_on_a_voter_that_was_behind_fences_and_versions_are_higher_than_all_before()
+    {
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+        await _mesh.WriteAsync('a', "kept");
+        await _mesh.VoteAsync("abc");
+        await _mesh.CrashAsync("c");
+        await _mesh.WriteAsync('a', "lost");
+        var highest = await FenceAsync('a');
+        await _mesh.CrashAsync("ab");
+        _mesh.LoseDisks("ab");
+        await _mesh.StartAsync("c");
+
+        Assert.Null(await _mesh.Voter('c').RecoverAsync(CancellationToken.None));
+
+        Assert.Equal("kept", await _mesh.ReadAsync('c'));
+        Assert.True((await _mesh.Get<IAgreedValues>('c').ReadAsync("key")).Version > highest);
+        Assert.True(await FenceAsync('c') > highest);
+        await _mesh.StartAsync("ab");
+        await _mesh.VoteAsync("abc");
+    }
+
+    [Fact]
+    public async Task The_latest_former_voter_recovers_the_group_when_the_last_voter_is_lost()
+    {
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+        await _mesh.StopAsync("a");
+        await _mesh.WriteAsync('b', "kept");
+        await _mesh.StopAsync("b");
+        await _mesh.CrashAsync("c");
+        await _mesh.StartAsync("ab");
+        await MeshFixture.Eventually("a knows that only c votes", () => _mesh.VotersOf('a') == "c");
+
+        Assert.Equal("b stores later changes than a. Run the command there", await _mesh.Voter('a').RecoverAsync(CancellationToken.None));
+        Assert.Null(await _mesh.Voter('b').RecoverAsync(CancellationToken.None));
+
+        Assert.Equal("kept", await _mesh.ReadAsync('a'));
+    }
+
+    private async Task<long> FenceAsync(char name)
+    {
+        await using var lease = await _mesh.Get<ILeases>(name).AcquireAsync("job").WaitAsync(MeshFixture.Patience);
+        return lease.Fence;
+    }
+}

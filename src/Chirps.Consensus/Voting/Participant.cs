@@ -1,0 +1,41 @@
+using Chirps.Consensus.Raft;
+using Chirps.Engine.Membership;
+
+namespace Chirps.Consensus.Voting;
+
+/// <summary>How far the graceful stop of a node has come. The numbers are part of the protocol.</summary>
+internal enum StopPhase : byte
+{
+    /// <summary>The node is not stopping.</summary>
+    None,
+
+    /// <summary>The host is stopping, and may still need the voters.</summary>
+    Draining,
+
+    /// <summary>The node only waits until the voters can do without it.</summary>
+    Drained,
+}
+
+/// <summary>A member of the mesh, with all that the decisions about voters need to know about it.</summary>
+/// <param name="Node">The member.</param>
+/// <param name="Status">Its status in the mesh.</param>
+/// <param name="StatusFor">How long it has had that status.</param>
+/// <param name="View">What its current process has published; <see langword="null"/> if it has no consensus service, or has not published yet.</param>
+internal sealed record Participant(MemberId Node, MemberStatus Status, TimeSpan StatusFor, VoterView? View)
+{
+    /// <summary>Whether it has the service, but has not read its disk yet.</summary>
+    public bool IsStarting { get; init; }
+
+    /// <summary>Whether it has recently failed to start a replica when it was asked to.</summary>
+    public bool HasRefusedSeat { get; init; }
+
+    public StopPhase Stop { get; init; }
+
+    /// <summary>How long it has been stopping.</summary>
+    public TimeSpan StoppingFor { get; init; }
+
+    public bool IsAlive => Status == MemberStatus.Alive;
+
+    /// <summary>Whether it is alive, and its disk is known and not the voter's.</summary>
+    public bool HasOtherDisk(VoterId voter) => IsAlive && View is not null && View.Self != voter;
+}

@@ -1,0 +1,68 @@
+using Chirps.Consensus.Raft;
+using Chirps.Engine.Membership;
+
+namespace Chirps.Consensus.Voting;
+
+/// <summary>Decides whether the commands of an operator are accepted, and which one to advise.</summary>
+internal static class RecoveryPlan
+{
+    /// <summary>How far a recovery raises fences and versions at least. If the clock is behind, this many commands can be missing on the replica.</summary>
+    public const long RevisionGap = 2_000_000;
+
+    /// <summary>Explains why a group does not work, and what to do.</summary>
+    public static string Explain(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
+    {
+        var problem = $"no majority of the voters ({string.Join(", ", voters.Select(static voter => voter.Node))}) can be reached";
+        if (mesh.HasMajority(voters))
+        {
+            return $"{problem}, although they are running. If this lasts, see their logs";
+        }
+
+        var missing = string.Join(", ", voters.Where(voter => !mesh.IsRunning(voter)).Select(static voter => voter.Node));
+        var command = mesh.Replicas.Any() ? $"chirps leases recover on {MeshSnapshot.Names(mesh.Replicas)}" : "chirps leases found, which starts without the stored values";
+        return $"{problem}. Waiting for {missing}. If their disks are lost, run {command}";
+    }
+
+    /// <summary>Returns why this node must not continue the group as its only voter.</summary>
+    /// <param name="mesh">The mesh.</param>
+    /// <param name="hasLeader">Whether a member has just proved that it leads a group.</param>
+    /// <param name="logs">The last entry of this node's log, and of each other replica of its group that has reported it.</param>
+    /// <returns>The reason; <see langword="null"/> if it may.</returns>
+    public static string? RefuseRecovery(MeshSnapshot mesh, bool hasLeader, IReadOnlyDictionary<MemberId, (ulong Term, ulong Index)> logs)
+    {
+        if (hasLeader)
+        {
+            return "a majority of the voters can be reached, so there is nothing to recover";
+        }
+
+        if (!logs.TryGetValue(mesh.Self.Node, out var own) || mesh.MustRetire)
+        {
+            var others = mesh.Replicas.Where(member => member != mesh.Self).ToArray();
+            var advice = others.Length > 0 ? $"Run the command on {MeshSnapshot.Names(others)}" : "Start a node that still has its disk. If all disks are lost, run chirps leases found";
+            return $"{mesh.Self.Node} does not store the leases and values. {advice}";
+        }
+
+        if (mesh.Group is { } group && mesh.HasMajority(group.Voters))
+        {
+            return $"a majority of the voters ({group.Names}) is running with their disks, so there is nothing to recover. If one of them does not work, stop it first";
+        }
+
+        // Voters of 0.3.0 do not report their logs.
+        bool IsAhead(Participant member) => logs.TryGetValue(member.Node, out var log) ? log.CompareTo(own) > 0 : member.View!.IsVoter && !mesh.Own.IsVoter;
+        var ahead = mesh.Replicas.Where(member => member.View!.Stored == mesh.Own.Stored && IsAhead(member)).ToArray();
+        return ahead.Length == 0 ? null : $"{ahead.MaxBy(member => logs.GetValueOrDefault(member.Node))!.Node} stores later changes than {mesh.Self.Node}. Run the command there";
+    }
+
+    /// <summary>Returns why this node must not found a group without waiting for the others.</summary>
+    /// <returns>The reason; <see langword="null"/> if it may.</returns>
+    public static string? RefuseFounding(MeshSnapshot mesh)
+    {
+        if (mesh.Replicas.Any())
+        {
+            return $"a group of voters exists, and is stored on {MeshSnapshot.Names(mesh.Replicas)}. If it has lost its majority, run chirps leases recover there";
+        }
+
+        var starting = mesh.Members.Where(static member => member is { IsAlive: true, IsStarting: true }).ToArray();
+        return starting.Length > 0 ? $"a group of voters may be stored on {MeshSnapshot.Names(starting)}. Wait until the start is complete there" : null;
+    }
+}

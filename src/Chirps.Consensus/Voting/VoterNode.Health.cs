@@ -1,0 +1,91 @@
+using Chirps.Consensus.Replication;
+using Chirps.Node;
+
+namespace Chirps.Consensus.Voting;
+
+/// <content>Reports why leases and values are not available: in the health check, the log and the HTTP API.</content>
+internal sealed partial class VoterNode
+{
+    private const string CheckName = "voter";
+
+    /// <summary>How long a problem must last before it is reported. Elections and the founding of a group take less.</summary>
+    private static readonly TimeSpan _reportAfter = TimeSpan.FromSeconds(4);
+
+    private (Origin Group, long Timestamp)? _problemSince;
+    private volatile string? _reported;
+
+    /// <summary>Why no group of voters works, whom this node waits for, and what an operator can do; <see langword="null"/> if this node knows of no problem.</summary>
+    public string? Problem
+    {
+        get
+        {
+            if (_waiting is { } waiting)
+            {
+                return waiting;
+            }
+
+            var (voters, mesh) = (Voters, _known);
+            var works = IsVoter ? Status is { Leader.Length: > 0 } : voters.Count == 0 || mesh.HasMajority(voters);
+            return works ? null : RecoveryPlan.Explain(voters, mesh);
+        }
+    }
+
+    /// <summary>Explains why a request was not answered in time.</summary>
+    public string ExplainTimeout() => Problem ?? (Voters is { Count: > 0 } voters ? RecoveryPlan.Explain(voters, _known) : "the group of voters has not been founded yet. Try again");
+
+    /// <summary>Checks whether this node can use the voters and fills its own seat, so that an operator can stop the next node.</summary>
+    private HealthCheck Check()
+    {
+        if (Status?.Failure is { } failure)
+        {
+            return new(CheckName, false, $"this voter has stopped: {failure}");
+        }
+
+        if (_running?.Raft.Failure.IsCompleted == true)
+        {
+            return new(CheckName, false, "the disk failed. This node does not vote until the process is restarted; see the log");
+        }
+
+        var isVoter = IsVoter;
+        var lacksSeat = !isVoter && _named.Contains(Self.Node) && Voters.Count > 0;
+        if (Problem is { } problem)
+        {
+            // A node that neither votes nor uses the voters can serve without them.
+            var isAffected = isVoter || lacksSeat || (_isWanted && _reported is not null);
+            return new(CheckName, !isAffected, problem);
+        }
+
+        return lacksSeat ? new(CheckName, false, "waiting to be added to the voters again") : new(CheckName, true, "ok");
+    }
+
+    /// <summary>Logs a problem that lasts, and its end. Called by the steering loop.</summary>
+    private void ReportProblem()
+    {
+        if (Problem is not { } problem)
+        {
+            if (_reported is not null)
+            {
+                LogAvailable();
+            }
+
+            (_problemSince, _reported) = (null, null);
+            return;
+        }
+
+        // A group that was just founded or recovered gets time for its first election.
+        var since = _problemSince?.Group == Origin ? _problemSince.Value.Timestamp : _time.GetTimestamp();
+        _problemSince = (Origin, since);
+        var isAffected = _stop == StopPhase.None && (_isWanted || IsVoter || _waiting is not null);
+        if (isAffected && problem != _reported && _time.GetElapsedTime(since) >= _reportAfter)
+        {
+            LogUnavailable(problem);
+            _reported = problem;
+        }
+    }
+
+    [LoggerMessage(6020, LogLevel.Warning, "Leases and agreed values are not available: {Problem}")]
+    private partial void LogUnavailable(string problem);
+
+    [LoggerMessage(6021, LogLevel.Information, "Leases and agreed values are available")]
+    private partial void LogAvailable();
+}
