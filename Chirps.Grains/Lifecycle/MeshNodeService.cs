@@ -20,12 +20,6 @@ internal sealed class MeshNodeService(MeshNodeHost host, IServiceProvider servic
     {
         var outlivesSilo = services.GetService<NodeOutlivesSilo>() is not null;
         lifecycle.Subscribe<MeshNodeService>(ServiceLifecycleStage.ApplicationServices, StartNode, outlivesSilo ? static _ => Task.CompletedTask : host.StopAsync);
-        if (outlivesSilo)
-        {
-            // This stage stops last.
-            lifecycle.Subscribe<MeshNodeService>(ServiceLifecycleStage.First, static _ => Task.CompletedTask, host.StopAsync);
-        }
-
         lifecycle.Subscribe<MeshNodeService>(ServiceLifecycleStage.Active, StartPublishers, StopPublishers);
     }
 

@@ -1,70 +1,79 @@
-using System.Net;
-using Chirps.Clustering;
-using Chirps.Grains;
-using Chirps.Node;
 using Chirps.Tests.Node;
-using DemoTools;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Orleans.Configuration;
 
 namespace Chirps.Tests.Consensus;
 
 /// <summary>Orleans clusters that keep their membership table in the mesh, without a database.</summary>
 public sealed class ClusteringTests : IAsyncLifetime
 {
-    private readonly string _directory = Directory.CreateTempSubdirectory("chirps-silos-").FullName;
-    private readonly List<IHost> _hosts = [];
+    private readonly VoterMesh _mesh = new() { AreSilos = true };
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        foreach (var host in _hosts)
-        {
-            await host.StopAsync();
-            host.Dispose();
-        }
+    public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
-        Directory.Delete(_directory, recursive: true);
+    [Fact]
+    public async Task Silos_that_start_together_form_a_cluster_and_the_last_one_can_restart_alone()
+    {
+        await _mesh.StartAsync("abc");
+        await MeshFixture.Eventually("each silo sees three active ones", async () => (await Task.WhenAll("abc".Select(ActiveAsync))).All(static active => active == 3));
+        await _mesh.VoteAsync("abc");
+
+        await _mesh.StopAsync("a");
+        await _mesh.StopAsync("b");
+        await _mesh.StopAsync("c");
+        await _mesh.StartAsync("c");
+
+        Assert.Equal((1, 3), (await RowsAsync('c', SiloStatus.Active), await RowsAsync('c', SiloStatus.Dead)));
     }
 
     [Fact]
-    public async Task Silos_that_start_together_form_a_cluster_and_a_stopped_one_is_marked_as_dead()
+    public async Task Silos_that_stop_at_once_all_record_their_end()
     {
-        var ports = Enumerable.Range(0, 3).Select(_ => FreePort.Take()).ToArray();
-        _hosts.AddRange(ports.Select((port, index) => Build(index, ports)));
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
 
-        await Task.WhenAll(_hosts.Select(static host => host.StartAsync()));
+        await _mesh.StopAsync("abc");
 
-        await MeshFixture.Eventually("each silo sees three active ones", async () => (await Task.WhenAll(_hosts.Select(ActiveAsync))).All(static active => active == 3));
-        await _hosts[2].StopAsync();
-        _hosts[2].Dispose();
-        _hosts.RemoveAt(2);
-        var table = _hosts[0].Services.GetRequiredService<IMembershipTable>();
-        var rows = (await table.ReadAllAsync(CancellationToken.None)).Members;
-        Assert.Equal((2, 1), (rows.Count(static row => row.Item1.Status == SiloStatus.Active), rows.Count(static row => row.Item1.Status == SiloStatus.Dead)));
+        Assert.DoesNotContain(_mesh.Warnings, static warning => warning.StartsWith("Chirps.Clustering", StringComparison.Ordinal) || warning.Contains("[6023]", StringComparison.Ordinal));
+        await _mesh.StartAsync("bc");
+        Assert.Equal((2, 3), (await RowsAsync('c', SiloStatus.Active), await RowsAsync('c', SiloStatus.Dead)));
     }
 
-    private static async Task<int> ActiveAsync(IHost host)
-        => (await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0).GetHosts(onlyActive: true)).Count;
-
-    private IHost Build(int index, int[] ports)
+    /// <summary>Orleans alone would try for two minutes, which is longer than the fixture waits.</summary>
+    [Fact]
+    public async Task A_silo_stops_without_a_majority_of_the_voters()
     {
-        var options = new MeshOptions();
-        options.Mesh.NodeId = $"n{index}";
-        options.Mesh.ListenAddress = $"127.0.0.1:{ports[index]}";
-        options.Mesh.DataDirectory = _directory;
-        options.Mesh.Seeds.Nodes = [.. ports.Select(static port => $"127.0.0.1:{port}")];
-        options.Backends.Iggy.Host = false;
-        MeshFixture.BePatient(options);
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.UseOrleans(silo =>
-        {
-            silo.Configure<ClusterOptions>(static cluster => (cluster.ClusterId, cluster.ServiceId) = ("test", "test"));
-            silo.Configure<EndpointOptions>(endpoints => (endpoints.AdvertisedIPAddress, endpoints.SiloPort, endpoints.GatewayPort) = (IPAddress.Loopback, FreePort.Take(), FreePort.Take()));
-            silo.AddChirps(options).UseChirpsClustering();
-        });
-        return builder.Build();
+        _mesh.NamedVoters = "abc";
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+        await _mesh.StopAsync("a");
+        await _mesh.StopAsync("b");
+
+        await _mesh.StopAsync("c");
+
+        Assert.Contains(_mesh.Warnings, static warning => warning.Contains("[4163] The status Dead", StringComparison.Ordinal));
     }
+
+    [Fact]
+    public async Task A_silo_ends_before_new_silos_begin_with_an_empty_table()
+    {
+        _mesh.AreSilos = false;
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+        _mesh.AreSilos = true;
+        await _mesh.StartAsync("d");
+        await MeshFixture.Eventually("d has stored the voters", () => _mesh.Remembers('d', "abc"));
+        await _mesh.CrashAsync("abc");
+        _mesh.LoseDisks("abc");
+
+        await _mesh.StartAsync("abc");
+
+        Assert.True(((SiloEndRecorder)_mesh.Get<IFatalErrorHandler>('d')).Requested.IsCompleted);
+        Assert.Equal(3, await RowsAsync('a', SiloStatus.Active));
+    }
+
+    private async Task<int> ActiveAsync(char name) => (await _mesh.Get<IGrainFactory>(name).GetGrain<IManagementGrain>(0).GetHosts(onlyActive: true)).Count;
+
+    private async Task<int> RowsAsync(char name, SiloStatus status)
+        => (await _mesh.Get<IMembershipTable>(name).ReadAllAsync(CancellationToken.None)).Members.Count(row => row.Item1.Status == status);
 }

@@ -1,8 +1,10 @@
 using System.Net;
 using Chirps.Clustering;
 using Chirps.Node;
+using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Serialization;
 
 namespace Chirps.Tests.Consensus;
@@ -11,7 +13,10 @@ namespace Chirps.Tests.Consensus;
 public sealed class MembershipTableTests : IAsyncLifetime
 {
     private static readonly DateTime _start = new(2026, 1, 31, 12, 0, 0, DateTimeKind.Utc);
+    private static readonly SiloAddress _self = SiloAddress.New(IPAddress.Loopback, 20_000, 1);
+    private static readonly Serializer _serializer = new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<Serializer>();
 
+    private readonly SiloEndRecorder _end = new();
     private readonly ConsensusMesh _mesh = new();
     private IHost _host = null!;
     private int _generation;
@@ -95,13 +100,77 @@ public sealed class MembershipTableTests : IAsyncLifetime
         Assert.Empty((await table.ReadAll()).Members);
     }
 
-    private MeshMembershipTable Table(string cluster) => new(
-        _host.Services.GetRequiredService<IAgreedValues>, _host.Services.GetRequiredService<MeshNode>, TimeProvider.System, new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<Serializer>(), cluster);
+    [Fact]
+    public async Task Cleanup_keeps_the_row_of_a_silo_that_was_declared_dead_recently()
+    {
+        var (table, entry) = (Table("votes"), Entry(SiloStatus.Dead, daysOld: 10));
+        entry.SuspectTimes = [Tuple.Create(_self, _start)];
+        await table.InsertRow(entry, (await table.ReadAll()).Version.Next());
 
-    private MembershipEntry Entry(SiloStatus status = SiloStatus.Joining, int daysOld = 0) => new()
+        await table.CleanupDefunctSiloEntries(_start.AddDays(-3));
+
+        Assert.Single((await table.ReadAll()).Members);
+    }
+
+    [Fact]
+    public async Task A_silo_can_join_a_table_that_dead_rows_have_filled()
+    {
+        var rows = new List<Tuple<MembershipEntry, string>> { Tuple.Create(Entry(SiloStatus.Active, daysOld: 9), "1") };
+        var stored = () => _serializer.SerializeToArray(new MembershipTableData([.. rows], new TableVersion(7, "7")));
+        rows.AddRange(Enumerable.Range(0, 100).Select(age => Tuple.Create(Entry(SiloStatus.Dead, daysOld: age, hostLength: 10_000), "1")));
+        await Values.WriteAsync("orleans/full/members", stored());
+        var (table, entry) = (Table("full"), Entry(hostLength: (1 << 20) - stored().Length));
+
+        Assert.True(await table.InsertRow(entry, (await table.ReadAll()).Version.Next()));
+
+        var kept = (await table.ReadAll()).Members.Select(static row => row.Item1.SiloAddress.Generation).Order().ToArray();
+        Assert.Equal([.. Enumerable.Range(1, kept.Length - 1), entry.SiloAddress.Generation], kept); // the active row, the latest dead ones, and the new one
+        Assert.InRange((await Values.ReadAsync("orleans/full/members")).Value.Length, TableStore.TrimBytes / 4, TableStore.TrimBytes);
+    }
+
+    [Fact]
+    public async Task A_silo_whose_row_is_gone_ends_and_does_not_write_to_the_new_table()
+    {
+        var (table, entry) = (Table("lost"), Entry(SiloStatus.Active));
+        entry.SiloAddress = _self;
+        await table.InsertRow(entry, (await table.ReadAll()).Version.Next());
+
+        await Values.WriteAsync("orleans/lost/members", default);
+
+        await Assert.ThrowsAsync<OrleansException>(() => table.InsertRow(entry, new TableVersion(0, "0").Next()));
+        Assert.True(_end.Requested.IsCompleted);
+        Assert.Equal(0, (await Values.ReadAsync("orleans/lost/members")).Version);
+    }
+
+    [Fact]
+    public async Task The_version_of_a_table_that_a_recovery_has_set_back_is_raised_again()
+    {
+        var table = Table("earlier");
+        await table.InsertRow(Entry(), (await table.ReadAll()).Version.Next());
+        var earlier = await Values.ReadAsync("orleans/earlier/members");
+        await table.InsertRow(Entry(), new TableVersion(5000, (await table.ReadAll()).Version.VersionEtag));
+        await Values.WriteAsync("orleans/earlier/members", earlier.Value);
+
+        await table.RaiseVersionAsync();
+
+        Assert.InRange((await table.ReadAll()).Version.Version, 5001, int.MaxValue);
+    }
+
+    private IAgreedValues Values => _host.Services.GetRequiredService<IAgreedValues>();
+
+    private MeshMembershipTable Table(string cluster) => new(
+        new TableStore(new Lazy<IAgreedValues>(Values), _serializer, MeshFixture.Patience, TimeProvider.System, NullLogger.Instance),
+        new Lazy<MeshNode>(_host.Services.GetRequiredService<MeshNode>()),
+        cluster,
+        _self,
+        _end,
+        TimeProvider.System,
+        NullLogger.Instance);
+
+    private MembershipEntry Entry(SiloStatus status = SiloStatus.Joining, int daysOld = 0, int hostLength = 4) => new()
     {
         SiloAddress = SiloAddress.New(IPAddress.Loopback, 30_000, ++_generation),
-        HostName = "host",
+        HostName = new string('h', hostLength),
         SiloName = "silo",
         Status = status,
         ProxyPort = 1,

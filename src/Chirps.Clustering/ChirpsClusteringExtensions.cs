@@ -27,8 +27,22 @@ public static class ChirpsClusteringExtensions
         silo.Services.AddSingleton<ConsensusHostedService>();
         silo.Services.AddSingleton<NodeOutlivesSilo>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, TableLifetime>();
-        silo.Services.AddSingleton<IMembershipTable>(static services => new MeshMembershipTable(
-            services.GetRequiredService<IAgreedValues>, services.GetRequiredService<MeshNode>, services.GetRequiredService<TimeProvider>(), services.GetRequiredService<Serializer>(), services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
+        silo.Services.AddHostedService<VoterShutdown>();
+        silo.Services.AddSingleton(static services => new TableStore(
+            new Lazy<IAgreedValues>(services.GetRequiredService<IAgreedValues>),
+            services.GetRequiredService<Serializer>(),
+            services.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.MaxJoinAttemptTime,
+            services.GetRequiredService<TimeProvider>(),
+            services.GetRequiredService<ILogger<MeshMembershipTable>>()));
+        silo.Services.AddSingleton(static services => new MeshMembershipTable(
+            services.GetRequiredService<TableStore>(),
+            new Lazy<MeshNode>(services.GetRequiredService<MeshNode>),
+            services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId,
+            services.GetRequiredService<ILocalSiloDetails>().SiloAddress,
+            services.GetRequiredService<IFatalErrorHandler>(),
+            services.GetRequiredService<TimeProvider>(),
+            services.GetRequiredService<ILogger<MeshMembershipTable>>()));
+        silo.Services.AddSingleton<IMembershipTable>(static services => services.GetRequiredService<MeshMembershipTable>());
         return silo;
     }
 

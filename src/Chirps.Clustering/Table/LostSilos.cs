@@ -10,7 +10,7 @@ namespace Chirps.Clustering;
 internal static class LostSilos
 {
     /// <summary>How long a node must be missing before its silo counts as lost.</summary>
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _missingTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Marks lost silos as dead.</summary>
     /// <returns>Whether any silo was marked.</returns>
@@ -36,12 +36,20 @@ internal static class LostSilos
             return ProcessState.Present;
         }
 
-        // The time of an unknown node counts from the start of this node, which may not have learned all members yet.
         var isMember = view.TryGet(known.Node, out var member);
-        return isMember && member.Generation > known.Generation ? ProcessState.Replaced
-            : isMember && member.Status is MemberStatus.Alive or MemberStatus.Suspect ? ProcessState.Present
-            : now - view.Since(isMember ? member : view.Self) < _patience ? ProcessState.Present
-            : ProcessState.Missing;
+        if (isMember && member.Generation > known.Generation)
+        {
+            return ProcessState.Replaced;
+        }
+
+        if (isMember && member.Status is MemberStatus.Alive or MemberStatus.Suspect)
+        {
+            return ProcessState.Present;
+        }
+
+        // The time of an unknown node counts from the start of this node, which may not have learned all members yet.
+        var missingFor = now - view.Since(isMember ? member : view.Self);
+        return missingFor < _missingTimeout ? ProcessState.Present : ProcessState.Missing;
     }
 
     private enum ProcessState

@@ -1,40 +1,61 @@
 using System.Globalization;
 using Chirps.Node;
-using Orleans.Serialization;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Clustering;
 
-/// <summary>Stores Orleans' membership table as one agreed value of about 300 bytes for each silo. The version of the value ensures that a change applies to the table that was read, as Orleans requires.</summary>
-internal sealed class MeshMembershipTable(Func<IAgreedValues> values, Func<MeshNode> node, TimeProvider time, Serializer serializer, string clusterId) : IMembershipTable
+/// <summary>Orleans' membership table on a <see cref="TableStore"/>. The version of the stored value ensures that a change applies to the table that was read, as Orleans requires.</summary>
+/// <remarks>
+/// Orleans repeats a failed change of its own status for minutes, also while the silo stops. So a stopping silo without voters gets the last known table, and its change is confirmed without being
+/// stored. That table has a version that is lower by one: the silo then announces its end under a version that exists already, and not under the next one, which the store will give to another change.
+/// </remarks>
+internal sealed partial class MeshMembershipTable(TableStore store, Lazy<MeshNode> node, string clusterId, SiloAddress silo, IFatalErrorHandler fatal, TimeProvider time, ILogger logger) : IMembershipTable
 {
-    private readonly string _key = KeyOf(clusterId);
+    /// <summary>Exceeds the versions that a silo can know from other silos without having read them.</summary>
+    private const int VersionGap = 1000;
 
-    public async Task InitializeMembershipTable(bool tryInitTableVersion) => await ReadAll().ConfigureAwait(false);
+    private readonly Lock _gate = new();
+    private MembershipTableData _latest = new(VersionOf(0));
+    private volatile bool _hasRow;
+    private int _isEnding;
 
-    public async Task DeleteMembershipTableEntries(string clusterId) => await values().WriteAsync(KeyOf(clusterId), default).ConfigureAwait(false);
+    private SiloProcess Self => new(node.Value.Membership.Self.Id, node.Value.Membership.Self.Generation);
 
-    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => ChangeAsync(table => new MembershipTableData(
-        [.. table.Members.Where(row => row.Item1.Status != SiloStatus.Dead || Latest(row.Item1) >= beforeDate.UtcDateTime)], table.Version));
+    private MembershipTableData Latest
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _latest;
+            }
+        }
+    }
+
+    public Task InitializeMembershipTable(bool tryInitTableVersion) => ReadAsync();
+
+    public async Task DeleteMembershipTableEntries(string clusterId)
+    {
+        _hasRow &= !IsOwn(clusterId);
+        await store.DeleteAsync(clusterId).ConfigureAwait(false);
+    }
+
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => ChangeAsync(table =>
+    {
+        var kept = table.Members.Where(row => row.Item1.Status != SiloStatus.Dead || TableStore.UpdatedAt(row.Item1) >= beforeDate.UtcDateTime).ToList();
+        return kept.Count < table.Members.Count ? new MembershipTableData(kept, table.Version) : null;
+    });
 
     public async Task<MembershipTableData> ReadAll()
     {
-        while (true)
+        try
         {
-            var (table, version) = await ReadAsync().ConfigureAwait(false);
-
-            // A silo that is not in the table yet stores these changes when it adds its row. A separate write would conflict with other starting silos, which then back off for seconds.
-            if (!MarkLost(table) || !table.Members.Any(row => SiloProcess.Parse(row.Item2) == Self))
-            {
-                return table;
-            }
-
-            // Orleans ignores a changed table if its version is the same.
-            var next = table.Version.Version + 1;
-            table = new MembershipTableData([.. table.Members], new TableVersion(next, next.ToString(CultureInfo.InvariantCulture)));
-            if ((await WriteAsync(table, version).ConfigureAwait(false)).IsWritten)
-            {
-                return table;
-            }
+            return await ReadAndMarkLostAsync().ConfigureAwait(false);
+        }
+        catch (OrleansException) when (store.IsStopping)
+        {
+            var latest = Latest;
+            return new MembershipTableData([.. latest.Members], VersionOf(latest.Version.Version - 1));
         }
     }
 
@@ -60,56 +81,148 @@ internal sealed class MeshMembershipTable(Func<IAgreedValues> values, Func<MeshN
         return table;
     });
 
-    private SiloProcess Self => new(node().Membership.Self.Id, node().Membership.Self.Generation);
+    /// <summary>Raises the version above all that this silo may know. A recovered group can have an earlier table, and Orleans ignores a table with a lower version.</summary>
+    /// <remarks>Like every other call, it ends the silo if its row is gone.</remarks>
+    public async Task RaiseVersionAsync()
+    {
+        var known = Latest.Version.Version;
+        await ChangeAsync(table => new MembershipTableData([.. table.Members], VersionOf(Math.Max(known, table.Version.Version) + VersionGap))).ConfigureAwait(false);
+    }
 
-    private static string KeyOf(string clusterId) => $"orleans/{clusterId}/members";
-
-    private static DateTime Latest(MembershipEntry entry) => entry.IAmAliveTime > entry.StartTime ? entry.IAmAliveTime : entry.StartTime;
+    private static TableVersion VersionOf(int version) => new(version, version.ToString(CultureInfo.InvariantCulture));
 
     private static Tuple<MembershipEntry, string>? Find(MembershipTableData table, SiloAddress silo) => table.Members.FirstOrDefault(row => row.Item1.SiloAddress.Equals(silo));
 
-    private async Task<bool> ReplaceRowAsync(MembershipEntry entry, string? etag, TableVersion version)
-    {
-        var isReplaced = false;
-        await ChangeAsync(table =>
-        {
-            var old = Find(table, entry.SiloAddress);
-            isReplaced = table.Version.VersionEtag == version.VersionEtag && old?.Item2 == etag;
-            if (!isReplaced)
-            {
-                return null;
-            }
+    private bool IsOwn(string cluster) => cluster == clusterId;
 
-            MarkLost(table);
-
-            // Each silo adds its own row, so a new row belongs to this process. Later changes can come from other silos and keep the process.
-            var process = old is null ? Self : SiloProcess.Parse(old.Item2) ?? default;
-            return new MembershipTableData(
-                [.. table.Members.Where(row => row != old), Tuple.Create(entry, process.ToEtag(version.Version))],
-                new TableVersion(version.Version, version.Version.ToString(CultureInfo.InvariantCulture)));
-        }).ConfigureAwait(false);
-        return isReplaced;
-    }
-
-    private bool MarkLost(MembershipTableData table) => LostSilos.Mark(table, node().Membership, time.GetUtcNow());
-
-    private async Task ChangeAsync(Func<MembershipTableData, MembershipTableData?> change)
+    private async Task<MembershipTableData> ReadAndMarkLostAsync()
     {
         while (true)
         {
             var (table, version) = await ReadAsync().ConfigureAwait(false);
-            if (change(table) is not { } next || (await WriteAsync(next, version).ConfigureAwait(false)).IsWritten)
+            var hasMarked = MarkLost(table);
+
+            // A silo that is not in the table yet stores these changes when it adds its row. A separate write would conflict with other starting silos, which then back off for seconds.
+            if (!hasMarked || Find(table, silo) is null)
             {
-                return;
+                return table;
+            }
+
+            // Orleans ignores a changed table if its version is the same.
+            table = new MembershipTableData([.. table.Members], VersionOf(table.Version.Version + 1));
+            if (await TryWriteAsync(table, version).ConfigureAwait(false))
+            {
+                return table;
             }
         }
     }
 
-    private Task<AgreedWrite> WriteAsync(MembershipTableData table, long version) => values().WriteAsync(_key, serializer.SerializeToArray(table), version);
+    private async Task<bool> ReplaceRowAsync(MembershipEntry entry, string? etag, TableVersion version)
+    {
+        try
+        {
+            return await ChangeAsync(table => WithRow(table, entry, etag, version)).ConfigureAwait(false);
+        }
+        catch (OrleansException) when (store.IsStopping && entry.SiloAddress.Equals(silo) && entry.Status.IsTerminating())
+        {
+            // The caller has read the stored table, and would announce the next version. It reads again.
+            if (version.Version > Latest.Version.Version)
+            {
+                return false;
+            }
+
+            LogNotRecorded(entry.Status);
+            return true;
+        }
+    }
+
+    /// <returns>The changed table; <see langword="null"/> if the table or the row is not the one that the caller has read.</returns>
+    private MembershipTableData? WithRow(MembershipTableData table, MembershipEntry entry, string? etag, TableVersion version)
+    {
+        var old = Find(table, entry.SiloAddress);
+        if (table.Version.VersionEtag != version.VersionEtag || old?.Item2 != etag)
+        {
+            return null;
+        }
+
+        MarkLost(table);
+
+        // Each silo adds its own row, so a new row belongs to this process. Later changes can come from other silos and keep the process.
+        var process = old is null ? Self : SiloProcess.Parse(old.Item2) ?? default;
+        return new MembershipTableData([.. table.Members.Where(row => row != old), Tuple.Create(entry, process.ToEtag(version.Version))], VersionOf(version.Version));
+    }
+
+    private bool MarkLost(MembershipTableData table) => LostSilos.Mark(table, node.Value.Membership, time.GetUtcNow());
+
+    /// <param name="change">Returns the new table; <see langword="null"/> to change nothing.</param>
+    /// <returns>Whether the table was changed.</returns>
+    private async Task<bool> ChangeAsync(Func<MembershipTableData, MembershipTableData?> change)
+    {
+        while (true)
+        {
+            var (table, version) = await ReadAsync().ConfigureAwait(false);
+            if (change(table) is not { } next)
+            {
+                return false;
+            }
+
+            if (await TryWriteAsync(next, version).ConfigureAwait(false))
+            {
+                return true;
+            }
+        }
+    }
+
+    private async Task<bool> TryWriteAsync(MembershipTableData table, long version)
+    {
+        var isWritten = await store.TryWriteAsync(clusterId, table, version).ConfigureAwait(false);
+        if (isWritten)
+        {
+            Remember(table);
+        }
+
+        return isWritten;
+    }
 
     private async Task<(MembershipTableData Table, long Version)> ReadAsync()
     {
-        var value = await values().ReadAsync(_key).ConfigureAwait(false);
-        return (value.Value.IsEmpty ? new MembershipTableData(new TableVersion(0, "0")) : serializer.Deserialize<MembershipTableData>(value.Value)!, value.Version);
+        var hadRow = _hasRow;
+        var (table, version) = await store.ReadAsync(clusterId).ConfigureAwait(false);
+        if (hadRow && Find(table, silo) is null)
+        {
+            throw End();
+        }
+
+        Remember(table);
+        return (table, version);
     }
+
+    private void Remember(MembershipTableData table)
+    {
+        var hasRow = Find(table, silo) is not null;
+        lock (_gate)
+        {
+            _hasRow |= hasRow;
+            _latest = table.Version.Version >= _latest.Version.Version ? table : _latest;
+        }
+    }
+
+    /// <summary>Ends the process, as Orleans does with a silo that was declared dead: the other silos do not know this one, and would activate its grains a second time.</summary>
+    private OrleansException End()
+    {
+        var lost = new OrleansException($"Silo {silo} is no longer in the membership table of cluster {clusterId}.");
+        if (!store.IsStopping && Interlocked.Exchange(ref _isEnding, 1) == 0)
+        {
+            LogRowLost(silo.ToString(), clusterId);
+            fatal.OnFatalException(this, lost.Message, lost);
+        }
+
+        return lost;
+    }
+
+    [LoggerMessage(4162, LogLevel.Critical, "Silo {Silo} is no longer in the membership table of cluster {Cluster}. It ends, so that no grain is active twice")]
+    private partial void LogRowLost(string silo, string cluster);
+
+    [LoggerMessage(4163, LogLevel.Warning, "The status {Status} of this silo was not stored, because the membership table is not available. The silo stops anyway")]
+    private partial void LogNotRecorded(SiloStatus status);
 }
