@@ -11,7 +11,7 @@ internal enum RequestKind : byte
     Watch = 6,
     IsBlank = 7,
     Join = 8,
-    Claim = 16,
-    Leave = 17,
-    LogEnd = 18,
+    Claim = 32,
+    Leave = 33,
+    LogEnd = 34,
 }
