@@ -51,11 +51,16 @@ internal sealed partial class CertificateIssuer
     public CertificateAnswer Invite(CertificateRequestMessage request, string address)
     {
         var id = "-";
-        var answer = Guard(() => Judge(request, out id));
+        var isStarting = !_knowsMembers();
+        var answer = Guard(() => Decide(request, out id));
         _metrics.CertificateAsked(answer.Refusal);
         if (answer.Refusal == CertificateRefusal.None)
         {
             LogInvited(id, request.Node, address, CertificateText.Validity(answer.Certificate!).Until);
+        }
+        else if (isStarting && answer.Refusal == CertificateRefusal.Unavailable)
+        {
+            LogPostponed(address, answer.Problem);
         }
         else
         {
@@ -84,7 +89,7 @@ internal sealed partial class CertificateIssuer
         return answer;
     }
 
-    private CertificateAnswer Judge(CertificateRequestMessage request, out string id)
+    private CertificateAnswer Decide(CertificateRequestMessage request, out string id)
     {
         id = "-";
         var authority = Authority;
@@ -220,4 +225,7 @@ internal sealed partial class CertificateIssuer
 
     [LoggerMessage(2313, LogLevel.Warning, "The certificate of {Node} was not renewed: {Problem}")]
     private partial void LogNotRenewed(string node, string problem);
+
+    [LoggerMessage(2326, LogLevel.Debug, "The node at {Address} must ask for its certificate again: {Problem}")]
+    private partial void LogPostponed(string address, string problem);
 }

@@ -15,6 +15,9 @@ internal sealed partial class Newcomer(InvitationLine invitation, MeshOptions op
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
+    /// <summary>When nodes start together, the one that signs needs some seconds. Only a longer wait is a warning.</summary>
+    private static readonly TimeSpan _usualWait = TimeSpan.FromSeconds(15);
+
     private readonly TransportIdentity _identity = new(options.Mesh.Cluster, self.ToString());
 
     /// <summary>Repeats the request until there is a certificate: when all nodes of a cluster start at once, the one that signs may be the last. The private key is created here and never leaves the node.</summary>
@@ -28,7 +31,8 @@ internal sealed partial class Newcomer(InvitationLine invitation, MeshOptions op
         var request = new CertificateRequestMessage(
             invitation.Secret, _identity.Cluster, _identity.Node, new CertificateRequest($"CN={_identity.Node}", key, HashAlgorithmName.SHA256).CreateSigningRequest());
         var names = new SeedNames([.. invitation.Addresses.Union(options.Mesh.Seeds.Nodes)], Dns.GetHostAddressesAsync, TimeProvider.System);
-        var told = "";
+        var started = clock.GetTimestamp();
+        var logged = (IsLate: false, Problem: "");
         while (true)
         {
             var problem = "";
@@ -54,10 +58,12 @@ internal sealed partial class Newcomer(InvitationLine invitation, MeshOptions op
             }
 
             problem = problem.Length > 0 ? problem : unknown ?? "no address of a member is known";
-            if (problem != told)
+            var isLate = clock.GetElapsedTime(started) >= _usualWait;
+            if (logged != (isLate, problem))
             {
-                LogWaiting(problem);
-                told = problem;
+                Action<string> log = isLate ? LogWaiting : LogStarting;
+                log(problem);
+                logged = (isLate, problem);
             }
 
             await Task.Delay(_pause, cancellationToken).ConfigureAwait(false);
@@ -142,4 +148,7 @@ internal sealed partial class Newcomer(InvitationLine invitation, MeshOptions op
 
     [LoggerMessage(2317, LogLevel.Warning, "This node has no certificate yet and tries again. {Problem}")]
     private partial void LogWaiting(string problem);
+
+    [LoggerMessage(2325, LogLevel.Information, "This node waits for its first certificate. {Problem}")]
+    private partial void LogStarting(string problem);
 }
