@@ -15,13 +15,16 @@ internal static class TestGroups
     /// <summary>Tests that count the allocations of a whole process. They need a separate one, so <c>all</c> does not include them.</summary>
     public const string Allocations = "allocations";
 
+    /// <summary>Takes half an hour, so <c>all</c> does not include it.</summary>
+    public const string Soak = "soak";
+
     private static readonly string[]? _selected = Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } names ? names.Split(',', StringSplitOptions.TrimEntries) : null;
 
     /// <summary>Whether the run names its groups. Otherwise it runs the default group, and reports the other tests as skipped.</summary>
     public static bool AreNamed => _selected is not null;
 
     public static bool IsSelected(string group)
-        => _selected is null ? group == Default : _selected.Contains(group) || (_selected.Contains("all") && group != Allocations);
+        => _selected is null ? group == Default : _selected.Contains(group) || (_selected.Contains("all") && group is not (Allocations or Soak));
 
     /// <summary>Returns why the tests of a group are skipped; <see langword="null"/> if they run.</summary>
     public static string? SkipUnless(string group) => IsSelected(group) ? null : $"It belongs to a slower group: ./chirps test {group}";

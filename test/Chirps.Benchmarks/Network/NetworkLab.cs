@@ -3,17 +3,17 @@ using System.Diagnostics;
 namespace Chirps.Benchmarks.Network;
 
 /// <summary>
-/// Three hosts with a router between them, each a network namespace of this machine, created for one run and removed after it. Nothing in it reaches any other network.
+/// Hosts with a router between them, each a network namespace of this machine, created for one run and removed after it. Nothing in it reaches any other network.
 /// </summary>
-/// <remarks>The hosts are 10.77.1.2 to 10.77.3.2. Faults use only routes, which every kernel has. They affect the path between the first two hosts: the third
-/// still reaches both, like most nodes of a real mesh, so that membership has no reason to declare a node dead.</remarks>
+/// <remarks>Host N has the address 10.77.N.2, and its router 10.77.N.1. Faults use only routes, which every kernel has.</remarks>
 public sealed class NetworkLab : IDisposable
 {
     private static int _count;
 
     private readonly string _name = $"chirps{Environment.ProcessId}-{Interlocked.Increment(ref _count)}";
+    private readonly HashSet<Host> _hosts = [];
 
-    /// <summary>Creates the namespaces and their links.</summary>
+    /// <summary>Creates the router and the first three hosts.</summary>
     /// <exception cref="InvalidOperationException">A command failed. Everything created so far is removed.</exception>
     public NetworkLab()
     {
@@ -22,16 +22,7 @@ public sealed class NetworkLab : IDisposable
             Ip($"netns add {_name}");
             Ip($"-n {_name} link set lo up");
             Run("ip", $"netns exec {_name} sh -c", "echo 1 > /proc/sys/net/ipv4/ip_forward");
-            foreach (var host in Enum.GetValues<Host>())
-            {
-                Ip($"netns add {Name(host)}");
-                Ip($"-n {_name} link add {Card(host)} type veth peer name eth0 netns {Name(host)}");
-                Ip($"-n {_name} addr add {Net(host)}.1/24 dev {Card(host)}");
-                Ip($"-n {_name} link set {Card(host)} up");
-                Ip($"-n {Name(host)} link set lo up");
-                Ip($"-n {Name(host)} link set eth0 up");
-                SetAddress(host, Address(host));
-            }
+            Array.ForEach(Enum.GetValues<Host>(), Add);
         }
         catch
         {
@@ -45,6 +36,27 @@ public sealed class NetworkLab : IDisposable
 
     /// <summary>Returns an address of a host; without a number, the initial one.</summary>
     public static string Address(Host host, int number = 2) => $"{Net(host)}.{number}";
+
+    /// <summary>Creates a host, unless it exists.</summary>
+    /// <param name="host">A number from 1 to 254.</param>
+    public void Add(Host host)
+    {
+        if (!_hosts.Add(host))
+        {
+            return;
+        }
+
+        Ip($"netns add {Name(host)}");
+        Ip($"-n {_name} link add {Card(host)} type veth peer name eth0 netns {Name(host)}");
+        Ip($"-n {_name} addr add {Net(host)}.1/24 dev {Card(host)}");
+        Ip($"-n {_name} link set {Card(host)} up");
+        Ip($"-n {Name(host)} link set lo up");
+        Ip($"-n {Name(host)} link set eth0 up");
+        SetAddress(host, Address(host));
+    }
+
+    /// <summary>Returns the start of a command line that runs the rest of it on the router.</summary>
+    public IReadOnlyList<string> OnRouter() => ["ip", "netns", "exec", _name];
 
     /// <summary>Returns the start of a command line that runs the rest of it on a host.</summary>
     public IReadOnlyList<string> On(Host host) => ["ip", "netns", "exec", Name(host)];
@@ -77,6 +89,12 @@ public sealed class NetworkLab : IDisposable
     /// <summary>Drops everything that is sent to this UDP port, on all hosts.</summary>
     public void BlockPort(int port) => Ip($"-n {_name} rule add ipproto udp dport {port} blackhole");
 
+    /// <summary>Drops all UDP between all hosts, including hosts that are added later.</summary>
+    public void BlockUdp() => Ip($"-n {_name} rule add ipproto udp blackhole");
+
+    /// <summary>Ends <see cref="BlockUdp"/>.</summary>
+    public void UnblockUdp() => Ip($"-n {_name} rule del ipproto udp blackhole");
+
     /// <summary>Sets the address of a host, and removes all others.</summary>
     public void SetAddress(Host host, string address)
     {
@@ -88,7 +106,7 @@ public sealed class NetworkLab : IDisposable
     /// <summary>Removes the namespaces, and with them their links.</summary>
     public void Dispose()
     {
-        foreach (var name in Enum.GetValues<Host>().Select(Name).Append(_name))
+        foreach (var name in _hosts.Select(Name).Append(_name))
         {
             _ = TryRun("ip", ["netns", "del", name]);
         }

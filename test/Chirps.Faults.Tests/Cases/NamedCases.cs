@@ -1,0 +1,103 @@
+using Chirps.Benchmarks.Network;
+using Chirps.Faults.Lab;
+
+namespace Chirps.Faults.Cases;
+
+/// <summary>The cases that <c>docs/testing.md</c> lists.</summary>
+internal static class NamedCases
+{
+    /// <summary>Event 2593: all nodes are connected over TCP.</summary>
+    private const int OnlyTcp = 2593;
+
+    private static readonly string? _namespaces = NetworkLab.Missing;
+    private static readonly string? _socat = Programs.IsInstalled("socat") ? null : "The program socat is missing.";
+    private static readonly string? _release = File.Exists(Programs.ReleasedWorker[^1]) ? null : "The worker of the last release is missing: test/released/worker.sh builds it.";
+
+    /// <summary>The events that happen to one node and leave the deployment as it was.</summary>
+    public static IReadOnlyList<(string Name, Func<Deployment, Node, Task> RunAsync, string? Missing)> OnOneNode { get; } =
+    [
+        ("stop", Events.StopAndStartAsync, null),
+        ("kill", Events.KillAndStartAsync, null),
+        ("crash", static (deployment, node) => deployment.CrashAsync(node), null),
+        ("freeze", Events.FreezeAsync, null),
+        ("lost-disk", Events.LoseDiskAsync, null),
+        ("old-disk", Events.RestoreDiskAsync, null),
+        ("full-disk", Events.FillDiskAsync, _namespaces),
+        ("partition", Events.PartitionAsync, _namespaces),
+        ("one-way", Events.OneWayAsync, _namespaces),
+        ("bridge", Events.BridgeAsync, _namespaces),
+    ];
+
+    public static FaultCase Healthy { get; } = new("healthy", static deployment => deployment.WaitAsync(10));
+
+    public static IReadOnlyList<FaultCase> All { get; } =
+    [
+        Healthy,
+        .. OnOneNode.Select(static one => new FaultCase(one.Name, deployment => OnLastThenFirstAsync(deployment, one.RunAsync)) { Missing = one.Missing }),
+        new("partition-with-server", static deployment => deployment.PartitionAsync(deployment.Nodes[^1])) { PrepareAsync = Preparations.UseServerAsync, Missing = _namespaces },
+        new("rolling", static deployment => deployment.RollAsync()),
+        new("new-names", ReplaceAllAsync) { PrepareAsync = Preparations.UseServerAsync },
+        new("upgrade", static deployment => deployment.RollAsync(static node => node.IsReleased = false)) { PrepareAsync = UseReleaseAsync, Missing = _release },
+        new("setting", static deployment => deployment.RollAsync(ChangeSettings)),
+        new("scale", ScaleAsync) { Nodes = 1 },
+        new("restart-all", Events.RestartAllAsync),
+        new("kill-all", Events.KillAllAsync),
+        new("no-udp", WithoutUdpAsync) { Missing = _namespaces },
+        new("proxy", static deployment => deployment.RestartAsync(deployment.Nodes[^1])) { PrepareAsync = UseProxiesAsync, Missing = _namespaces ?? _socat },
+    ];
+
+    /// <summary>The first node is the first seed. It founds the voters, hosts the durable server and signs certificates. The last one has no special role.</summary>
+    private static async Task OnLastThenFirstAsync(Deployment deployment, Func<Deployment, Node, Task> happen)
+    {
+        await happen(deployment, deployment.Nodes[^1]);
+        await deployment.ResumedAsync();
+        await happen(deployment, deployment.Nodes[0]);
+    }
+
+    private static async Task ReplaceAllAsync(Deployment deployment)
+    {
+        foreach (var node in deployment.Nodes)
+        {
+            await deployment.ReplaceAsync(node);
+        }
+    }
+
+    private static Task UseReleaseAsync(Deployment deployment)
+    {
+        Array.ForEach(deployment.Nodes, static node => node.IsReleased = true);
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Changes that the manual advises, and on which nodes must agree in the end.</summary>
+    private static void ChangeSettings(Node node)
+    {
+        node.Settings["Consensus:LeaseTime"] = "10s";
+        node.Settings["Swim:SuspicionMin"] = "2s";
+        node.Settings["Backends:Iggy:Partitions"] = "8";
+    }
+
+    private static async Task ScaleAsync(Deployment deployment)
+    {
+        var added = await deployment.ScaleUpAsync(4);
+        await deployment.ResumedAsync();
+        foreach (var node in added.Reverse())
+        {
+            await deployment.RemoveAsync(node);
+        }
+    }
+
+    private static async Task WithoutUdpAsync(Deployment deployment)
+    {
+        deployment.History.ExpectedEvents.Add(OnlyTcp);
+        await deployment.BlockUdpAsync();
+        await deployment.ResumedAsync();
+        await deployment.RestartAsync(deployment.Nodes[^1]);
+    }
+
+    private static async Task UseProxiesAsync(Deployment deployment)
+    {
+        deployment.History.ExpectedEvents.Add(OnlyTcp);
+        deployment.UseProxies();
+        await deployment.UseServerAsync();
+    }
+}

@@ -1,0 +1,33 @@
+using Chirps.Faults.Histories;
+
+namespace Chirps.Faults.Checkers;
+
+/// <summary>The warnings and errors that each kind of fault explains. <c>docs/logs.md</c> has their texts.</summary>
+internal static class ExpectedLogs
+{
+    /// <summary>Whether the event describes the machine rather than Chirps.</summary>
+    public static bool IsAboutMachine(Logged entry) => entry.EventId
+        is 2704 // a request waited for a thread, while several processes started
+        or 100405 // Orleans advises the garbage collector for servers
+        or 100150; // Orleans' watchdog, whose first check counts from the boot of the machine
+
+    /// <summary>A planned operation explains only the listed events. A failure explains every warning, and the listed errors.</summary>
+    public static bool Explains(Fault fault, Logged entry)
+    {
+        if (!entry.Category.StartsWith("Chirps", StringComparison.Ordinal))
+        {
+            // Orleans reports each message that a stopping or lost silo did not answer.
+            return entry.Category.Split('.')[0] is "Orleans" or "Polly";
+        }
+
+        return (!fault.IsGraceful && !entry.IsError) || Listed(fault.Kind).Contains(entry.EventId);
+    }
+
+    private static int[] Listed(FaultKind kind) => kind switch
+    {
+        FaultKind.Stop => [3002, 3003, 3201], // the host of the embedded server is away
+        FaultKind.Revocation => [2102, 2322, 2503, 2572],
+        FaultKind.DiskFull => [2020, 3102, 3210, 3221, 6004, 6011],
+        _ => [],
+    };
+}

@@ -1,0 +1,28 @@
+namespace Chirps.Faults.Histories;
+
+public enum Ending
+{
+    /// <summary>It ended with code 0 after SIGTERM.</summary>
+    Stopped,
+
+    /// <summary>It had to be killed after SIGTERM, or ended with another code.</summary>
+    StoppedBadly,
+    Killed,
+
+    /// <summary>It ended by itself.</summary>
+    Exited,
+}
+
+/// <summary>The start and the end of one process.</summary>
+/// <param name="Name">As in <see cref="Entry.Process"/>.</param>
+/// <param name="Started">When the suite started it.</param>
+internal sealed record ProcessRecord(string Name, double Started)
+{
+    public string Node => Entry.NodeOf(Name);
+
+    public double Ended { get; set; } = double.PositiveInfinity;
+
+    public Ending? Ending { get; set; }
+
+    public int ExitCode { get; set; }
+}

@@ -1,0 +1,70 @@
+using Chirps.Faults.Cases;
+using Chirps.Faults.Checkers;
+using Chirps.Tests.Architecture;
+
+namespace Chirps.Faults;
+
+/// <summary>Runs a selection, some runs at a time, as soon as the first of its tests asks for a result. Each run leaves its files in <c>artifacts/faults</c>.</summary>
+internal sealed class Suite
+{
+    private static readonly string _directory = Path.Combine(Repository.Root, "artifacts", "faults");
+    private static readonly SemaphoreSlim _slots = new(Selection.Parallelism);
+    private static readonly Lock _summaryLock = new();
+
+    private readonly IReadOnlyList<Run> _runs;
+    private readonly Lazy<Dictionary<string, Task<Report>>> _reports;
+
+    public Suite(IEnumerable<Run> runs)
+    {
+        _runs = [.. runs];
+        _reports = new(() => _runs.Where(static run => run.Case.Missing is null).ToDictionary(static run => run.Name, RunAsync));
+    }
+
+    /// <summary>The runs that this machine cannot do, each with what it lacks.</summary>
+    public IEnumerable<Run> Unavailable => _runs.Where(static run => run.Case.Missing is not null);
+
+    /// <summary>Returns the run and the workload of each cell.</summary>
+    public TheoryData<string, string> Cells()
+    {
+        var cells = new TheoryData<string, string>();
+        foreach (var run in _runs.Except(Unavailable))
+        {
+            Array.ForEach(run.Setup.Checkers(), checker => cells.Add(run.Name, checker.Name));
+        }
+
+        return cells;
+    }
+
+    public async Task AssertPassedAsync(string run, string workload)
+    {
+        var report = await _reports.Value[run];
+        var failures = report.Cells.Single(cell => cell.Workload == workload).Failures;
+
+        Assert.True(failures.Length == 0, $"{Report.Describe(failures)}\n{report.Timeline}\n\nJournals and logs: {DirectoryOf(run)}\nRepeat: ./chirps test faults --case {run}");
+    }
+
+    private static string DirectoryOf(string run) => Path.Combine(_directory, run);
+
+    private static async Task<Report> RunAsync(Run run)
+    {
+        await _slots.WaitAsync();
+        try
+        {
+            var directory = Directory.CreateDirectory(DirectoryOf(run.Name));
+            directory.Delete(recursive: true);
+            directory.Create();
+            var report = new Report(run, await Task.Run(() => Trial.RunAsync(run, directory.FullName)));
+            await File.WriteAllTextAsync(Path.Combine(directory.FullName, "report.txt"), report.ToString());
+            lock (_summaryLock)
+            {
+                File.AppendAllLines(Path.Combine(_directory, "summary.txt"), [report.Summary]);
+            }
+
+            return report;
+        }
+        finally
+        {
+            _slots.Release();
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using System.Net;
+using Chirps.Clustering;
+using Chirps.Consensus;
+using Chirps.Faults;
+using Chirps.Faults.Workloads;
+using Chirps.Grains;
+using Chirps.Hosting;
+using Orleans.Configuration;
+
+// Settings beside those of Chirps: Process (its name), Journal (a file), Role (Mesh, Orleans or Idle), and for a silo its Silo and Gateway endpoints.
+var builder = WebApplication.CreateSlimBuilder(args);
+var settings = builder.Configuration;
+using var journal = new JournalWriter(settings["Journal"]!);
+builder.Logging.ClearProviders().AddProvider(new JournalLogger(journal)).AddFilter("Microsoft.AspNetCore", LogLevel.Warning)
+    .AddFilter("Microsoft.Extensions.Diagnostics.HealthChecks", LogLevel.None); // it logs an error for each check of a node that is not ready
+builder.Services.AddSingleton(journal).AddSingleton<Worker>();
+builder.Services.AddHealthChecks().AddChirps();
+
+switch (settings["Role"])
+{
+    case "Mesh":
+        builder.Services.AddChirps(settings).AddChirpsConsensus();
+        builder.WebHost.ListenOnMesh(StreamWorkload.HttpService);
+        builder.Services
+            .AddHostedService<MembershipWorkload>()
+            .AddHostedService<MessageWorkload>()
+            .AddHostedService<DurableWorkload>()
+            .AddHostedService<LeaseWorkload>()
+            .AddHostedService<StreamWorkload>();
+        break;
+    case "Orleans":
+        var endpoint = IPEndPoint.Parse(settings["Silo"]!);
+        builder.UseOrleans(silo => silo
+            .Configure<ClusterOptions>(static cluster => (cluster.ClusterId, cluster.ServiceId) = ("faults", "faults"))
+            .ConfigureEndpoints(endpoint.Address, endpoint.Port, IPEndPoint.Parse(settings["Gateway"]!).Port)
+            .AddChirps()
+            .UseChirpsClustering()
+            .UseChirpsFailover());
+        builder.Services.AddHostedService<OrleansWorkload>();
+        break;
+    default:
+        builder.Services.AddChirps(settings);
+        break;
+}
+
+builder.Services.AddHostedService<StatusReporter>();
+var app = builder.Build();
+app.MapChirps();
+app.MapGet("/bytes/{seed:int}", static (int seed, Worker worker) => Results.Bytes(StreamWorkload.BytesOf(worker.Node, seed)));
+app.Services.GetRequiredService<Worker>().ReadCommands();
+await app.RunAsync();

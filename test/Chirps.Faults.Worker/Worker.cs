@@ -1,0 +1,49 @@
+using System.Diagnostics;
+
+namespace Chirps.Faults;
+
+/// <summary>What the workloads of a process share: its name, its journal, and the commands from the suite.</summary>
+public sealed class Worker(IConfiguration settings, JournalWriter journal, IHostApplicationLifetime lifetime) : IDisposable
+{
+    /// <summary>The key-value that a process sets when its workloads have subscribed.</summary>
+    public const string StartedKey = "worker";
+
+    private readonly CancellationTokenSource _loadEnded = CancellationTokenSource.CreateLinkedTokenSource(lifetime.ApplicationStopping);
+
+    public string Name { get; } = settings["Process"]!;
+
+    public string Node { get; } = settings["Chirps:Mesh:NodeId"]!;
+
+    /// <summary>Canceled when the workloads must start no more work. Their handlers continue.</summary>
+    public CancellationToken LoadEnded => _loadEnded.Token;
+
+    public void Record(Entry entry) => journal.Write(entry);
+
+    /// <summary>Reads commands from standard input. The process ends with the input, so it cannot outlive the suite.</summary>
+    public void ReadCommands() => new Thread(() =>
+    {
+        while (Console.ReadLine() is { } command)
+        {
+            Execute(command);
+        }
+
+        Process.GetCurrentProcess().Kill();
+    })
+    { IsBackground = true }.Start();
+
+    public void Dispose() => _loadEnded.Dispose();
+
+    private void Execute(string command)
+    {
+        if (command == Commands.EndLoad)
+        {
+            _loadEnded.Cancel();
+        }
+        else if (command == Commands.Measure)
+        {
+            var heap = GC.GetTotalMemory(forceFullCollection: true);
+            using var process = Process.GetCurrentProcess();
+            Record(new Resources(heap, process.WorkingSet64, process.HandleCount, process.Threads.Count));
+        }
+    }
+}

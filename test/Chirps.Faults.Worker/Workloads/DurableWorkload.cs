@@ -1,0 +1,27 @@
+namespace Chirps.Faults.Workloads;
+
+/// <summary>Publishes to a channel that all nodes consume as one group, and sends durable messages to each member and to all.</summary>
+public sealed class DurableWorkload(Worker worker, IMesh mesh) : Workload(worker, mesh)
+{
+    /// <summary>Long enough for two handlers of one key to overlap if a partition has two readers.</summary>
+    private static readonly TimeSpan _handlerTime = TimeSpan.FromMilliseconds(10);
+
+    protected override IAsyncDisposable[] Subscribe()
+        => [Mesh.Consume<Note>("orders", "billing", ConsumeAsync), Mesh.Subscribe("inbox", Recorder(Flow.Inbox)), Mesh.Subscribe("broadcast", Recorder(Flow.Broadcast))];
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        await Mesh.Joined.WaitAsync(stoppingToken);
+        await Task.WhenAll(
+            SendAsync(Flow.Channel, static () => ["a", "b", "c"], async note => OutcomeOf(await Mesh.PublishAsync("orders", note, new SendOptions(OrderingKey: $"{note.Sender}/{note.Key}")))),
+            SendAsync(Flow.Inbox, Peers, async note => OutcomeOf(await Mesh.SendToAsync(new NodeId(note.Key), note, MessageProfile.Durable, "inbox"))),
+            SendAsync(Flow.Broadcast, static () => [""], async note => OutcomeOf((await Mesh.BroadcastAsync(note, MessageProfile.Durable, "broadcast")).Stored!)));
+    }
+
+    private async ValueTask ConsumeAsync(Note note, MeshMessage<Note> message, CancellationToken cancellationToken)
+    {
+        var began = Clock.Now;
+        await Task.Delay(_handlerTime, CancellationToken.None);
+        Worker.Record(new Handled(Flow.Channel, note.Sender, note.Number, note.Key, began));
+    }
+}

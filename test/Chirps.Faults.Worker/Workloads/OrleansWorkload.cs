@@ -1,0 +1,43 @@
+using System.Text.Json;
+using Orleans.Streams;
+
+namespace Chirps.Faults.Workloads;
+
+/// <summary>Calls grains, and sends a grain messages through the mesh and through a durable stream.</summary>
+public sealed class OrleansWorkload(Worker worker, IMesh mesh, IClusterClient client) : Workload(worker, mesh)
+{
+    private long _published;
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        var orders = client.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
+        var node = client.GetGrain<IMeshGrain>(IMeshGrain.LocalKey);
+        await SubscribeReaderAsync();
+        await Task.WhenAll(
+            SendAsync(Flow.GrainCall, static () => [ReaderGrain.Key, "a", "b", "c"], CallAsync),
+            SendAsync(Flow.GrainMessage, Peers, async note => OutcomeOf(await node.SendTo(new NodeId(note.Key), JsonSerializer.SerializeToUtf8Bytes(note), MessageProfile.Control, "notes"))),
+            RepeatAsync(() => RecordAsync(Flow.GrainChannel, new Note(Worker.Name, ++_published, ""), note => PublishAsync(orders, note))));
+    }
+
+    private static async Task<(Outcome, string)> PublishAsync(IAsyncStream<DurableEntry> orders, Note note)
+    {
+        try
+        {
+            await orders.OnNextAsync(new DurableEntry(JsonSerializer.SerializeToUtf8Bytes(note)));
+            return (Outcome.Confirmed, "");
+        }
+        catch (DurablePublishException exception) when (!exception.MayHaveBeenStored)
+        {
+            return (Outcome.Refused, exception.Message);
+        }
+    }
+
+    /// <summary>Activates the reader, so that the first messages have a subscriber. If that fails, a later call does it.</summary>
+    private Task SubscribeReaderAsync() => RecordAsync(Flow.GrainCall, new Note(Worker.Name, 0, ReaderGrain.Key), CallAsync);
+
+    private async Task<(Outcome, string)> CallAsync(Note note)
+    {
+        await client.GetGrain<IReaderGrain>(note.Key).Ping();
+        return (Outcome.Confirmed, "");
+    }
+}

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Builds today's worker of the fault suite against the last release, as artifacts/released/worker. The sources of the release come from the history
+# of this repository. They stay in ~/.cache/chirps, so a later build compiles only the worker.
+set -euo pipefail
+
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+commit=22d2e36
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/chirps/released
+source=$cache/source-$commit
+worker=$root/test/Chirps.Faults.Worker
+built=$cache/worker-$commit-$(cd "$worker" && find . -type f | sort | xargs cat | sha256sum | cut -c1-16)
+
+fail() { printf 'released worker: %s\n' "$*" >&2; exit 1; }
+
+mkdir -p "$cache" "$root/artifacts/released"
+rm -f "$root/artifacts/released/worker"
+exec 9>"$source.lock"
+flock 9
+
+if [ ! -d "$built" ]; then
+  git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null || fail "this checkout lacks commit $commit; get it with: git fetch --unshallow"
+  echo "released worker: building it against $commit" >&2
+  if [ ! -d "$source" ]; then
+    rm -rf "$source.new"
+    mkdir "$source.new"
+    git -C "$root" archive "$commit" | tar -x -C "$source.new"
+    mv -T "$source.new" "$source"
+  fi
+
+  # As in prepare.sh, the release gets the native library of this checkout. It has its projects in the root.
+  architecture=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
+  "$root/eng/quic/build.sh" "$architecture" "$source/artifacts/natives/linux-$architecture" 9>&-
+  rm -rf "$source/test" "$built.new"
+  mkdir "$source/test"
+  cp -r "$worker" "$source/test"
+  sed -i 's|/src/|/|' "$source"/test/*/*.csproj
+  dotnet publish "$source/test/Chirps.Faults.Worker" -c Release --output "$built.new" --nologo -v quiet -p:RunAnalyzers=false -p:NuGetAudit=false >&2 9>&-
+  mv -T "$built.new" "$built"
+fi
+ln -s "$built" "$root/artifacts/released/worker"
