@@ -19,6 +19,12 @@ public sealed class ConsensusMesh : IAsyncDisposable
     /// <summary>The lease time of the hosts that start from now on.</summary>
     public TimeSpan LeaseTime { get; set; } = new ConsensusOptions().LeaseTime;
 
+    /// <summary>Changes the options of the hosts that start from now on.</summary>
+    public Action<MeshOptions>? ConfigureMesh { get; set; }
+
+    /// <summary>Changes the services of the hosts that start from now on.</summary>
+    public Action<IServiceCollection>? ConfigureServices { get; set; }
+
     /// <summary>Starts a host. The first one is the seed of the others.</summary>
     public Task<IHost> StartAsync(string name, params string[] voters)
         => StartAsync(name, [.. _hosts.Values.Take(1).Select(static host => host.Services.GetRequiredService<IMesh>().Self.Address)], voters);
@@ -35,8 +41,10 @@ public sealed class ConsensusMesh : IAsyncDisposable
         options.Backends.Iggy.Host = false;
         options.Mesh.Seeds.Nodes = [.. seeds];
         MeshFixture.BePatient(options);
+        ConfigureMesh?.Invoke(options);
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddChirps(options).AddChirpsConsensus(consensus => (consensus.Voters, consensus.LeaseTime) = ([.. voters], LeaseTime));
+        ConfigureServices?.Invoke(builder.Services);
         var host = builder.Build();
         await host.StartAsync();
         _hosts[name] = host;

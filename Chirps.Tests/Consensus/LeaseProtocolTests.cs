@@ -1,3 +1,4 @@
+using Chirps.Consensus;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.State;
 using Chirps.Consensus.Voting;
@@ -103,6 +104,37 @@ public sealed class LeaseProtocolTests
 
         Assert.All(Enumerable.Range(0, bytes.Length), length => Assert.Null(VoterRequest.Decode(bytes.AsMemory(0, length))));
         Assert.Null(VoterRequest.Decode(new byte[] { 200 }));
+    }
+
+    [Fact]
+    public void A_leader_of_the_first_version_promises_no_longer_lease_time()
+    {
+        var released = new RenewReply(true, [42]);
+        var current = released with { KeepsSessionTime = true, RevokedAttempts = [7] };
+
+        var (first, second) = ((RenewReply)_requests["renew"].DecodeReply(released.Encode()), (RenewReply)_requests["renew"].DecodeReply(current.Encode()));
+
+        Assert.Equal((false, null), (first.KeepsSessionTime, first.RevokedAttempts));
+        Assert.Equal((true, 7), (second.KeepsSessionTime, Assert.Single(second.RevokedAttempts!)));
+        Assert.Equal(released.Encode(), current.Encode()[..released.Encode().Length]);
+    }
+
+    [Fact]
+    public void A_refusal_is_busy_for_a_node_of_the_first_version()
+    {
+        var refusal = new LimitReply(Limit.Leases, 100);
+
+        Assert.Equal(AnswerKind.Busy, ReplyFrame.Decode(refusal.Encode())!.Kind);
+        Assert.Equal(refusal, new ForwardRequest(_acquire, TimeSpan.Zero).DecodeReply(refusal.Encode()));
+    }
+
+    [Fact]
+    public void A_request_is_forwarded_only_once()
+    {
+        var forward = new ForwardRequest(_acquire, TimeSpan.FromSeconds(11));
+
+        Assert.Equal(forward, VoterRequest.Decode(forward.Encode()));
+        Assert.Null(VoterRequest.Decode((forward with { Request = forward }).Encode()));
     }
 
     [Fact]

@@ -9,7 +9,7 @@ public sealed class LeaseSimulationTests(ITestOutputHelper output)
     [Fact]
     public void A_lease_never_has_two_holders_and_fences_only_increase_whatever_fails()
     {
-        var grants = 0;
+        var (grants, forced) = (0, 0);
 
         Simulate.EachSeed(Simulate.Times(300), seed =>
         {
@@ -18,6 +18,7 @@ public sealed class LeaseSimulationTests(ITestOutputHelper output)
             {
                 world.Play(TimeSpan.FromSeconds(25), TimeSpan.FromSeconds(10));
                 Interlocked.Add(ref grants, world.Grants);
+                Interlocked.Add(ref forced, world.ForcedReleases);
             }
             catch (Exception failure)
             {
@@ -25,7 +26,7 @@ public sealed class LeaseSimulationTests(ITestOutputHelper output)
             }
         });
 
-        output.WriteLine($"{grants} leases granted");
+        output.WriteLine($"{grants} leases granted, {forced} released without a confirmation");
     }
 
     [Fact]

@@ -7,10 +7,10 @@ using Chirps.Simulation;
 
 namespace Chirps.Tests.Consensus;
 
-/// <summary>Simulates voters and processes that compete for a few leases, in virtual time and from one seed. Each clock runs at a different speed.</summary>
+/// <summary>Simulates voters and processes that compete for a few leases, in virtual time and from one seed. Each has its own lease time, and its clock runs at a different speed.</summary>
 internal sealed class LeaseWorld
 {
-    public static readonly TimeSpan LeaseTime = TimeSpan.FromSeconds(2);
+    private const int LeaseSecondsMax = 4;
 
     private readonly PriorityQueue<(Action Run, Func<bool>? If), (long Time, long Order)> _events = new();
     private readonly HashSet<(int From, int To)> _cut = [];
@@ -45,6 +45,9 @@ internal sealed class LeaseWorld
     /// <summary>The number of leases granted so far.</summary>
     public int Grants { get; private set; }
 
+    /// <summary>The number of revoked leases that were released without a confirmation.</summary>
+    public int ForcedReleases { get; set; }
+
     public string Trace => string.Join('\n', _trace.TakeLast(80));
 
     /// <summary>Returns a clock that runs up to 1 % too fast or too slow, and starts at a random time.</summary>
@@ -53,6 +56,8 @@ internal sealed class LeaseWorld
         var (speed, offset) = (0.99 + (0.02 * Random.NextDouble()), Random.Next(1_000_000) * 1_000_000L);
         return () => new MeshInstant((long)(Now.Nanoseconds * speed) + offset);
     }
+
+    public TimeSpan NewLeaseTime() => TimeSpan.FromSeconds(1 + Random.Next(LeaseSecondsMax));
 
     public Guid NewId() => new(Random.Next(int.MaxValue), 0, 0, BitConverter.GetBytes(++_order));
 
@@ -184,7 +189,7 @@ internal sealed class LeaseWorld
             voter.LoseDisk();
         }
 
-        RunFor(SessionKeeper.PatienceFor(LeaseTime));
+        RunFor(SessionKeeper.PatienceFor(TimeSpan.FromSeconds(LeaseSecondsMax)));
         Voters[0].Recover();
         RunFor(TimeSpan.FromSeconds(1));
         _cut.Clear();
@@ -224,6 +229,7 @@ internal sealed class LeaseWorld
         Repeat(2500, () => Random.Pick(Voters).Pause(TimeSpan.FromMilliseconds(Random.Next(4000))));
         Repeat(2000, () => Random.Pick(Holders).Pause(TimeSpan.FromMilliseconds(Random.Next(5000))));
         Repeat(4000, LoseDisk);
+        Repeat(1000, () => Random.Pick(Voters).Revoke($"lease {Random.Next(2)}"));
         Repeat(2500, () =>
         {
             _cut.Clear();

@@ -5,31 +5,32 @@ using Chirps.Engine.Time;
 
 namespace Chirps.Tests.Consensus;
 
-/// <summary>A simulated process that acquires leases, keeps them for a while, and releases them. Uses the real <see cref="Session"/>.</summary>
+/// <summary>A simulated process that acquires leases, keeps them for a while, and releases them. Uses the real <see cref="Session"/> and <see cref="Lease"/>.</summary>
 internal sealed class SimulatedHolder
 {
-    private static readonly TimeSpan _period = LeaseWorld.LeaseTime / 6;
-
     private readonly LeaseWorld _world;
     private readonly Func<MeshInstant> _clock;
-    private readonly HashSet<string> _held = [];
+    private readonly TimeSpan _leaseTime;
     private Session _session;
+    private Lease? _lease;
+    private string? _workingOn; // the user of a lease can continue after the library has released it
+    private MeshInstant _promisedUntil;
     private MeshInstant _pausedUntil;
     private long _attempt;
     private int _leader;
 
     public SimulatedHolder(LeaseWorld world, int number)
     {
-        (_world, Number, _clock) = (world, number, world.Clock());
-        _session = new Session(_world.NewId(), LeaseWorld.LeaseTime, _clock);
+        (_world, Number, _clock, _leaseTime) = (world, number, world.Clock(), world.NewLeaseTime());
+        _session = NewSession();
         _world.After(TimeSpan.FromMilliseconds(world.Random.Next(1000)), Open);
-        _world.After(_period, RenewSession);
+        _world.After(_leaseTime / 6, RenewSession);
     }
 
     public int Number { get; }
 
-    /// <summary>Whether this process considers itself the holder of a lease, even while it is paused.</summary>
-    public bool Holds(string name) => _held.Contains(name) && _session.IsValid;
+    /// <summary>Whether the user of a lease still works within the time that it was promised, even while the process is paused.</summary>
+    public bool Holds(string name) => _workingOn == name && _clock() < _promisedUntil;
 
     public void Pause(TimeSpan time)
     {
@@ -49,12 +50,15 @@ internal sealed class SimulatedHolder
         }
     }
 
+    private Session NewSession() => new(SessionId.Create(_leaseTime, _world.NewId()), _clock);
+
+    private static bool HasExpired(Session session) => session.Until != default && !session.IsValid;
+
     private void Open()
     {
         var former = _session.Id;
         _session.End();
-        _held.Clear();
-        _session = new Session(_world.NewId(), LeaseWorld.LeaseTime, _clock);
+        (_session, _lease) = (NewSession(), null);
         var session = _session;
         Ask((voter, answer) => voter.Propose(new OpenCommand(session.Id, former, $"n{Number}"), answer), _ =>
         {
@@ -76,31 +80,74 @@ internal sealed class SimulatedHolder
                 return;
             }
 
-            if (result.Code == (int)StateCode.Ended || session.HasRunOut)
+            if (result.Code == (int)StateCode.Ended || HasExpired(session))
             {
                 Open();
                 return;
             }
 
-            if (session.IsValid)
+            var lease = _lease = new Lease(name, result.Number, command.Attempt, session, static _ => Task.CompletedTask);
+            (_workingOn, _promisedUntil) = (null, default);
+            if (lease.IsHeld)
             {
-                _held.Add(name);
+                (_workingOn, _promisedUntil) = (name, _clock() + lease.Left);
                 _world.Granted(this, name, result.Number);
             }
 
-            _world.After(TimeSpan.FromMilliseconds(_world.Random.Next(_world.IsFaulty ? 3000 : 500)), () => Run(() => Release(session, command)));
+            _world.After(TimeSpan.FromMilliseconds(_world.Random.Next(_world.IsFaulty ? 5000 : 500)), () => Run(() => Finish(lease)));
         });
     }
 
-    private void Release(Session session, AcquireCommand command)
+    /// <summary>The user of a lease has finished, and confirms that.</summary>
+    private void Finish(Lease lease)
     {
-        if (session != _session)
+        if (lease == _lease)
+        {
+            _workingOn = null;
+            Release(lease);
+        }
+    }
+
+    /// <summary>Releases a revoked lease when its promised time is over, although its user still works.</summary>
+    private void ReleaseWhenDue(Lease lease)
+    {
+        if (lease != _lease)
         {
             return;
         }
 
-        _held.Remove(command.Name);
-        Ask((voter, answer) => voter.Propose(new ReleaseCommand(command.Name, command.Session, command.Attempt), answer), _ =>
+        if (lease.Left > TimeSpan.Zero)
+        {
+            _world.After(lease.Left + TimeSpan.FromMilliseconds(1), () => Run(() => ReleaseWhenDue(lease)));
+            return;
+        }
+
+        _world.ForcedReleases++;
+        Release(lease);
+    }
+
+    private void Renewed(Session session, MeshInstant sentAt, IReadOnlyList<long> revokedAttempts)
+    {
+        session.Confirm(sentAt, _leaseTime);
+        if (session != _session || _lease is not { } lease)
+        {
+            return;
+        }
+
+        _promisedUntil = MeshInstant.Max(_promisedUntil, _clock() + lease.Left);
+        if (lease.IsHeld && revokedAttempts.Contains(lease.Attempt))
+        {
+            _world.Note($"{Number} learns that {lease.Name} is revoked");
+            _ = lease.Revoke();
+            ReleaseWhenDue(lease);
+        }
+    }
+
+    private void Release(Lease lease)
+    {
+        var session = _session;
+        _lease = null;
+        Ask((voter, answer) => voter.Propose(new ReleaseCommand(lease.Name, session.Id, lease.Attempt), answer), _ =>
         {
             if (session == _session)
             {
@@ -114,7 +161,7 @@ internal sealed class SimulatedHolder
         Run(() =>
         {
             var (session, sentAt) = (_session, _clock());
-            if (session.HasRunOut)
+            if (HasExpired(session))
             {
                 Open();
             }
@@ -122,17 +169,17 @@ internal sealed class SimulatedHolder
             {
                 foreach (var voter in _world.Voters)
                 {
-                    _world.Send(Number, voter.Number, () => voter.Run(() => voter.Renew(session.Id, isKnown => _world.Send(voter.Number, Number, () => Run(() =>
+                    _world.Send(Number, voter.Number, () => voter.Run(() => voter.Renew(session.Id, revoked => _world.Send(voter.Number, Number, () => Run(() =>
                     {
-                        if (isKnown == true)
+                        if (revoked is not null)
                         {
-                            session.Confirm(sentAt);
+                            Renewed(session, sentAt, revoked);
                         }
                     })))));
                 }
             }
 
-            _world.After(_period, RenewSession);
+            _world.After(_leaseTime / 6, RenewSession);
         });
     }
 

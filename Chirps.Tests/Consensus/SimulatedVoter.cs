@@ -1,3 +1,4 @@
+using Chirps.Consensus;
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
@@ -10,7 +11,7 @@ using Chirps.Engine.Time;
 
 namespace Chirps.Tests.Consensus;
 
-/// <summary>A simulated voter: the real <see cref="RaftCore"/>, <see cref="SessionKeeper"/> and <see cref="VoterPlan"/> with a simulated disk and network.</summary>
+/// <summary>A simulated voter: the real <see cref="RaftCore"/>, <see cref="SessionKeeper"/>, <see cref="Admission"/> and <see cref="VoterPlan"/> with a simulated disk and network.</summary>
 internal sealed class SimulatedVoter(LeaseWorld world, int number)
 {
     private static readonly RaftSettings _settings = new() { Heartbeat = TimeSpan.FromMilliseconds(200), Election = TimeSpan.FromMilliseconds(600) };
@@ -23,7 +24,9 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
     private readonly List<(string Name, Func<ConsensusState, bool> Look)> _waiting = [];
     private GroupImage _disk = new();
     private SessionKeeper _keeper = null!;
+    private Admission _admission = null!;
     private ConsensusState _state = null!;
+    private ulong _applied;
     private uint _disks = 1;
     private int _lives;
     private ulong _read;
@@ -59,7 +62,8 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
         (IsUp, _hasLeft, _isReleased) = (true, false, false);
         var initial = _disks == 1 && number < 3 ? new Configuration(Enumerable.Range(0, 3).Select(static one => new VoterId(LeaseWorld.NameOf(one), 1))) : Configuration.None;
         Core = new RaftCore(Id, _settings, _disk.Hard, _disk.ToLog(initial), world.Random.Split($"{Id} {_lives}"), _clock());
-        (_state, _keeper) = (new ConsensusState(), new SessionKeeper(LeaseWorld.LeaseTime));
+        (_state, _keeper) = (new ConsensusState(), new SessionKeeper(world.NewLeaseTime()));
+        (_admission, _applied) = (new Admission(Usage.Max(valueBytes: 0)), 0);
         Tick(_lives);
     }
 
@@ -182,24 +186,29 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
     }
 
     /// <summary>Answers a renewal like the real node, see <see cref="RenewRequest"/>.</summary>
-    public void Renew(Guid session, Action<bool?> answer)
+    /// <param name="session">The session.</param>
+    /// <param name="answer">Gets the revoked attempts; <see langword="null"/> if the session was not renewed.</param>
+    public void Renew(Guid session, Action<IReadOnlyList<long>?> answer)
     {
         if (!_keeper.Hear(_clock(), session))
         {
-            answer(false);
+            answer(null);
         }
         else
         {
-            Read(state => answer(state?.Has(session)));
+            Read(state => answer(state?.Has(session) == true ? [.. state.RevokedOf(session).Select(static lease => lease.Attempt)] : null));
         }
     }
+
+    /// <summary>Revokes a lease, if this voter leads.</summary>
+    public void Revoke(string name) => Run(() => Propose(new RevokeCommand(name, _state.HolderOf(name).Fence), static _ => { }));
 
     /// <summary>Handles <see cref="AcquireRequest"/>, and answers when the lease is granted.</summary>
     public void Acquire(AcquireCommand command, Action<CommandResult?> answer) => Propose(command, result =>
     {
         if (result is { Code: (int)StateCode.Waiting })
         {
-            _waiting.Add((command.Name, state => state.Look(command.Name, command.Session, command.Attempt) is var now && now.Code != (int)StateCode.Waiting && Tell(answer, now)));
+            _waiting.Add((command.Name, state => state.StatusOf(command.Name, command.Session, command.Attempt) is var now && now.Code != (int)StateCode.Waiting && Tell(answer, now)));
         }
         else
         {
@@ -209,8 +218,13 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
 
     public void Propose(StateCommand command, Action<CommandResult?> answer)
     {
-        if (Core.TryPropose(command.Encode(), out var index))
+        if (Core.Role == RaftRole.Leader && _admission.Check(command, Core, _state, _applied) is { } reply)
         {
+            answer(reply is AttemptReply attempt ? new CommandResult((int)attempt.Status, attempt.Fence) : null);
+        }
+        else if (Core.TryPropose(command.Encode(), out var index))
+        {
+            _admission.Proposed(command, _state, index);
             _proposals[index] = (Core.Term, answer);
         }
         else
@@ -319,6 +333,7 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
         foreach (var entry in Core.TakeCommitted())
         {
             var result = entry.Kind == EntryKind.Command ? _state.Apply(entry.Data) : default;
+            _applied = entry.Index;
             if (_proposals.Remove(entry.Index, out var proposal))
             {
                 proposal.Answer(proposal.Term == entry.Term ? result : null);

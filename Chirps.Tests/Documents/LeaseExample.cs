@@ -31,6 +31,13 @@ internal static class LeaseExample
         // </sample>
     }
 
+    public static async Task LeadLongerAsync(ILeases leases, CancellationToken stop)
+    {
+        // <sample>
+        await leases.WithLeaseTime(TimeSpan.FromSeconds(30)).LeadAsync("reports", (lease, lost) => MakeReportsAsync(lost), stop);
+        // </sample>
+    }
+
     public static async Task ScheduleAsync(ILeases leases, CancellationToken stop)
     {
         // <sample>

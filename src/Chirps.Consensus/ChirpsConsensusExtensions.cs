@@ -41,7 +41,8 @@ public static class ChirpsConsensusExtensions
         services.AddSingleton(new InitialKeyValue(MeshNode.VoterKey, Encoding.UTF8.GetBytes(VoterView.Starting)));
         services.AddSingleton<ConsensusClient>();
         services.AddSingleton(static provider => new SessionHolder(provider.GetRequiredService<ConsensusClient>()));
-        services.AddSingleton<ILeases, LeaseService>();
+        services.AddSingleton<LeaseService>();
+        services.AddSingleton<ILeases>(static provider => provider.GetRequiredService<LeaseService>());
         services.AddSingleton<IAgreedValues, ValueService>();
         services.AddSingleton<IOwners, OwnerService>();
         services.AddSingleton<RunStore>();

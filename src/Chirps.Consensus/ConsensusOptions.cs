@@ -16,7 +16,7 @@ public sealed class ConsensusOptions
     public IList<string> Voters { get; set; } = [];
 
     /// <summary>How long a process keeps its leases without an answer from the leader. Other processes can acquire them slightly later.</summary>
-    /// <remarks>A process that is paused for this long loses its leases. If that happens, use 10 seconds; a takeover then takes as long. Must be the same on every node.</remarks>
+    /// <remarks>A process that is paused for this long loses its leases. If that happens, use 10 seconds; a takeover then takes as long. Nodes can have different times.</remarks>
     /// <value>2 seconds.</value>
     [Between("200ms", "10m")]
     public TimeSpan LeaseTime { get; set; } = TimeSpan.FromSeconds(2);
@@ -25,6 +25,12 @@ public sealed class ConsensusOptions
     /// <value>30 seconds.</value>
     [Between("1s", "1d")]
     public TimeSpan ReplaceAfter { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>The size in bytes of all agreed values and their keys together. Writes that would exceed it are refused.</summary>
+    /// <remarks>The leader applies its own value, so set the same one on all voters. A voter needs up to six times as much memory.</remarks>
+    /// <value>32 MiB by default; 1 MiB to 1 GiB.</value>
+    [Between(1 << 20, 1 << 30)]
+    public int StoredValueBytes { get; set; } = 32 * 1024 * 1024;
 
     /// <summary>The directory of the consensus log and its snapshots.</summary>
     /// <remarks>If empty, it is <c>consensus/&lt;node&gt;</c> in the node's data directory.</remarks>

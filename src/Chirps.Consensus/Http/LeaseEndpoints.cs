@@ -1,4 +1,3 @@
-using Chirps.Consensus.Leases;
 using Chirps.Consensus.Voting;
 using Chirps.Hosting.Http;
 using Microsoft.AspNetCore.Builder;
@@ -24,7 +23,7 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
             ? Results.Conflict(new { error = problem })
             : Results.Ok(new { founded = true }));
         group.MapGet("/hold", static IResult (string name, HeldLeases held, CancellationToken cancellationToken, double? milliseconds = null)
-            => name.Length is 0 or > LeaseService.NameLengthMax ? Results.BadRequest(new { error = $"name: must have 1 to {LeaseService.NameLengthMax} characters" })
+            => name.Length is 0 or > ConsensusLimits.NameLengthMax ? Results.BadRequest(new { error = $"name: must have 1 to {ConsensusLimits.NameLengthMax} characters" })
                 : milliseconds is < 0 or > int.MaxValue ? Results.BadRequest(new { error = $"milliseconds: must be between 0 and {int.MaxValue}" })
                 : TypedResults.ServerSentEvents(held.HoldAsync(name, milliseconds is { } patience ? TimeSpan.FromMilliseconds(patience) : null, cancellationToken))).AsStream();
         group.MapGet("/held", static (Guid id, HeldLeases held) => held.LeftOf(id) is { } left ? Results.Ok(new HeldReply(left.TotalMilliseconds)) : Results.NotFound(new { error = "this lease is no longer held" }));

@@ -7,6 +7,7 @@ public interface ILeases
     /// <param name="name">The name of the lease: any text of up to 1,000 characters.</param>
     /// <param name="cancellationToken">Stops waiting and leaves the line.</param>
     /// <returns>The lease. Dispose it to release it to the next one in line.</returns>
+    /// <exception cref="ConsensusLimitException">The voters or this node have too many holders and waiters.</exception>
     Task<Lease> AcquireAsync(string name, CancellationToken cancellationToken = default);
 
     /// <summary>Acquires a lease if it becomes free in time.</summary>
@@ -60,9 +61,13 @@ public interface ILeases
     /// <summary>Lists all leases that are held, as of one moment during the call.</summary>
     Task<IReadOnlyList<LeaseInfo>> ListAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Revokes a lease, for operators. The next one in line gets it only after the holder has released it, so there are never two holders.</summary>
+    /// <summary>Revokes a lease, for operators. The holder is told to stop. The next one in line gets the lease when the holder has released it, or one lease time later.</summary>
     /// <returns><see langword="false"/> if the lease is free.</returns>
     Task<bool> RevokeAsync(string name, CancellationToken cancellationToken = default);
+
+    /// <summary>Returns the same leases with a longer lease time. Their holders survive longer pauses and have more time to stop, and a takeover after a crash takes as long.</summary>
+    /// <param name="leaseTime">The lease time, of up to 10 minutes. If the configured one is longer, that one applies.</param>
+    ILeases WithLeaseTime(TimeSpan leaseTime) => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(WithLeaseTime)}.");
 }
 
 /// <summary>The holder of a lease.</summary>

@@ -1,18 +1,26 @@
 using Chirps.Consensus.Sessions;
+using Chirps.Engine.Time;
 
 namespace Chirps;
 
 /// <summary>A lease held by this process. Dispose it to release it to the next one in line.</summary>
+/// <remarks>
+/// When the lease is revoked or its node stops, <see cref="Lost"/> is canceled first. The next one in line gets the lease when it is disposed, or after about one lease time.
+/// So stop the work, and dispose the lease afterwards.
+/// </remarks>
 public sealed class Lease : IAsyncDisposable
 {
+    private readonly Lock _gate = new();
     private readonly Session _session;
     private readonly Func<Lease, Task> _release;
     private readonly CancellationTokenSource _lost;
-    private int _isReleased;
+    private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private MeshInstant _promisedUntil = MeshInstant.Never; // set when the lease is revoked
+    private Task? _notifying;
 
-    internal Lease(string name, long fence, Session session, Func<Lease, Task> release)
+    internal Lease(string name, long fence, long attempt, Session session, Func<Lease, Task> release)
     {
-        (Name, Fence, _session, _release) = (name, fence, session, release);
+        (Name, Fence, Attempt, _session, _release) = (name, fence, attempt, session, release);
         _lost = CancellationTokenSource.CreateLinkedTokenSource(session.Lost);
         Lost = _lost.Token;
     }
@@ -26,23 +34,84 @@ public sealed class Lease : IAsyncDisposable
     /// </remarks>
     public long Fence { get; }
 
-    /// <summary>Canceled when the lease is lost or released.</summary>
+    /// <summary>Canceled when the lease expires, is revoked or is released, or when its node stops.</summary>
     public CancellationToken Lost { get; }
 
     /// <summary>Whether the lease is held at this moment. Checks the clock, so it is correct even if <see cref="Lost"/> is not canceled yet, for example after a pause of the process.</summary>
-    public bool IsHeld => Volatile.Read(ref _isReleased) == 0 && _session.IsValid;
+    public bool IsHeld => Volatile.Read(ref _notifying) is null && !Lost.IsCancellationRequested && _session.IsValid;
 
-    /// <summary>How long the lease is held at least.</summary>
-    internal TimeSpan Left => IsHeld ? _session.Left : TimeSpan.Zero;
+    /// <summary>The number of the attempt within the session.</summary>
+    internal long Attempt { get; }
+
+    /// <summary>The lease time that the last renewal has granted.</summary>
+    internal TimeSpan Time => _session.Time;
+
+    /// <summary>The promised time: how long no other process can hold the lease, unless it is disposed. Continues to count down after a revocation.</summary>
+    internal TimeSpan Left
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return Disposed.IsCompleted ? TimeSpan.Zero : _session.LeftUntil(_promisedUntil);
+            }
+        }
+    }
+
+    /// <summary>Completes when the lease is no longer in use, which is before the voters have released it.</summary>
+    internal Task Disposed => _disposed.Task;
 
     /// <summary>Releases the lease. When this returns, the next one in line has it. If no leader can be reached, that takes slightly longer.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref _isReleased, 1) == 0)
+        if (!_disposed.TrySetResult())
         {
-            await _lost.CancelAsync().ConfigureAwait(false);
-            await _release(this).ConfigureAwait(false);
-            _lost.Dispose();
+            return;
         }
+
+        var notifying = Revoke();
+        try
+        {
+            // After a revocation, this call can come from a callback of Lost, which must not wait for itself.
+            await (notifying ?? Task.CompletedTask).ConfigureAwait(false);
+        }
+        finally
+        {
+            await _release(this).ConfigureAwait(false);
+            _ = _notifying!.ContinueWith(static (_, source) => ((IDisposable)source!).Dispose(), _lost, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        }
+    }
+
+    /// <summary>Tells the user to stop, and releases the lease when the promised time is over, unless the user disposes it earlier.</summary>
+    internal void Abandon()
+    {
+        _ = Revoke();
+        _ = DisposeWhenDueAsync();
+    }
+
+    /// <summary>Cancels <see cref="Lost"/>, and stops extending the promised time.</summary>
+    /// <returns>The callbacks of <see cref="Lost"/>, which run on the thread pool; <see langword="null"/> if the lease was revoked before.</returns>
+    internal Task? Revoke()
+    {
+        lock (_gate)
+        {
+            if (_notifying is not null)
+            {
+                return null;
+            }
+
+            _promisedUntil = _session.Until;
+            return _notifying = _lost.CancelAsync();
+        }
+    }
+
+    private async Task DisposeWhenDueAsync()
+    {
+        for (var left = Left; left > TimeSpan.Zero; left = Left)
+        {
+            await Disposed.WaitAsync(left + TimeSpan.FromMilliseconds(1), _session.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await DisposeAsync().ConfigureAwait(false);
     }
 }

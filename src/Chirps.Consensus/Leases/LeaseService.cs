@@ -7,15 +7,18 @@ using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus.Leases;
 
-/// <summary>Implements <see cref="ILeases"/> with the session of this process.</summary>
+/// <summary>Implements <see cref="ILeases"/> with the sessions of this process.</summary>
 internal sealed class LeaseService(ConsensusClient client, SessionHolder holder, IMesh mesh, Scheduler scheduler) : ILeases
 {
-    public const int NameLengthMax = 1000;
-
-    private static readonly TimeSpan _longPoll = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan _staleness = TimeSpan.FromMilliseconds(50);
-
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _sharing = new(StringComparer.Ordinal);
+    private readonly SharedWatches<HolderReply> _watches = new(client, static name => new ReadHolderRequest(name), static (name, known) => new WatchLeaseRequest(name, known), static reply => reply.Fence);
+    private SessionKind _kind = new(client.Node.Options.LeaseTime);
+
+    public ILeases WithLeaseTime(TimeSpan leaseTime) => With(leaseTime, _kind.IsRemote);
+
+    /// <summary>Returns the leases for users in other processes. They keep their promised time even if this node crashes and restarts.</summary>
+    /// <param name="leaseTime">The lease time; zero for the configured one.</param>
+    public ILeases ForRemoteHolder(TimeSpan leaseTime) => With(leaseTime, isRemote: true);
 
     public async Task<Lease> AcquireAsync(string name, CancellationToken cancellationToken = default)
         => (await AcquireAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
@@ -29,7 +32,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         {
             return await AcquireAsync(name, patience, either.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !holder.Stopping.IsCancellationRequested)
         {
             return null; // no majority of the voters could be reached in time
         }
@@ -40,6 +43,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         ArgumentNullException.ThrowIfNull(work);
         while (true)
         {
+            holder.Stopping.ThrowIfCancellationRequested();
             var lease = await AcquireAsync(name, cancellationToken).ConfigureAwait(false);
             await using var released = lease.ConfigureAwait(false);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
@@ -62,8 +66,9 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
 
     public async Task ShareAsync(string name, int shards, Func<int, Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
-        Check(name);
+        client.CheckName(name);
         ArgumentOutOfRangeException.ThrowIfLessThan(shards, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(shards, ConsensusLimits.LeasesMax);
         ArgumentNullException.ThrowIfNull(work);
         // One call at a time: a former one withdraws this node when it ends, which may take as long as its work.
         var turn = _sharing.GetOrAdd(name, static _ => new SemaphoreSlim(1));
@@ -80,143 +85,145 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
 
     public async Task ScheduleAsync(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options, CancellationToken cancellationToken)
     {
-        Check(name);
+        client.CheckName(name);
         await scheduler.RunAsync(this, name, schedule, work, options, cancellationToken).ConfigureAwait(false);
     }
 
     public async IAsyncEnumerable<LeaseHolder?> WatchAsync(string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        Check(name);
-        var last = 0L;
-        for (var known = WatchRequest.NothingKnown; ;)
+        client.CheckName(name);
+        await foreach (var reply in _watches.WatchAsync(name, cancellationToken).ConfigureAwait(false))
         {
-            if (await client.AskAnyAsync(new WatchLeaseRequest(name, known), _longPoll, cancellationToken).ConfigureAwait(false) is HolderReply reply)
-            {
-                // The voters are asked in turn, and one may be behind. Fences only grow, so a lower one, or one that was released, is old.
-                if (reply.Fence != 0 && (reply.Fence < last || (reply.Fence == last && known == 0)))
-                {
-                    await Task.Delay(_staleness, cancellationToken).ConfigureAwait(false);
-                    continue;
-                }
-
-                known = reply.Fence;
-                last = Math.Max(last, known);
-                yield return known == 0 ? null : new LeaseHolder(new NodeId(reply.Node), known);
-            }
+            yield return reply.Fence == 0 ? null : new LeaseHolder(new NodeId(reply.Node), reply.Fence);
         }
     }
 
     public async Task<IReadOnlyList<LeaseInfo>> ListAsync(CancellationToken cancellationToken = default)
     {
-        var reply = (ListReply)await client.AskLeaderAsync(new ListRequest(), cancellationToken).ConfigureAwait(false);
-        return [.. reply.Rows.Select(static row => new LeaseInfo(
-            row.Name, new LeaseHolder(new NodeId(row.Nodes[0]), row.Fence), [.. row.Nodes.Skip(1).Select(static node => new NodeId(node))]))];
+        var rows = new List<LeaseRow>();
+        for (var request = new ListPageRequest(); ;)
+        {
+            // A new leader does not have the list, which then begins again.
+            if (await client.AskLeaderAsync(request, cancellationToken).ConfigureAwait(false) is not ListReply page)
+            {
+                request = new ListPageRequest();
+                continue;
+            }
+
+            rows.RemoveRange(page.Offset, rows.Count - page.Offset);
+            rows.AddRange(page.Rows);
+            if (page.Listing == 0)
+            {
+                return [.. rows.GroupBy(static row => row.Name).Select(ToInfo)];
+            }
+
+            request = new ListPageRequest(page.Listing, rows.Count);
+        }
     }
 
     public async Task<bool> RevokeAsync(string name, CancellationToken cancellationToken = default)
     {
-        Check(name);
-        if ((await ListAsync(cancellationToken).ConfigureAwait(false)).FirstOrDefault(lease => lease.Name == name) is not { } held)
+        client.CheckName(name);
+        var held = (HolderReply)await client.AskLeaderAsync(new ReadHolderRequest(name), cancellationToken).ConfigureAwait(false);
+        if (held.Fence == 0)
         {
             return false;
         }
 
-        var revoke = new RevokeCommand(name, held.Holder.Fence);
-        await client.AskLeaderAsync(new ChangeRequest(revoke), cancellationToken).ConfigureAwait(false);
+        await client.AskLeaderAsync(new ChangeRequest(new RevokeCommand(name, held.Fence)), cancellationToken).ConfigureAwait(false);
         return true;
     }
 
-    private static void Check(string name)
+    private static LeaseInfo ToInfo(IGrouping<string, LeaseRow> rows)
     {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(name.Length, NameLengthMax, nameof(name));
+        var nodes = rows.SelectMany(static row => row.Nodes).Select(static node => new NodeId(node)).ToArray();
+        return new LeaseInfo(rows.Key, new LeaseHolder(nodes[0], rows.First().Fence), nodes[1..]);
+    }
+
+    private LeaseService With(TimeSpan leaseTime, bool isRemote)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(leaseTime, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(leaseTime, ConsensusLimits.LeaseTimeMax);
+        var configured = client.Node.Options.LeaseTime;
+        var leases = (LeaseService)MemberwiseClone(); // shares the watches and the turns of ShareAsync
+        leases._kind = new SessionKind(leaseTime > configured ? leaseTime : configured, isRemote);
+        return leases;
     }
 
     /// <param name="name">The lease.</param>
-    /// <param name="patience">How long to wait in line; infinite for no limit.</param>
+    /// <param name="timeout">How long to wait in line; infinite for no limit.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>The lease; <see langword="null"/> if it did not become free in time.</returns>
-    private async Task<Lease?> AcquireAsync(string name, TimeSpan patience, CancellationToken cancellationToken)
+    private async Task<Lease?> AcquireAsync(string name, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        Check(name);
-        using var use = holder.Use();
+        client.CheckName(name);
+        using var use = holder.Use(_kind);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
         while (true)
         {
-            var session = await holder.OpenAsync(cancellationToken).ConfigureAwait(false);
-            var ticket = session.NextAttempt();
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, session.Lost);
+            var session = await use.Renewer.OpenAsync(stop.Token).ConfigureAwait(false);
+            var attempt = new LeaseAttempt(client, session, name);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(stop.Token, session.Lost);
             try
             {
-                var result = await WaitInLineAsync(name, session, ticket, patience, either.Token).ConfigureAwait(false);
-                if (result.Status == StateCode.Granted && session.IsValid)
+                var reply = await attempt.WaitAsync(timeout, either.Token).ConfigureAwait(false);
+                if (reply.Status == StateCode.Granted && session.IsValid)
                 {
-                    return Hold(name, result.Fence, session, ticket);
+                    return Hold(name, reply.Fence, attempt, session, use.Renewer);
                 }
 
-                if (result.Status == StateCode.Waiting)
+                if (reply.Status == StateCode.Waiting)
                 {
-                    await ReleaseAsync(name, session, ticket).ConfigureAwait(false);
+                    await ReleaseAsync(attempt).ConfigureAwait(false);
                     return null;
                 }
 
                 session.End(); // the voters have ended this session
             }
-            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-            {
-                _ = ReleaseAsync(name, session, ticket);
-                throw;
-            }
-            catch (OperationCanceledException) when (session.Lost.IsCancellationRequested)
+            catch (OperationCanceledException) when (session.Lost.IsCancellationRequested && !stop.IsCancellationRequested)
             {
                 // Try again with a new session.
             }
-        }
-    }
-
-    private async Task<AttemptReply> WaitInLineAsync(string name, Session session, long ticket, TimeSpan patience, CancellationToken cancellationToken)
-    {
-        var command = new AcquireCommand(name, session.Id, ticket);
-        while (true)
-        {
-            var wait = patience >= TimeSpan.Zero && patience < _longPoll ? patience : _longPoll;
-            var reply = (AttemptReply)await client.AskLeaderAsync(new AcquireRequest(command, wait), cancellationToken, wait).ConfigureAwait(false);
-            if (reply.Status != StateCode.Waiting || patience == wait)
+            catch
             {
-                return reply;
+                _ = attempt.ReleaseAsync();
+                throw;
             }
-
-            patience = patience < TimeSpan.Zero ? patience : patience - wait;
         }
     }
 
-    private Lease Hold(string name, long fence, Session session, long ticket)
+    private Lease Hold(string name, long fence, LeaseAttempt attempt, Session session, SessionRenewer renewer)
     {
-        var use = holder.Use();
-        var lease = new Lease(name, fence, session, async lease =>
+        var metrics = client.Node.Metrics;
+        var expiry = default(CancellationTokenRegistration);
+        var lease = new Lease(name, fence, attempt.Number, session, async lease =>
         {
-            holder.Remove(lease);
-            await ReleaseAsync(name, session, ticket).ConfigureAwait(false);
-            use.Dispose();
+            expiry.Unregister();
+            holder.Remove(renewer, lease);
+            metrics.Released();
+            await ReleaseAsync(attempt).ConfigureAwait(false);
         });
-        holder.Add(lease, session);
+        metrics.Granted();
+        expiry = session.Lost.UnsafeRegister(_ => CountExpired(lease), null);
+        if (!holder.TryAdd(renewer, lease, session))
+        {
+            metrics.Released();
+            throw new OperationCanceledException("The node is stopping.");
+        }
+
         return lease;
     }
 
-    /// <summary>Leaves the line of a lease. A lost session has already left all of them.</summary>
-    private async Task ReleaseAsync(string name, Session session, long ticket)
+    /// <summary>Counts a lease whose session has ended, unless it was counted at its revocation or the node stops.</summary>
+    private void CountExpired(Lease lease)
     {
-        if (session.Lost.IsCancellationRequested)
+        if (!holder.Stopping.IsCancellationRequested && lease.Revoke() is not null)
         {
-            return;
-        }
-
-        try
-        {
-            await client.AskLeaderAsync(new ChangeRequest(new ReleaseCommand(name, session.Id, ticket)), session.Lost).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            // The session has ended, and with it the attempt.
+            client.Node.Metrics.Lost();
         }
     }
+
+    /// <summary>Releases an attempt. Without a leader, that continues in the background, because the session may last much longer.</summary>
+    private async Task ReleaseAsync(LeaseAttempt attempt)
+        => await attempt.ReleaseAsync().WaitAsync(client.Node.Options.LeaseTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

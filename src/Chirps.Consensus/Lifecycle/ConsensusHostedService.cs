@@ -2,6 +2,7 @@ using Chirps.Consensus.Sessions;
 using Chirps.Consensus.Voting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 
 namespace Chirps.Consensus;
 
@@ -20,7 +21,11 @@ internal sealed class ConsensusHostedService(IServiceProvider services, IHostApp
     {
         if (_node is { } node)
         {
-            await services.GetRequiredService<SessionHolder>().DisposeAsync().ConfigureAwait(false);
+            // The users of leases get half of the shutdown time. The voter needs the rest.
+            var shutdownTime = services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
+            using var users = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            users.CancelAfter(shutdownTime > TimeSpan.Zero ? shutdownTime / 2 : shutdownTime);
+            await services.GetRequiredService<SessionHolder>().StopAsync(users.Token).ConfigureAwait(false);
             await node.HandOverAsync(cancellationToken).ConfigureAwait(false);
             await node.DisposeAsync().ConfigureAwait(false);
         }

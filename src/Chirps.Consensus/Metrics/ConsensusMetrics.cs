@@ -9,11 +9,17 @@ internal sealed class ConsensusMetrics
     private readonly CounterFamily _lost;
     private readonly CounterFamily _runs;
     private readonly CounterFamily _failedRuns;
+    private readonly CounterFamily _refused;
+    private readonly CounterFamily _deferred;
+    private readonly CounterFamily _forwarded;
+    private readonly CounterFamily _unknownWrites;
     private int _held;
 
     /// <param name="table">The node's metric table.</param>
     /// <param name="isVoting">Whether this node votes and knows a leader.</param>
-    public ConsensusMetrics(MetricTable table, Func<bool> isVoting)
+    /// <param name="quotas">What this node has in progress.</param>
+    /// <param name="stored">What its replica holds.</param>
+    public ConsensusMetrics(MetricTable table, Func<bool> isVoting, RequestQuotas quotas, Func<Usage> stored)
     {
         _granted = table.Counter("chirps.leases.granted", "{lease}", "Leases granted to this node.");
         _lost = table.Counter("chirps.leases.lost", "{lease}", "Leases that this node lost before it released them.");
@@ -21,7 +27,27 @@ internal sealed class ConsensusMetrics
         _failedRuns = table.Counter("chirps.schedules.failures", "{run}", "Runs of scheduled work on this node that ended with an exception.");
         table.Gauge("chirps.leases.held", "{lease}", "Leases that this node holds.", () => Volatile.Read(ref _held));
         table.Gauge("chirps.consensus.voting", "1", "1 while this node is a voter and can reach a majority of the voters; otherwise 0.", () => isVoting() ? 1 : 0);
+        _refused = table.Counter("chirps.consensus.refused", "{call}", "Calls for leases and values on this node that were refused because of a limit.", MetricLabels.Of<Limit>("limit"));
+        _deferred = table.Counter("chirps.consensus.deferred", "{request}", "Requests that this voter was too busy for. Their senders repeat them.");
+        _forwarded = table.Counter("chirps.consensus.forwarded", "{request}", "Requests that this voter forwarded to the leader, because their senders did not reach it.");
+        _unknownWrites = table.Counter("chirps.values.unknown_writes", "{write}", "Writes of agreed values on this node whose outcome is unknown.");
+        var counted = MetricLabels.Of("limit", Enum.GetValues<Limit>().Where(static limit => limit != Limit.Size).Select(static limit => MetricTable.Label(limit.ToString())));
+        table.Gauge("chirps.consensus.usage", "{item}", "How much of each limit of leases and values is in use. Only voters report the limits of the group.", counted, index => (Limit)index switch
+        {
+            Limit.Waits => quotas.Waits.Used,
+            Limit.LeaseTimes => quotas.LeaseTimes.Used,
+            var limit => stored()[limit],
+        });
     }
+
+    /// <summary>Counts a refusal. A limit that only a later version knows counts as a size.</summary>
+    public void Refused(Limit limit) => _refused.Add(Math.Min((int)limit, (int)Limit.Size));
+
+    public void Deferred() => _deferred.Add();
+
+    public void Forwarded() => _forwarded.Add();
+
+    public void WriteUnknown() => _unknownWrites.Add();
 
     public void RunStarted() => _runs.Add();
 

@@ -117,7 +117,7 @@ internal sealed class RaftLog
         }
     }
 
-    /// <summary>Records a stored snapshot of this replica's own state. Removes the entries before it, except the last <paramref name="kept"/>.</summary>
+    /// <summary>Records a stored snapshot of this replica's own state. Removes the entries before it, except the last <paramref name="kept"/>, as far as they fit into 8 MiB.</summary>
     public void Compact(ulong index, int kept)
     {
         if (index <= Snapshot.Index || Term(index) is not { } term)
@@ -127,7 +127,12 @@ internal sealed class RaftLog
 
         Snapshot = new SnapshotPoint(index, term, ConfigurationAt(index));
         _configurations.RemoveAll(one => one.Index <= index);
-        var removed = (long)(index - _beforeFirst) - kept;
+        var removed = (long)(index - _beforeFirst);
+        for (var bytes = 0L; removed > 0 && kept > 0 && bytes < 8 << 20; kept--)
+        {
+            bytes += _entries[(int)--removed].Data.Length;
+        }
+
         if (removed > 0)
         {
             _beforeFirstTerm = _entries[(int)removed - 1].Term;

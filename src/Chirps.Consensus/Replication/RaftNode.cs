@@ -121,21 +121,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     public Task<Exception> Failure => _failure.Task;
 
     /// <summary>Proposes a command. Completes when the result is known, or can no longer be known by this replica.</summary>
-    public Task<Answer> ProposeAsync(ulong group, ReadOnlyMemory<byte> command) => AskAsync(group, (_, replica, answer) =>
-    {
-        if (command.Length > CommandBytesMax)
-        {
-            answer.TrySetResult(new Answer(AnswerKind.TooLarge));
-        }
-        else if (replica.Core.TryPropose(command, out var index))
-        {
-            replica.Proposals[index] = (replica.Core.Term, answer);
-        }
-        else
-        {
-            Decline(replica, answer);
-        }
-    });
+    public Task<Answer> ProposeAsync(ulong group, ReadOnlyMemory<byte> command) => AskAsync(group, (_, replica, answer) => Propose(replica, command, answer));
 
     /// <summary>Reads the state. The result is at least as recent as the call.</summary>
     /// <param name="group">The number of the group.</param>

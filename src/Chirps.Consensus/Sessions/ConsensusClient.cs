@@ -1,159 +1,164 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Chirps.Consensus.Replication;
+using Chirps.Consensus.State;
 using Chirps.Consensus.Voting;
 using Chirps.Consensus.Wire;
-using Chirps.Engine.Membership;
+using Chirps.Node.Raft;
 
 namespace Chirps.Consensus.Sessions;
 
-/// <summary>Sends requests to the voters: finds the leader, and repeats requests that get no answer. Every request can arrive more than once. Thread-safe.</summary>
-internal sealed class ConsensusClient(VoterNode node) : IDisposable
+/// <summary>Sends requests to the voters, and repeats those that get no answer. Every request can arrive more than once. Thread-safe.</summary>
+[SuppressMessage("Reliability", "CA1001", Justification = "Requests can outlive the host, and a semaphore without a wait handle has nothing to release.")]
+internal sealed class ConsensusClient(VoterNode node)
 {
-    private static readonly TimeSpan _askTime = TimeSpan.FromSeconds(1);
+    private const int MediumValueBytes = 4 * 1024;
+    private const int LargeValueBytes = 128 * 1024;
+
+    private static readonly TimeSpan _replyTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _largeWriteTime = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan _firstPause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan _longestPause = TimeSpan.FromMilliseconds(100);
 
-    private readonly Lock _gate = new();
-    private CancellationTokenSource _changed = new();
-    private MemberId _leader; // without the id of the disk, which replies do not contain
-    private long _term;
+    private readonly LeaderFinder _finder = new(node);
+
+    // Writes take turns by size, so that they fit into the queue of the transport, and small requests do not wait behind them.
+    private readonly SemaphoreSlim _calls = new(node.Quotas.Calls);
+    private readonly SemaphoreSlim _mediumWrites = new(16);
+    private readonly SemaphoreSlim _largeWrites = new(2);
     private int _next;
 
     public VoterNode Node => node;
 
-    /// <summary>The last known leader; the default value if unknown.</summary>
-    public MemberId Leader
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _leader;
-            }
-        }
-    }
+    public LeaderFinder Finder => _finder;
 
     /// <summary>Sends a request to the leader until it is answered.</summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellationToken">Stops waiting. The request may have been processed.</param>
-    /// <param name="patience">How long the leader can take to answer. If another voter becomes the leader, the request is sent to it without waiting for the answer.</param>
-    public async Task<Reply> AskLeaderAsync(VoterRequest request, CancellationToken cancellationToken, TimeSpan patience = default)
+    /// <exception cref="ConsensusLimitException">The request was refused.</exception>
+    public async Task<Reply> AskLeaderAsync(VoterRequest request, CancellationToken cancellationToken)
     {
-        for (var pause = _firstPause; ;)
-        {
-            var (target, change) = Target();
-            if (!target.IsDefault)
-            {
-                using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, change);
-                try
-                {
-                    var reply = await node.SendAsync(target, request, patience + _askTime, either.Token).ConfigureAwait(false);
-                    Take(target, reply);
-                    if (reply is not (NoReply or NotLeaderReply or DeclinedReply { Reason: AnswerKind.Busy or AnswerKind.Unknown }))
-                    {
-                        return reply;
-                    }
-                }
-                catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-                {
-                    continue; // another voter leads now
-                }
+        var (reply, _) = await SendToLeaderAsync(request, cancellationToken).ConfigureAwait(false);
+        return reply is LimitReply refused ? throw Refusal(refused.Limit, refused.Max) : reply;
+    }
 
-                if (Leader is { IsDefault: false } leader && leader != target)
-                {
-                    continue;
-                }
+    /// <summary>Sends a request to the leader until it is answered or refused.</summary>
+    /// <returns>The reply, and whether an earlier copy of the request may have been processed.</returns>
+    public async Task<(Reply Reply, bool WasRepeated)> SendToLeaderAsync(VoterRequest request, CancellationToken cancellationToken)
+    {
+        var (turns, time) = request switch
+        {
+            RenewRequest => (null, node.Options.LeaseTime),
+            AcquireRequest { Wait.Ticks: > 0 } waiting => (null, waiting.Wait),
+            ChangeRequest { Command: PutCommand { Value.Length: > LargeValueBytes } } => (_largeWrites, _largeWriteTime),
+            ChangeRequest { Command: PutCommand { Value.Length: > MediumValueBytes } } => (_mediumWrites, _replyTimeout),
+            _ => ((SemaphoreSlim?)_calls, TimeSpan.Zero),
+        };
+        await (turns?.WaitAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
+        try
+        {
+            return await RepeatAsync(request, time + _replyTimeout, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            turns?.Release();
+        }
+    }
+
+    /// <summary>Waits at a voter for a change: at this node if it follows a leader, otherwise at each voter in turn.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="isRetry">Whether the last voter did not answer, or was behind. This node is then not preferred.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public async Task<Reply> WatchAsync(WatchRequest request, bool isRetry, CancellationToken cancellationToken)
+    {
+        // Nothing changes without a leader, so all watches wait for the one search instead of polling.
+        var route = await _finder.GetAsync(cancellationToken).ConfigureAwait(false);
+        var voters = node.Voters;
+        var voter = route.Node;
+        if (!isRetry && node.Status is { Leader.Length: > 0 } && voters.Contains(node.Self))
+        {
+            voter = node.Self.Node;
+        }
+        else if (voters.Count > 0)
+        {
+            voter = voters[(int)((uint)Interlocked.Increment(ref _next) % (uint)voters.Count)].Node;
+        }
+
+        var reply = await node.SendAsync(voter, request, VoterRequest.LongestWait + _replyTimeout, cancellationToken).ConfigureAwait(false);
+        if (reply is NoReply && voter == route.Node)
+        {
+            _finder.Report(route, works: false);
+        }
+
+        return reply;
+    }
+
+    /// <summary>Takes one of this node's waits. Return it to <see cref="RequestQuotas.Waits"/>.</summary>
+    /// <exception cref="ConsensusLimitException">All are in use.</exception>
+    public void TakeWait()
+    {
+        if (!node.Quotas.Waits.TryTake())
+        {
+            throw Refusal(Limit.Waits, node.Quotas.Waits.Max);
+        }
+    }
+
+    /// <summary>Counts a refusal, and returns its exception.</summary>
+    public ConsensusLimitException Refusal(Limit limit, long max)
+    {
+        node.Metrics.Refused(limit);
+        return new ConsensusLimitException(limit, max);
+    }
+
+    /// <summary>Checks the name of a lease or the key of a value, and counts a refusal.</summary>
+    public void CheckName(string name, int lengthMax = ConsensusLimits.NameLengthMax, [CallerArgumentExpression(nameof(name))] string parameter = "")
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name, parameter);
+        if (ConsensusLimits.NameProblem(name, lengthMax) is not { } problem)
+        {
+            return;
+        }
+
+        node.Metrics.Refused(Limit.Size);
+        var message = $"The {parameter} {problem}.";
+        throw name.Length > lengthMax ? new ArgumentOutOfRangeException(parameter, name.Length, message) : new ArgumentException(message, parameter);
+    }
+
+    private async Task<(Reply Reply, bool WasRepeated)> RepeatAsync(VoterRequest request, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var wasRepeated = false;
+
+        // A renewal does not wait for a search that the timeout of another request has caused.
+        var route = request is RenewRequest && _finder.Last is { } last ? last : await _finder.GetAsync(cancellationToken).ConfigureAwait(false);
+        for (var pause = _firstPause; ; pause = pause * 2 < _longestPause ? pause * 2 : _longestPause)
+        {
+            var reply = await SendAsync(route, request, timeout, cancellationToken).ConfigureAwait(false);
+            var isUnknown = reply is DeclinedReply { Reason: AnswerKind.Unknown } or NoReply { Outcome: RaftOutcome.DeadlinePassed or RaftOutcome.Closed };
+            var works = !isUnknown && reply is not (NoReply or NotLeaderReply);
+            _finder.Report(route, works);
+            if (works && reply != DeclinedReply.Busy)
+            {
+                return (reply, wasRepeated);
             }
 
-            await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
-            pause = pause * 2 < _longestPause ? pause * 2 : _longestPause;
+            wasRepeated |= isUnknown;
+            await Task.Delay(pause, route.Replaced).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+            route = await _finder.GetAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Sends a request to a voter: to this node if it votes, otherwise to each voter in turn.</summary>
-    /// <returns>The reply; <see langword="null"/> if there was none.</returns>
-    public async Task<Reply?> AskAnyAsync(VoterRequest request, TimeSpan patience, CancellationToken cancellationToken)
+    private async Task<Reply> SendAsync(LeaderRoute route, VoterRequest request, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var voters = Voters();
-        if (voters.Length == 0)
+        cancellationToken.ThrowIfCancellationRequested();
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, route.Replaced);
+        try
         {
-            await Task.Delay(_longestPause, cancellationToken).ConfigureAwait(false);
-            return null;
+            return await node.SendAsync(route.Node, route.Forwards ? new ForwardRequest(request, timeout) : request, timeout, either.Token).ConfigureAwait(false);
         }
-
-        var voter = voters.Contains(node.Self.Node) ? node.Self.Node : voters[(int)((uint)Interlocked.Increment(ref _next) % (uint)voters.Length)];
-        var reply = await node.SendAsync(voter, request, patience + _askTime, cancellationToken).ConfigureAwait(false);
-        if (reply is not NoReply)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return reply;
-        }
-
-        await Task.Delay(_longestPause, cancellationToken).ConfigureAwait(false);
-        return null;
-    }
-
-    /// <summary>Updates the known leader from a reply.</summary>
-    public void Take(MemberId from, Reply reply)
-    {
-        if (reply is NotLeaderReply { Leader.IsDefault: false } other && other.Leader != from)
-        {
-            Follow(other.Leader, (long)other.Term);
-        }
-        else if (reply is NoReply or NotLeaderReply)
-        {
-            Forget(from);
-        }
-        else if (reply is not DeclinedReply)
-        {
-            Follow(from, 0);
-        }
-    }
-
-    public void Dispose() => _changed.Dispose();
-
-    private MemberId[] Voters()
-    {
-        node.Want();
-        return [.. node.Voters.Select(static voter => voter.Node)];
-    }
-
-    private (MemberId Target, CancellationToken Change) Target()
-    {
-        var voters = Voters();
-        lock (_gate)
-        {
-            // Without a known leader, use the one that the local replica knows.
-            var target = node.Status is { Leader.Length: > 0 } status && _leader.IsDefault ? Raft.VoterId.Parse(status.Leader).Node : _leader;
-            return (!target.IsDefault || voters.Length == 0 ? target : voters[(int)((uint)Interlocked.Increment(ref _next) % (uint)voters.Length)], _changed.Token);
-        }
-    }
-
-    /// <param name="leader">The leader.</param>
-    /// <param name="term">The term that it leads; 0 if its answer has just proved that it leads.</param>
-    private void Follow(MemberId leader, long term)
-    {
-        CancellationTokenSource? former = null;
-        lock (_gate)
-        {
-            if (term != 0 && term < _term)
-            {
-                return; // an outdated answer
-            }
-
-            _term = Math.Max(_term, term);
-            if (_leader != leader)
-            {
-                (_leader, former, _changed) = (leader, _changed, new CancellationTokenSource());
-            }
-        }
-
-        _ = former?.CancelAsync();
-    }
-
-    private void Forget(MemberId leader)
-    {
-        lock (_gate)
-        {
-            _leader = _leader == leader ? default : _leader;
+            return DeclinedReply.Unknown;
         }
     }
 }

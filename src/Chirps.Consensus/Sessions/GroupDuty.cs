@@ -5,54 +5,74 @@ using Chirps.Engine.Time;
 
 namespace Chirps.Consensus.Sessions;
 
-/// <summary>The additional work of the consensus replica: ends expired sessions while it leads, and answers requests that wait for a change. Used only on the loop of the replica.</summary>
-internal sealed class GroupDuty(SessionKeeper keeper) : IGroupDuty<ConsensusState>
+/// <summary>The additional work of the consensus replica: ends expired sessions while it leads, and answers requests that wait for a change. Its methods run on the loop of the replica.</summary>
+internal sealed class GroupDuty(SessionKeeper keeper, Admission admission) : IGroupDuty<ConsensusState>
 {
-    private readonly Dictionary<string, List<Func<ConsensusState, bool>>> _waiting = [];
+    private readonly Dictionary<StatePart, HashSet<Func<ConsensusState, bool>>> _conditions = [];
+    private volatile LeaderRoute _leader = new(default);
 
     public SessionKeeper Keeper => keeper;
 
-    /// <summary>Evaluates a condition about a name now, and after each change of the name, until it returns <see langword="true"/>.</summary>
-    public void Ask(ConsensusState state, string name, Func<ConsensusState, bool> question)
+    public Admission Admission => admission;
+
+    /// <summary>The leader that the replica follows, or is. Thread-safe.</summary>
+    public LeaderRoute Leader => _leader;
+
+    /// <summary>A recent usage of the state, for metrics. Thread-safe for each field.</summary>
+    public Usage Usage { get; private set; }
+
+    /// <summary>Evaluates a condition now, and after each change of a part of the state, until it returns <see langword="true"/>.</summary>
+    public void Add(ConsensusState state, StatePart part, Func<ConsensusState, bool> condition)
     {
-        if (question(state))
+        if (condition(state))
         {
             return;
         }
 
-        if (!_waiting.TryGetValue(name, out var questions))
+        if (!_conditions.TryGetValue(part, out var conditions))
         {
-            _waiting[name] = questions = [];
+            _conditions[part] = conditions = [];
         }
 
-        questions.Add(question);
+        conditions.Add(condition);
     }
 
-    /// <summary>Removes a condition whose request has timed out.</summary>
-    public void Forget(string name, Func<ConsensusState, bool> question)
+    /// <summary>Removes a condition whose request has ended.</summary>
+    public void Remove(StatePart part, Func<ConsensusState, bool> condition)
     {
-        if (_waiting.TryGetValue(name, out var questions) && questions.Remove(question) && questions.Count == 0)
+        if (_conditions.TryGetValue(part, out var conditions) && conditions.Remove(condition) && conditions.Count == 0)
         {
-            _waiting.Remove(name);
+            _conditions.Remove(part);
         }
     }
 
     public void Applied(ConsensusState state)
     {
-        var names = state.TakeTouched();
+        Usage = state.Usage;
+        var parts = state.TakeChanged();
         if (state.IsRestored)
         {
-            (state.IsRestored, names) = (false, [.. _waiting.Keys]);
+            (state.IsRestored, parts) = (false, [.. _conditions.Keys]);
         }
 
-        foreach (var name in names)
+        foreach (var part in parts)
         {
-            if (_waiting.TryGetValue(name, out var questions) && questions.RemoveAll(question => question(state)) > 0 && questions.Count == 0)
+            if (_conditions.TryGetValue(part, out var conditions) && conditions.RemoveWhere(condition => condition(state)) > 0 && conditions.Count == 0)
             {
-                _waiting.Remove(name);
+                _conditions.Remove(part);
             }
         }
     }
 
-    public MeshInstant Advance(MeshInstant now, RaftCore core, ConsensusState state) => keeper.Advance(now, core, state);
+    public MeshInstant Advance(MeshInstant now, RaftCore core, ConsensusState state)
+    {
+        if (_leader.Node != core.Leader.Node)
+        {
+            var former = _leader;
+            _leader = new LeaderRoute(core.Leader.Node);
+            former.Replace();
+        }
+
+        return keeper.Advance(now, core, state);
+    }
 }

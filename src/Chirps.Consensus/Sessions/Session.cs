@@ -5,14 +5,14 @@ namespace Chirps.Consensus.Sessions;
 
 /// <summary>The session in which this process holds leases. It is valid for the lease time, counted from when the last renewal that the leader answered was sent. Thread-safe.</summary>
 /// <param name="id">The id of the session in the replicated state.</param>
-/// <param name="time">The lease time.</param>
 /// <param name="clock">A monotonic clock that includes the time while the machine is suspended.</param>
 [SuppressMessage("Reliability", "CA1001", Justification = "Leases read the token after the session has ended, and a source without a timer has nothing to release.")]
-internal sealed class Session(Guid id, TimeSpan time, Func<MeshInstant> clock)
+internal sealed class Session(Guid id, Func<MeshInstant> clock)
 {
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _lost = new();
     private long _until;
+    private long _timeTicks;
     private long _attempts;
     private int _ended;
 
@@ -27,23 +27,28 @@ internal sealed class Session(Guid id, TimeSpan time, Func<MeshInstant> clock)
     /// <summary>When the session expires without another renewal. In the past until the first one.</summary>
     public MeshInstant Until => new(Volatile.Read(ref _until));
 
-    /// <summary>How long the session is valid at least.</summary>
-    public TimeSpan Left => Until - clock();
+    /// <summary>The lease time that the last renewal has granted.</summary>
+    public TimeSpan Time => new(Volatile.Read(ref _timeTicks));
 
-    /// <summary>Whether the session was confirmed and has expired.</summary>
-    public bool HasRunOut => Volatile.Read(ref _until) != 0 && !IsValid;
+    /// <summary>Returns how long the session is valid at least, but not beyond an instant.</summary>
+    public TimeSpan LeftUntil(MeshInstant end)
+    {
+        var left = MeshInstant.Min(Until, end) - clock();
+        return left > TimeSpan.Zero && Volatile.Read(ref _ended) == 0 ? left : TimeSpan.Zero;
+    }
 
     /// <summary>Returns the number of the next attempt to acquire a lease.</summary>
     public long NextAttempt() => Interlocked.Increment(ref _attempts);
 
     /// <summary>Extends the session after the leader has answered a renewal.</summary>
-    public void Confirm(MeshInstant sentAt)
+    public void Confirm(MeshInstant sentAt, TimeSpan time)
     {
         lock (_gate)
         {
             // An expired session stays expired: its leases were already reported as lost.
             if (_until == 0 || IsValid)
             {
+                Volatile.Write(ref _timeTicks, time.Ticks);
                 Volatile.Write(ref _until, Math.Max(_until, (sentAt + time).Nanoseconds));
             }
         }

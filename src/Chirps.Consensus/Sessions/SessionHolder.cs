@@ -1,163 +1,144 @@
-using Chirps.Consensus.Replication;
-using Chirps.Consensus.State;
-using Chirps.Consensus.Wire;
-using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
 
 namespace Chirps.Consensus.Sessions;
 
-/// <summary>Keeps the session of this process alive while it holds leases or waits for them. Otherwise, it sends nothing.</summary>
-internal sealed class SessionHolder : IAsyncDisposable
+/// <summary>Keeps the sessions of this process alive while it holds leases or waits for them. Otherwise, it sends nothing. Thread-safe.</summary>
+internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? clock = null) : IAsyncDisposable
 {
-    /// <summary>Several renewals are sent per lease time, so that losing some of them does no harm.</summary>
-    private const int RenewalsPerLeaseTime = 6;
-
     private static readonly TimeSpan _idleTime = TimeSpan.FromSeconds(10);
 
-    private readonly ConsensusClient _client;
-    private readonly TimeSpan _time;
-    private readonly Func<MeshInstant> _clock;
-    private readonly SemaphoreSlim _opening = new(1);
+    private readonly Func<MeshInstant> _clock = clock ?? SteadyClock.Now;
     private readonly AutoResetEvent _wake = new(initialState: false);
+    private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
-    private readonly Dictionary<long, (Lease Lease, CancellationTokenRegistration Watch)> _leases = []; // by fence
+    private readonly Dictionary<SessionKind, Entry> _sessions = [];
     private Thread? _thread; // not the thread pool: if that is busy, an expired lease would be noticed too late
-    private volatile Session? _session;
-    private volatile bool _isStopping;
-    private int _uses;
-    private MeshInstant _usedAt;
-    private int _unanswered;
+    private Task? _stop;
+    private volatile bool _isStopped;
 
-    public SessionHolder(ConsensusClient client, Func<MeshInstant>? clock = null)
-        => (_client, _time, _clock) = (client, client.Node.Options.LeaseTime, clock ?? SteadyClock.Now);
+    /// <summary>Canceled when the node stops. No lease is granted afterwards.</summary>
+    public CancellationToken Stopping => _stopping.Token;
 
-    /// <summary>Returns the current session, or opens a new one if it has ended. Call <see cref="Use"/> to keep it open.</summary>
-    public async Task<Session> OpenAsync(CancellationToken cancellationToken)
+    /// <summary>Keeps the session of a kind open until the result is disposed.</summary>
+    /// <exception cref="ConsensusLimitException">The node has too many kinds of sessions.</exception>
+    /// <exception cref="ObjectDisposedException">The node stops.</exception>
+    public SessionUse Use(SessionKind kind)
     {
-        if (_session is { IsValid: true } present)
-        {
-            return present;
-        }
-
-        await _opening.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            while (true)
-            {
-                ObjectDisposedException.ThrowIf(_isStopping, this);
-                if (_session is { IsValid: true } other)
-                {
-                    return other;
-                }
-
-                _session?.End(); // its leases must be lost before another process can acquire them
-                var session = new Session(Guid.NewGuid(), _time, _clock);
-                var open = new OpenCommand(session.Id, _client.Node.ReplaceSession(session.Id), _client.Node.Self.Node.ToString());
-                await _client.AskLeaderAsync(new ChangeRequest(open), cancellationToken).ConfigureAwait(false);
-                var sentAt = _clock();
-                Take(session, sentAt, await _client.AskLeaderAsync(new RenewRequest(session.Id), cancellationToken).ConfigureAwait(false));
-                _session = session;
-                if (_thread is null)
-                {
-                    _thread = new Thread(Run) { IsBackground = true, Name = "leases", Priority = ThreadPriority.AboveNormal };
-                    _thread.Start();
-                }
-
-                _wake.Set();
-            }
-        }
-        finally
-        {
-            _opening.Release();
-        }
-    }
-
-    /// <summary>Keeps the session open until the result is disposed.</summary>
-    public IDisposable Use()
-    {
-        Interlocked.Increment(ref _uses);
-        return new InUse(this);
-    }
-
-    /// <summary>Records a lease that was granted to this process.</summary>
-    public void Add(Lease lease, Session session)
-    {
-        var watch = session.Lost.UnsafeRegister(static holder => ((SessionHolder)holder!).CountLost(), this);
         lock (_gate)
         {
-            _leases[lease.Fence] = (lease, watch);
-        }
+            ObjectDisposedException.ThrowIf(_stop is not null, this);
+            if (!_sessions.TryGetValue(kind, out var entry))
+            {
+                if (!client.Node.Quotas.LeaseTimes.TryTake())
+                {
+                    throw client.Refusal(Limit.LeaseTimes, client.Node.Quotas.LeaseTimes.Max);
+                }
 
-        _client.Node.Metrics.Granted();
+                _sessions[kind] = entry = new Entry(new SessionRenewer(client, kind, _clock, Wake));
+                Wake();
+            }
+
+            if (_thread is null)
+            {
+                _thread = new Thread(Run) { IsBackground = true, Name = "leases", Priority = ThreadPriority.AboveNormal };
+                _thread.UnsafeStart();
+            }
+
+            entry.Uses++;
+            return new SessionUse(entry.Renewer, () => EndUse(entry));
+        }
+    }
+
+    /// <summary>Records a lease that was granted to this process. It keeps its session open.</summary>
+    /// <returns><see langword="false"/> if the node stops. The lease must then not be used.</returns>
+    public bool TryAdd(SessionRenewer renewer, Lease lease, Session session)
+    {
+        lock (_gate)
+        {
+            if (_stop is null)
+            {
+                renewer.Add(lease, session);
+            }
+
+            return _stop is null;
+        }
     }
 
     /// <summary>Removes a lease that was released.</summary>
-    public void Remove(Lease lease)
+    public void Remove(SessionRenewer renewer, Lease lease)
     {
         lock (_gate)
         {
-            if (_leases.Remove(lease.Fence, out var held))
+            renewer.Remove(lease);
+            if (_sessions.TryGetValue(renewer.Kind, out var entry))
             {
-                held.Watch.Unregister();
+                entry.UsedAt = _clock();
             }
         }
-
-        _client.Node.Metrics.Released();
     }
 
-    /// <summary>Ends the session, which releases all leases immediately, so that other processes need not wait until they expire.</summary>
-    public async ValueTask DisposeAsync()
+    /// <summary>Tells the users of all leases to stop, waits until they have confirmed or their promised time is over, and ends the sessions.</summary>
+    /// <param name="cancellationToken">Stops waiting for the users. A session with a lease that is still in use then expires at the voters.</param>
+    public Task StopAsync(CancellationToken cancellationToken)
     {
-        if (_isStopping)
+        lock (_gate)
         {
-            return;
+            SessionRenewer[] renewers = [.. _sessions.Values.Select(static entry => entry.Renewer)];
+            return _stop ??= Task.Run(() => StopAsync(renewers, cancellationToken), CancellationToken.None);
+        }
+    }
+
+    /// <summary>Stops without waiting for the users of leases.</summary>
+    public ValueTask DisposeAsync() => new(StopAsync(new CancellationToken(canceled: true)));
+
+    private async Task StopAsync(SessionRenewer[] renewers, CancellationToken cancellationToken)
+    {
+        Lease[] leases;
+        lock (_gate)
+        {
+            leases = [.. renewers.SelectMany(static renewer => renewer.Leases)];
         }
 
-        _isStopping = true;
-        _wake.Set();
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        Array.ForEach(leases, static lease => lease.Abandon());
+        await Task.WhenAll(leases.Select(static lease => lease.Disposed)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _isStopped = true;
+        Wake();
         _thread?.Join();
-        if (_session is { } session)
+        await Task.WhenAll(renewers.Select(static renewer => renewer.CloseAsync())).ConfigureAwait(false);
+    }
+
+    private void Wake() => _wake.Set();
+
+    private void EndUse(Entry entry)
+    {
+        lock (_gate)
         {
-            session.End();
-            using var patience = new CancellationTokenSource(_time);
-            try
-            {
-                await _client.AskLeaderAsync(new ChangeRequest(new EndCommand(session.Id)), patience.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException)
-            {
-                // There is no leader. The next one ends the session when it expires.
-            }
+            entry.Uses--;
+            entry.UsedAt = _clock();
         }
     }
 
     private void Run()
     {
-        var next = _clock();
-        while (!_isStopping)
+        while (!_isStopped)
         {
-            if (_session is not { } session)
+            var now = _clock();
+            var (active, idle) = TakeIdle(now);
+            Array.ForEach(idle, static renewer => _ = renewer.CloseAsync());
+            if (active.Length == 0)
             {
                 _wake.WaitOne();
-                next = _clock();
                 continue;
             }
 
-            var now = _clock();
-            if (session.HasRunOut || (Volatile.Read(ref _uses) == 0 && now - _usedAt > _idleTime))
+            var next = now + _idleTime;
+            foreach (var renewer in active)
             {
-                session.End();
-                _session = null;
-                continue;
+                next = MeshInstant.Min(next, renewer.Advance(now));
             }
 
-            if (now >= next)
-            {
-                next = now + (_time / RenewalsPerLeaseTime);
-                Renew(session, now);
-            }
-
-            var wait = MeshInstant.Min(next, session.Until) - _clock();
+            var wait = next - _clock();
             if (wait > TimeSpan.Zero)
             {
                 _wake.WaitOne(wait + TimeSpan.FromMilliseconds(1));
@@ -165,77 +146,36 @@ internal sealed class SessionHolder : IAsyncDisposable
         }
     }
 
-    /// <summary>Renews the session at the leader, or at every voter if the last renewal was not answered.</summary>
-    private void Renew(Session session, MeshInstant now)
+    /// <summary>Removes the sessions that have not been used for a while.</summary>
+    private (SessionRenewer[] Active, SessionRenewer[] Idle) TakeIdle(MeshInstant now)
     {
-        var leader = _client.Leader;
-        var isAnswered = Interlocked.Exchange(ref _unanswered, 1) == 0;
-        foreach (var voter in isAnswered && !leader.IsDefault ? [leader] : _client.Node.Voters.Select(static voter => voter.Node))
+        lock (_gate)
         {
-            _ = RenewAsync(session, voter, now);
-        }
-    }
-
-    private async Task RenewAsync(Session session, MemberId voter, MeshInstant sentAt)
-    {
-        var reply = await _client.Node.SendAsync(voter, new RenewRequest(session.Id), _time).ConfigureAwait(false);
-        if (reply is not NoReply)
-        {
-            _client.Take(voter, reply);
-        }
-
-        if (reply is RenewReply or DeclinedReply { Reason: AnswerKind.Refused })
-        {
-            Volatile.Write(ref _unanswered, 0);
-            Take(session, sentAt, reply);
-        }
-    }
-
-    private void Take(Session session, MeshInstant sentAt, Reply reply)
-    {
-        if (reply is not RenewReply { IsOpen: true } renewed)
-        {
-            session.End();
-            return;
-        }
-
-        session.Confirm(sentAt);
-        foreach (var fence in renewed.RevokedFences)
-        {
-            (Lease? Lease, CancellationTokenRegistration) revoked;
-            lock (_gate)
+            var idle = _sessions.Where(pair => pair.Value is { Uses: 0, Renewer.HasLeases: false } && now - pair.Value.UsedAt > _idleTime).ToArray();
+            foreach (var (kind, _) in idle)
             {
-                revoked = _leases.GetValueOrDefault(fence);
+                _sessions.Remove(kind);
+                client.Node.Quotas.LeaseTimes.Return();
             }
 
-            if (revoked.Lease is { IsHeld: true } lease)
-            {
-                CountLost();
-                _ = lease.DisposeAsync().AsTask();
-            }
+            return ([.. _sessions.Values.Select(static entry => entry.Renewer)], [.. idle.Select(static pair => pair.Value.Renewer)]);
         }
     }
 
-    private void CountLost()
+    private sealed class Entry(SessionRenewer renewer)
     {
-        // When the process stops, it ends its session, which releases all leases.
-        if (!_isStopping)
-        {
-            _client.Node.Metrics.Lost();
-        }
-    }
+        public SessionRenewer Renewer => renewer;
 
-    private sealed class InUse(SessionHolder owner) : IDisposable
-    {
-        private int _isOver;
+        public int Uses { get; set; }
 
-        public void Dispose()
-        {
-            if (Interlocked.Exchange(ref _isOver, 1) == 0)
-            {
-                owner._usedAt = owner._clock();
-                Interlocked.Decrement(ref owner._uses);
-            }
-        }
+        public MeshInstant UsedAt { get; set; }
     }
+}
+
+/// <summary>Keeps a session open until it is disposed, which must happen once.</summary>
+internal sealed class SessionUse(SessionRenewer renewer, Action end) : IDisposable
+{
+    public SessionRenewer Renewer => renewer;
+
+    public void Dispose() => end();
 }

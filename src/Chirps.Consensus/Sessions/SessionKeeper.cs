@@ -6,23 +6,23 @@ namespace Chirps.Consensus.Sessions;
 
 /// <summary>The leader's side of sessions: ends a session when its process has been silent for so long that it knows that its leases have expired.</summary>
 /// <remarks>
-/// A process relies on its session for the lease time, counted from when it sent a renewal that the leader has answered. The leader answers only after a majority has confirmed that it leads, and it
+/// A process relies on its session for the lease time in its id, counted from when it sent a renewal that the leader has answered. The leader answers only after a majority has confirmed that it leads, and it
 /// ends a session only when slightly more than the lease time has passed since the last renewal. A new leader counts from the last instant at which an earlier one may have been confirmed. So two
 /// processes never hold the same lease, provided that the speed of their clocks differs by at most 2 %. The time of day does not matter. Used only on the loop of the replica.
 /// </remarks>
-internal sealed class SessionKeeper
+/// <param name="defaultTime">The lease time of sessions whose id contains none.</param>
+internal sealed class SessionKeeper(TimeSpan defaultTime)
 {
-    private readonly TimeSpan _patience;
+    /// <summary>The longest time between two checks of all sessions.</summary>
+    private static readonly TimeSpan _longestInterval = TimeSpan.FromMilliseconds(525);
+
     private readonly Dictionary<Guid, MeshInstant> _heard = [];
     private readonly HashSet<Guid> _ending = [];
     private ulong _term;
     private int _sessions;
-    private MeshInstant _lookedAt;
-    private MeshInstant _lookAt;
+    private MeshInstant _checkedAt;
+    private MeshInstant _checkAt;
     private MeshInstant _excusedUntil;
-
-    /// <param name="leaseTime">How long a process relies on an answered renewal.</param>
-    public SessionKeeper(TimeSpan leaseTime) => _patience = PatienceFor(leaseTime);
 
     /// <summary>Returns how long the leader waits for a silent process: the lease time, plus 2 % for the clock of the process and 2 % for the clocks of two leaders.</summary>
     public static TimeSpan PatienceFor(TimeSpan leaseTime) => (leaseTime * 1.04) + TimeSpan.FromMilliseconds(20);
@@ -57,17 +57,18 @@ internal sealed class SessionKeeper
 
         core.IsQuiet = state.Sessions.Count == 0;
 
-        if (now < _lookAt && state.Sessions.Count == _sessions)
+        if (now < _checkAt && state.Sessions.Count == _sessions)
         {
-            return _lookAt;
+            return _checkAt;
         }
 
         // After a pause of this process, renewals that arrived in the meantime are still in its queue. Process them before any session ends.
-        _excusedUntil = now - _lookedAt > _patience / 2 ? now + (_patience / 4) : _excusedUntil;
-        (_lookedAt, _sessions, _lookAt) = (now, state.Sessions.Count, now + (_patience / 4));
+        var interval = state.Sessions.Select(session => TimeoutOf(session) / 4).Append(_longestInterval).Min();
+        _excusedUntil = now - _checkedAt > interval * 2 ? now + interval : _excusedUntil;
+        (_checkedAt, _sessions, _checkAt) = (now, state.Sessions.Count, now + interval);
         foreach (var session in state.Sessions)
         {
-            Look(now, core, session);
+            Check(now, core, session);
         }
 
         if (_heard.Count > _sessions)
@@ -75,12 +76,14 @@ internal sealed class SessionKeeper
             Forget(state);
         }
 
-        return _sessions == 0 ? MeshInstant.Never : _lookAt;
+        return _sessions == 0 ? MeshInstant.Never : _checkAt;
     }
+
+    private TimeSpan TimeoutOf(Guid session) => PatienceFor(SessionId.LeaseTimeOf(session) ?? defaultTime);
 
     private void Begin(MeshInstant now, RaftCore core, ConsensusState state)
     {
-        (_term, _lookedAt, _lookAt, _excusedUntil) = (core.Term, now, now, default);
+        (_term, _checkedAt, _checkAt, _excusedUntil) = (core.Term, now, now, default);
         _ending.Clear();
         _heard.Clear();
         foreach (var session in state.Sessions)
@@ -89,7 +92,7 @@ internal sealed class SessionKeeper
         }
     }
 
-    private void Look(MeshInstant now, RaftCore core, Guid session)
+    private void Check(MeshInstant now, RaftCore core, Guid session)
     {
         if (_ending.Contains(session))
         {
@@ -98,10 +101,10 @@ internal sealed class SessionKeeper
 
         // A session that was just opened gets the full time from now on.
         _heard.TryAdd(session, now);
-        var end = MeshInstant.Max(_heard[session] + _patience, _excusedUntil);
+        var end = MeshInstant.Max(_heard[session] + TimeoutOf(session), _excusedUntil);
         if (now < end)
         {
-            _lookAt = MeshInstant.Min(_lookAt, end);
+            _checkAt = MeshInstant.Min(_checkAt, end);
         }
         else if (core.TryPropose(new EndCommand(session).Encode(), out _))
         {

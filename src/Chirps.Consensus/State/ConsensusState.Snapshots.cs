@@ -1,6 +1,6 @@
 namespace Chirps.Consensus.State;
 
-/// <content>Reads, writes and copies snapshots of the state.</content>
+/// <content>Reads, writes and copies snapshots of the state. Voters of all versions send them to each other, so the format must not change.</content>
 internal sealed partial class ConsensusState
 {
     private const uint Magic = 0x31534343;
@@ -8,15 +8,19 @@ internal sealed partial class ConsensusState
 
     public ConsensusState Copy()
     {
-        var copy = new ConsensusState { _floor = _floor, _commands = _commands, Bytes = Bytes };
-        foreach (var (id, holder) in _holders)
+        var copy = new ConsensusState { _floor = _floor, _commands = _commands, _valueBytes = _valueBytes, _recentWrites = new RecentWrites(Revision) };
+        foreach (var (id, open) in _sessions)
         {
-            copy._holders[id] = Copy(holder);
+            var session = copy._sessions[id] = new OpenSession(open.Node);
+            foreach (var (first, last) in open.Finished.Ranges)
+            {
+                session.Finished.Add(first, last);
+            }
         }
 
-        foreach (var (name, line) in _lines)
+        foreach (var queue in _queues.Values)
         {
-            copy._lines[name] = new Line { Fence = line.Fence, IsRevoked = line.IsRevoked, Places = [.. line.Places] };
+            copy.Restore(queue.Name, queue.Fence, IsRevoked(queue), queue.Places);
         }
 
         foreach (var (key, item) in _values)
@@ -31,35 +35,35 @@ internal sealed partial class ConsensusState
     {
         var writer = new FieldWriter();
         writer.Int32(unchecked((int)Magic));
-        writer.UInt64((ulong)_floor);
-        writer.UInt64((ulong)_commands);
-        writer.Int32(_holders.Count);
-        writer.Int32(_lines.Count);
+        writer.Int64(_floor);
+        writer.Int64(_commands);
+        writer.Int32(_sessions.Count);
+        writer.Int32(_queues.Count);
         writer.Int32(_values.Count);
-        foreach (var (id, holder) in _holders)
+        foreach (var (id, open) in _sessions)
         {
             writer.Guid(id);
-            writer.Text(holder.Node);
-            writer.Int32(holder.Over.Ranges.Count);
-            foreach (var (first, last) in holder.Over.Ranges)
+            writer.Text(open.Node);
+            writer.Int32(open.Finished.Ranges.Count);
+            foreach (var (first, last) in open.Finished.Ranges)
             {
-                writer.UInt64((ulong)first);
-                writer.UInt64((ulong)last);
+                writer.Int64(first);
+                writer.Int64(last);
             }
 
             Pass(PartBytes);
         }
 
-        foreach (var (name, line) in _lines)
+        foreach (var (name, queue) in _queues)
         {
             writer.Text(name);
-            writer.UInt64((ulong)line.Fence);
-            writer.Byte(line.IsRevoked ? (byte)1 : (byte)0);
-            writer.Int32(line.Places.Count);
-            foreach (var (session, ticket) in line.Places)
+            writer.Int64(queue.Fence);
+            writer.Byte(IsRevoked(queue) ? (byte)1 : (byte)0);
+            writer.Int32(queue.Places.Count);
+            foreach (var (session, attempt) in queue.Places)
             {
                 writer.Guid(session);
-                writer.UInt64((ulong)ticket);
+                writer.Int64(attempt);
             }
 
             Pass(PartBytes);
@@ -68,12 +72,12 @@ internal sealed partial class ConsensusState
         foreach (var (key, item) in _values)
         {
             writer.Text(key);
-            writer.UInt64((ulong)item.Version);
+            writer.Int64(item.Version);
             writer.Int32(item.Writes.Length);
             foreach (var (id, version) in item.Writes)
             {
                 writer.Guid(id);
-                writer.UInt64((ulong)version);
+                writer.Int64(version);
             }
 
             writer.Bytes(item.Value.Span);
@@ -96,64 +100,61 @@ internal sealed partial class ConsensusState
     {
         var reader = new FieldReader(bytes);
         var magic = reader.UInt32();
-        var state = new ConsensusState { IsRestored = true, _floor = (long)reader.UInt64(), _commands = (long)reader.UInt64() };
-        var (holders, lines, values) = (reader.Int32(), reader.Int32(), reader.Int32());
-        for (; holders > 0 && reader.IsIntact; holders--)
+        var state = new ConsensusState { IsRestored = true, _floor = reader.Int64(), _commands = reader.Int64() };
+        state._recentWrites = new RecentWrites(state.Revision);
+        var (sessions, queues, values) = (reader.Int32(), reader.Int32(), reader.Int32());
+        for (; sessions > 0 && reader.IsIntact; sessions--)
         {
-            var (id, holder) = (reader.Guid(), new Holder(reader.Text()));
+            var (id, open) = (reader.Guid(), new OpenSession(reader.Text()));
             for (var count = reader.Int32(); count > 0 && reader.IsIntact; count--)
             {
-                holder.Over.Add((long)reader.UInt64(), (long)reader.UInt64());
+                open.Finished.Add(reader.Int64(), reader.Int64());
             }
 
-            state._holders[id] = holder;
+            state._sessions[id] = open;
         }
 
-        for (; lines > 0 && reader.IsIntact; lines--)
+        for (; queues > 0 && reader.IsIntact; queues--)
         {
-            var (name, line) = (reader.Text(), new Line { Fence = (long)reader.UInt64(), IsRevoked = reader.Byte() == 1 });
+            var (name, fence, isRevoked, places) = (reader.Text(), reader.Int64(), reader.Byte() == 1, new List<(Guid Session, long Attempt)>());
             for (var count = reader.Int32(); count > 0 && reader.IsIntact; count--)
             {
-                var place = (Session: reader.Guid(), Ticket: (long)reader.UInt64());
-                if (!state._holders.TryGetValue(place.Session, out var holder))
-                {
-                    return null;
-                }
-
-                line.Places.Add(place);
-                holder.Names.Add(name);
+                places.Add((reader.Guid(), reader.Int64()));
             }
 
-            if (line.Places.Count == 0)
+            if (places.Count == 0 || state._queues.ContainsKey(name) || !places.TrueForAll(place => state.Has(place.Session)))
             {
                 return null;
             }
 
-            state._lines[name] = line;
+            state.Restore(name, fence, isRevoked, places);
         }
 
         for (; values > 0 && reader.IsIntact; values--)
         {
-            var (key, version, writes) = (reader.Text(), (long)reader.UInt64(), new List<(Guid, long)>());
+            var (key, version, writes) = (reader.Text(), reader.Int64(), new List<(Guid, long)>());
             for (var count = reader.Int32(); count > 0 && reader.IsIntact; count--)
             {
-                writes.Add((reader.Guid(), (long)reader.UInt64()));
+                writes.Add((reader.Guid(), reader.Int64()));
             }
 
             state.Set(key, new Item(version, [.. writes], reader.Bytes().ToArray()));
         }
 
-        return reader.IsComplete && magic == Magic && holders == 0 && lines == 0 && values == 0 ? state : null;
+        return reader.IsComplete && magic == Magic && sessions == 0 && queues == 0 && values == 0 ? state : null;
     }
 
-    private static Holder Copy(Holder holder)
+    private void Restore(string name, long fence, bool isRevoked, IEnumerable<(Guid Session, long Attempt)> places)
     {
-        var copy = new Holder(holder.Node) { Names = [.. holder.Names] };
-        foreach (var (first, last) in holder.Over.Ranges)
+        var queue = AddQueue(name, fence);
+        foreach (var (session, attempt) in places)
         {
-            copy.Over.Add(first, last);
+            Enqueue(queue, session, attempt);
         }
 
-        return copy;
+        if (isRevoked)
+        {
+            MarkRevoked(queue);
+        }
     }
 }

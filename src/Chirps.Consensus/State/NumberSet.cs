@@ -40,15 +40,16 @@ internal sealed class NumberSet
         }
     }
 
-    /// <summary>Returns the index of the last range that starts at or before a number; -1 if there is none. Searches from the end, where new numbers are.</summary>
+    /// <summary>Returns the index of the last range that starts at or before a number; -1 if there is none.</summary>
     private int IndexOf(long number)
     {
-        var index = _ranges.Count - 1;
-        while (index >= 0 && _ranges[index].First > number)
+        var (low, high) = (0, _ranges.Count);
+        while (low < high)
         {
-            index--;
+            var middle = (low + high) / 2;
+            (low, high) = _ranges[middle].First > number ? (low, middle) : (middle + 1, high);
         }
 
-        return index;
+        return low - 1;
     }
 }

@@ -8,57 +8,67 @@ namespace Chirps.Consensus.Values;
 /// <summary>Implements <see cref="IAgreedValues"/> with the voters.</summary>
 internal sealed class ValueService(ConsensusClient client) : IAgreedValues
 {
-    private const int ValueBytesMax = 1 << 20;
-
-    private static readonly TimeSpan _longPoll = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan _staleness = TimeSpan.FromMilliseconds(50);
+    private readonly SharedWatches<ValueReply> _watches = new(client, static key => new ReadRequest(key), static (key, known) => new WatchValueRequest(key, known), static reply => reply.Version);
 
     public async Task<AgreedValue> ReadAsync(string key, CancellationToken cancellationToken = default)
     {
-        ArgumentException.ThrowIfNullOrEmpty(key);
+        client.CheckName(key, ConsensusLimits.StoredKeyLengthMax);
         var reply = (ValueReply)await client.AskLeaderAsync(new ReadRequest(key), cancellationToken).ConfigureAwait(false);
         return new AgreedValue(reply.Value, reply.Version);
     }
 
     public async Task<AgreedWrite> WriteAsync(string key, ReadOnlyMemory<byte> value, long? expected = null, CancellationToken cancellationToken = default)
     {
-        ArgumentException.ThrowIfNullOrEmpty(key);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, ValueBytesMax, nameof(value));
+        client.CheckName(key, value.IsEmpty ? ConsensusLimits.StoredKeyLengthMax : ConsensusLimits.NameLengthMax);
+        if (value.Length > ConsensusLimits.ValueBytesMax)
+        {
+            client.Node.Metrics.Refused(Limit.Size);
+            throw new ArgumentOutOfRangeException(nameof(value), value.Length, $"The value must have at most {ConsensusLimits.ValueBytesMax} bytes.");
+        }
 
         // Always write with a version. Otherwise, a late repetition of the command would undo later writes by others.
-        for (var version = expected ?? (await ReadAsync(key, cancellationToken).ConfigureAwait(false)).Version; ;)
+        for (var version = expected ?? await ReadVersionAsync(key, cancellationToken).ConfigureAwait(false); ;)
         {
-            var command = new PutCommand(Guid.NewGuid(), key, version, value);
-            var reply = (WriteReply)await client.AskLeaderAsync(new ChangeRequest(command), cancellationToken).ConfigureAwait(false);
-
-            // A deleted value has no list of writes, so the repetition of a successful deletion reports another version. Version 0 means that it was deleted.
-            var isWritten = reply.Code == StateCode.Done || (value.IsEmpty && reply.Version == 0);
-            if (isWritten || expected is not null)
+            var (reply, wasRepeated) = await client.SendToLeaderAsync(new ChangeRequest(new PutCommand(Guid.NewGuid(), key, version, value)), cancellationToken).ConfigureAwait(false);
+            var write = ResultOf(key, reply, wasRepeated);
+            if (write.IsWritten || expected is not null)
             {
-                return new AgreedWrite(isWritten, reply.Version);
+                return write;
             }
 
-            version = reply.Version;
+            version = write.Version;
         }
     }
 
     public async IAsyncEnumerable<AgreedValue> WatchAsync(string key, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        ArgumentException.ThrowIfNullOrEmpty(key);
-        for (var known = WatchRequest.NothingKnown; ;)
+        client.CheckName(key, ConsensusLimits.StoredKeyLengthMax);
+        await foreach (var reply in _watches.WatchAsync(key, cancellationToken).ConfigureAwait(false))
         {
-            if (await client.AskAnyAsync(new WatchValueRequest(key, known), _longPoll, cancellationToken).ConfigureAwait(false) is ValueReply reply)
-            {
-                // The voters are asked in turn, and one may be behind.
-                if (reply.Version < known)
-                {
-                    await Task.Delay(_staleness, cancellationToken).ConfigureAwait(false);
-                    continue;
-                }
-
-                known = reply.Version;
-                yield return new AgreedValue(reply.Value, known);
-            }
+            yield return new AgreedValue(reply.Value, reply.Version);
         }
     }
+
+    /// <summary>Interprets the reply to the last copy of a write.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="reply">The reply.</param>
+    /// <param name="wasRepeated">Whether an earlier copy may have been applied.</param>
+    internal AgreedWrite ResultOf(string key, Reply reply, bool wasRepeated)
+    {
+        switch (reply)
+        {
+            case WriteReply { Code: StateCode.Done or StateCode.NeverWritten } certain:
+                return new AgreedWrite(certain.Code == StateCode.Done, certain.Version);
+            case WriteReply { Code: StateCode.OtherVersion } other when !wasRepeated:
+                return new AgreedWrite(false, other.Version);
+            case LimitReply refused when !wasRepeated:
+                throw client.Refusal(refused.Limit, refused.Max);
+            default:
+                client.Node.Metrics.WriteUnknown();
+                throw new WriteOutcomeUnknownException(key);
+        }
+    }
+
+    private async Task<long> ReadVersionAsync(string key, CancellationToken cancellationToken)
+        => ((ValueReply)await client.AskLeaderAsync(new ReadRequest(key), cancellationToken).ConfigureAwait(false)).Version;
 }

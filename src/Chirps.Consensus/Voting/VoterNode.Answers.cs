@@ -1,70 +1,24 @@
 using Chirps.Consensus.Replication;
+using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
 using Chirps.Consensus.Wire;
-using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
-using Chirps.Node.Raft;
 
 namespace Chirps.Consensus.Voting;
 
-/// <content>Answers the requests of other nodes and of this one.</content>
+/// <content>Answers the requests for leases and values with the local replica.</content>
 internal sealed partial class VoterNode
 {
-    private static readonly TimeSpan _longPoll = TimeSpan.FromSeconds(10);
+    /// <summary>The number of revoked leases in the reply to a renewal. The others follow when these are released.</summary>
+    private const int RevokedMax = 1000;
 
-    private readonly TaskCompletionSource _allAnswered = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private int _unanswered = 1; // requests in progress, plus one until the node shuts down
+    /// <summary>How long a replica that knows no leader lets a request wait. Other voters may know more.</summary>
+    private static readonly TimeSpan _waitWithoutLeader = TimeSpan.FromSeconds(1);
+
+    private readonly Quota _listing = new(LeaseListings.CountMax);
     private Answer _successor = new(AnswerKind.NotLeader);
 
-    /// <summary>Sends a request to a node, which can be this one, and waits for the reply.</summary>
-    /// <returns>The reply; a <see cref="NoReply"/> if there was none.</returns>
-    public async Task<Reply> SendAsync(MemberId node, VoterRequest request, TimeSpan timeout, CancellationToken cancellationToken = default)
-    {
-        var answer = await _requests.RequestAsync(node, request.Encode(), timeout, cancellationToken: cancellationToken).ConfigureAwait(false);
-        return answer.Outcome == RaftOutcome.Answered ? request.DecodeReply(answer.Message) : new NoReply(answer.Outcome);
-    }
-
-    /// <summary>Answers the requests that have arrived. Runs on the transport's thread, so it must not block.</summary>
-    private void Serve(IRaftGroup requests)
-    {
-        while (requests.TryReceive(out var delivery))
-        {
-            if (delivery.WantsAnswer && !delivery.Message.IsEmpty)
-            {
-                Interlocked.Increment(ref _unanswered);
-                _ = AnswerAsync(requests, delivery);
-            }
-        }
-    }
-
-    private async Task AnswerAsync(IRaftGroup requests, RaftDelivery delivery)
-    {
-        try
-        {
-            var reply = await AnswerAsync(VoterRequest.Decode(delivery.Message)).ConfigureAwait(false);
-            requests.Answer(delivery, reply.Encode());
-        }
-        catch (OperationCanceledException)
-        {
-            // The node is stopping.
-        }
-        catch (Exception exception)
-        {
-            LogFailed(exception);
-        }
-        finally
-        {
-            Answered();
-        }
-    }
-
-    private void Answered()
-    {
-        if (Interlocked.Decrement(ref _unanswered) == 0)
-        {
-            _allAnswered.TrySetResult();
-        }
-    }
+    private LeaseListings Listings => LazyInitializer.EnsureInitialized(ref field, () => new LeaseListings(Math.Min(256 * 1024, MessageBytes / 2), _time));
 
     private async Task<Reply> AnswerAsync(VoterRequest? request)
     {
@@ -78,18 +32,42 @@ internal sealed partial class VoterNode
             return new NotLeaderReply();
         }
 
-        return request switch
+        var answering = request switch
         {
-            RenewRequest renew => await RenewAsync(running, renew.Session).ConfigureAwait(false),
-            ChangeRequest change => await ChangeAsync(running, change).ConfigureAwait(false),
-            AcquireRequest acquire => await AcquireAsync(running, acquire).ConfigureAwait(false),
-            ReadRequest read => await ReadAsync(running, null, state => ValueOf(state, read.Key)).ConfigureAwait(false),
-            ListRequest => await ReadAsync(running, null, static state => new ListReply([.. state.Leases.Select(static lease => new LeaseRow(lease.Name, lease.Fence, lease.Nodes))])).ConfigureAwait(false),
-            WatchRequest when !IsVoter => new NotLeaderReply(),
-            WatchValueRequest watch => await WatchAsync(running, watch).ConfigureAwait(false),
-            WatchLeaseRequest watch => await WatchAsync(running, watch).ConfigureAwait(false),
-            _ => DeclinedReply.Refused,
+            RenewRequest renew => RenewAsync(running, renew.Session),
+            ChangeRequest change => ChangeAsync(running, change),
+            AcquireRequest acquire => AcquireAsync(running, acquire),
+            ReadRequest { Key.Length: 0 } => ReadAsync(running, null, static _ => new ValueReply(default, 0)),
+            ReadRequest read => WithinAsync(Quotas.ServedReads, () => ReadAsync(running, null, state => ValueOf(state, read.Key))),
+            ReadHolderRequest read => WithinAsync(Quotas.ServedReads, () => ReadAsync(running, null, state => HolderOf(state, read.Name))),
+            ListPageRequest { Listing: not 0 } page => Task.Run(() => Listings.Next(page)),
+            ListRequest list => WithinAsync(_listing, () => ListAsync(running, isPaged: list is ListPageRequest)),
+            WatchRequest when !IsVoter => Task.FromResult<Reply>(new NotLeaderReply()),
+            WatchValueRequest watch => WatchAsync(running, watch.Key, state => state.Get(watch.Key).Version == watch.KnownVersion ? null : ValueOf(state, watch.Key)),
+            WatchLeaseRequest watch => WatchAsync(running, watch.Name, state => state.HolderOf(watch.Name).Fence == watch.KnownFence ? null : HolderOf(state, watch.Name)),
+            ForwardRequest forward => WithinAsync(Quotas.Forwarded(forward.Request), () => ForwardAsync(running.Duty.Leader, forward)),
+            _ => Task.FromResult<Reply>(DeclinedReply.Refused),
         };
+        return await answering.ConfigureAwait(false);
+    }
+
+    /// <summary>Answers a request if its quota has room. Otherwise the client repeats it after a pause.</summary>
+    private async Task<Reply> WithinAsync(Quota quota, Func<Task<Reply>> answer)
+    {
+        if (!quota.TryTake())
+        {
+            Metrics.Deferred();
+            return DeclinedReply.Busy;
+        }
+
+        try
+        {
+            return await answer().ConfigureAwait(false);
+        }
+        finally
+        {
+            quota.Return();
+        }
     }
 
     /// <summary>Raises the fences of a new group above those of earlier ones.</summary>
@@ -121,6 +99,12 @@ internal sealed partial class VoterNode
         return new ValueReply(value, version);
     }
 
+    private static HolderReply HolderOf(ConsensusState state, string name)
+    {
+        var (node, fence) = state.HolderOf(name);
+        return new HolderReply(node, fence);
+    }
+
     private static async Task<Reply> ReadAsync(Running running, Func<MeshInstant, bool>? first, Func<ConsensusState, Reply> read)
     {
         Reply? reply = null;
@@ -129,68 +113,144 @@ internal sealed partial class VoterNode
     }
 
     /// <summary>Answers a renewal. The process relies on the answer from the moment it sent the request, so a majority must first confirm that this node leads.</summary>
-    private static Task<Reply> RenewAsync(Running running, Guid session)
-        => ReadAsync(running, now => running.Duty.Keeper.Hear(now, session), state => new RenewReply(state.Has(session), state.RevokedOf(session)));
+    private Task<Reply> RenewAsync(Running running, Guid session)
+    {
+        var keepsTime = AllVotersKeepSessionTimes();
+        return ReadAsync(running, now => running.Duty.Keeper.Hear(now, session), state =>
+        {
+            var revoked = state.RevokedOf(session).Take(RevokedMax).ToArray();
+            return new RenewReply(state.Has(session), [.. revoked.Select(static lease => lease.Fence)])
+            {
+                RevokedAttempts = [.. revoked.Select(static lease => lease.Attempt)],
+                KeepsSessionTime = keepsTime,
+            };
+        });
+    }
+
+    /// <summary>Whether every node that could lead next knows the lease time of a session. A leader of version 1 uses its own.</summary>
+    private bool AllVotersKeepSessionTimes()
+    {
+        var (mesh, voters) = (_known, Voters);
+        var hasOldMember = mesh.Members.Any(static member => member is { IsAlive: true, View.IsLegacy: true });
+        var hasOldVoter = voters.Any(voter => mesh.Find(voter.Node) is { View.IsLegacy: true } or { IsAlive: true, View: null });
+        return !hasOldMember && !hasOldVoter;
+    }
 
     private async Task<Reply> ChangeAsync(Running running, ChangeRequest request)
     {
         // A new group leads before its fences are raised, and its founder may have crashed in between.
-        var answer = await RaiseAsync(running).ConfigureAwait(false) ?? await running.Raft.ProposeAsync(Group, request.Command.Encode()).ConfigureAwait(false);
-        return answer.Kind == AnswerKind.Applied ? request.ReplyFor(answer.Result) : Reply.Declined(answer);
+        return await RaiseAsync(running).ConfigureAwait(false) is { } declined
+            ? Reply.Declined(declined)
+            : await ProposeAsync(running, request.Command, request.ReplyFor).ConfigureAwait(false);
     }
 
     private async Task<Reply> AcquireAsync(Running running, AcquireRequest request)
     {
-        var command = request.Command;
-        var answer = await running.Raft.ProposeAsync(Group, command.Encode()).ConfigureAwait(false);
-        var reply = answer.Kind == AnswerKind.Applied ? AttemptReply.Of(answer.Result) : Reply.Declined(answer);
+        var (command, leader) = (request.Command, running.Duty.Leader);
+        var reply = await ProposeAsync(running, command, AttemptReply.Of).ConfigureAwait(false);
         if (reply is not AttemptReply { Status: StateCode.Waiting } || request.Wait <= TimeSpan.Zero)
         {
             return reply;
         }
 
-        return await WaitAsync(running, command.Name, request.Wait < _longPoll ? request.Wait : _longPoll, state =>
+        var part = new StatePart(command.Name, command.Session, command.Attempt);
+        return await WithinAsync(Quotas.ServedWaits, () => WaitAsync(running, leader, part, request.Wait, reply, state =>
         {
-            var attempt = AttemptReply.Of(state.Look(command.Name, command.Session, command.Attempt));
+            var attempt = AttemptReply.Of(state.StatusOf(command.Name, command.Session, command.Attempt));
             return attempt.Status == StateCode.Waiting ? null : attempt;
-        }).ConfigureAwait(false) ?? reply;
+        })).ConfigureAwait(false);
     }
 
-    private async Task<Reply> WatchAsync(Running running, WatchValueRequest request) => await WaitAsync(running, request.Key, _longPoll, state =>
+    private async Task<Reply> ProposeAsync(Running running, StateCommand command, Func<CommandResult, Reply> replyFor)
     {
-        var value = ValueOf(state, request.Key);
-        return value.Version == request.KnownVersion ? null : value;
-    }).ConfigureAwait(false) ?? DeclinedReply.Busy;
-
-    private async Task<Reply> WatchAsync(Running running, WatchLeaseRequest request) => await WaitAsync(running, request.Name, _longPoll, state =>
-    {
-        var (node, fence) = state.HolderOf(request.Name);
-        return fence == request.KnownFence ? null : new HolderReply(node, fence);
-    }).ConfigureAwait(false) ?? DeclinedReply.Busy;
-
-    /// <summary>Waits until the state of a name satisfies a condition. If this node shuts down meanwhile, the reply names the next leader, so that the client continues there at once.</summary>
-    /// <returns>The reply; <see langword="null"/> if the time is over.</returns>
-    private async Task<Reply?> WaitAsync(Running running, string name, TimeSpan time, Func<ConsensusState, Reply?> look)
-    {
-        var answer = new TaskCompletionSource<Reply?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        bool Question(ConsensusState state) => look(state) is { } reply && answer.TrySetResult(reply);
-        if (!running.Raft.Post(Group, (_, _, state) => running.Duty.Ask(state, name, Question)))
+        var admission = running.Duty.Admission;
+        Reply? checkedReply = null;
+        var answer = await running.Raft.ProposeAsync(Group, command.Encode(), Admit, (state, index) => admission.Proposed(command, state, index)).ConfigureAwait(false);
+        var reply = answer.Kind switch
         {
-            return null;
+            AnswerKind.Applied => replyFor(answer.Result),
+            AnswerKind.TooLarge => new LimitReply(Limit.Size, running.Raft.CommandBytesMax),
+            _ => checkedReply ?? Reply.Declined(answer),
+        };
+        if (reply == DeclinedReply.Busy)
+        {
+            Metrics.Deferred();
         }
 
+        return reply;
+
+        bool Admit(Raft.RaftCore core, ConsensusState state, ulong applied)
+        {
+            checkedReply = admission.Check(command, core, state, applied);
+            return checkedReply is null;
+        }
+    }
+
+    private async Task<Reply> ListAsync(Running running, bool isPaged)
+    {
+        // Only the copy is made on the loop of the replica, which renewals need too.
+        LeaseRow[] leases = [];
+        var answer = await running.Raft.ReadAsync(Group, state => leases = state.ListLeases()).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        if (answer.Kind != AnswerKind.Value)
+        {
+            return Reply.Declined(answer);
+        }
+
+        return isPaged ? Listings.First(leases) : new ListReply(LeaseListings.Sort(leases));
+    }
+
+    private async Task<Reply> ForwardAsync(LeaderRoute leader, ForwardRequest forward)
+    {
+        if (leader.Node.IsDefault)
+        {
+            return new NotLeaderReply();
+        }
+
+        Metrics.Forwarded();
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(leader.Replaced, _stopping.Token);
         try
         {
-            return await answer.Task.WaitAsync(time, _time, _stopping.Token).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            running.Raft.Post(Group, (_, _, _) => running.Duty.Forget(name, Question));
-            return null;
+            return await SendAsync(leader.Node, forward.Request, forward.Timeout, either.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
+            return DeclinedReply.Unknown;
+        }
+    }
+
+    private Task<Reply> WatchAsync(Running running, string name, Func<ConsensusState, Reply?> check)
+        => WithinAsync(Quotas.ServedWaits, () => WaitAsync(running, running.Duty.Leader, new StatePart(name), VoterRequest.LongestWait, DeclinedReply.Busy, check));
+
+    /// <summary>Waits until a part of the state satisfies a condition. If the leader changes or this node shuts down, the reply names the next leader, so that the client continues at once.</summary>
+    /// <param name="running">The replica.</param>
+    /// <param name="leader">The leader that it knew when the request arrived.</param>
+    /// <param name="part">The part of the state.</param>
+    /// <param name="time">How long the client wants to wait.</param>
+    /// <param name="unchanged">The reply when the time is over.</param>
+    /// <param name="check">Returns the reply if the condition is satisfied.</param>
+    private async Task<Reply> WaitAsync(Running running, LeaderRoute leader, StatePart part, TimeSpan time, Reply unchanged, Func<ConsensusState, Reply?> check)
+    {
+        var answer = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        bool Condition(ConsensusState state) => check(state) is { } reply && answer.TrySetResult(reply);
+        if (!running.Raft.Post(Group, (_, _, state) => running.Duty.Add(state, part, Condition)))
+        {
+            return new NotLeaderReply();
+        }
+
+        var longest = leader.Node.IsDefault ? _waitWithoutLeader : VoterRequest.LongestWait;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(leader.Replaced, _stopping.Token);
+        await ((Task)answer.Task).WaitAsync(time < longest ? time : longest, _time, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (answer.Task.IsCompleted)
+        {
+            return await answer.Task.ConfigureAwait(false);
+        }
+
+        running.Raft.Post(Group, (_, _, _) => running.Duty.Remove(part, Condition));
+        if (_stopping.IsCancellationRequested)
+        {
             return Reply.Declined(_successor);
         }
+
+        return leader.Replaced.IsCancellationRequested ? new NotLeaderReply(running.Duty.Leader.Node) : unchanged;
     }
 }

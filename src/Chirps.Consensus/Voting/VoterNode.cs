@@ -50,7 +50,8 @@ internal sealed partial class VoterNode : IAsyncDisposable
         _plan = new VoterPlan(_named, options.ReplaceAfter);
         _seeds = new SeedElectors(mesh.Options.Mesh, Dns.GetHostAddressesAsync, time);
         _known = Observe(VoterView.Of(Self, _disk.Origin, _disk.Remembered));
-        Metrics = new ConsensusMetrics(mesh.Metrics, () => IsVoter && Status is { Leader.Length: > 0 });
+        Quotas = new RequestQuotas(mesh.Options.Raft.Requests);
+        Metrics = new ConsensusMetrics(mesh.Metrics, () => IsVoter && Status is { Leader.Length: > 0 }, Quotas, () => _running?.Duty.Usage ?? default);
         if (!_disk.Origin.IsNone && !_disk.IsRecovering)
         {
             _running = Start(recovers: false);
@@ -166,7 +167,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
 
     private Running Start(bool recovers)
     {
-        var duty = new GroupDuty(new SessionKeeper(_options.LeaseTime));
+        var duty = new GroupDuty(new SessionKeeper(_options.LeaseTime), new Admission(Usage.Max(_options.StoredValueBytes)));
         var raft = new RaftNode<ConsensusState>(_transport, new RaftNodeOptions
         {
             DataDirectory = _disk.Directory,
@@ -176,9 +177,9 @@ internal sealed partial class VoterNode : IAsyncDisposable
             Life = _disk.Life,
             Origin = _disk.Origin,
             TakesOver = recovers,
-            Raft = new RaftSettings { Heartbeat = TimeSpan.FromMilliseconds(200), Election = TimeSpan.FromMilliseconds(600) },
+            Raft = new RaftSettings { Heartbeat = TimeSpan.FromMilliseconds(200), Election = TimeSpan.FromMilliseconds(600), InFlight = 8 },
             LogFileBytes = 16 * 1024 * 1024,
-            MessageBytes = Math.Min(_mesh.Options.Limits.ControlBytes, Math.Min(_mesh.Options.Raft.PeerQueueBytes, _mesh.Options.Raft.GroupQueueBytes)),
+            MessageBytes = MessageBytes,
         }, _logger, duty);
         return new Running(raft, duty);
     }

@@ -14,7 +14,7 @@ internal sealed record AcquireRequest(AcquireCommand Command, TimeSpan Wait) : V
 
     protected override void Write(FieldWriter writer)
     {
-        writer.Int32((int)Wait.TotalMilliseconds);
+        writer.Int32((int)Math.Ceiling(Wait.TotalMilliseconds));
         Command.Write(writer);
     }
 

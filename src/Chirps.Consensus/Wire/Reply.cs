@@ -1,4 +1,5 @@
 using Chirps.Consensus.Replication;
+using Chirps.Consensus.State;
 using Chirps.Engine.Membership;
 using Chirps.Node.Raft;
 
@@ -46,6 +47,17 @@ internal sealed record DeclinedReply(AnswerKind Reason) : Reply
     public static DeclinedReply Unknown { get; } = new(AnswerKind.Unknown);
 
     protected override ReplyFrame ToFrame() => new(Reason);
+}
+
+/// <summary>The request would exceed a limit, and had no effect.</summary>
+/// <remarks>A node of version 1 reads this as busy, and repeats the request until there is room. It would mistake any other outcome for a result.</remarks>
+/// <param name="Limit">The limit.</param>
+/// <param name="Max">What it allows.</param>
+internal sealed record LimitReply(Limit Limit, long Max) : Reply
+{
+    public static LimitReply Read(ReplyFrame frame) => new((Limit)frame.Extension.Span[0], frame.Number);
+
+    protected override ReplyFrame ToFrame() => new(AnswerKind.Busy, StateCode.LimitReached, Max, Extension: new[] { (byte)Limit });
 }
 
 /// <summary>No reply has arrived.</summary>

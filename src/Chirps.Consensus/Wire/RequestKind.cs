@@ -11,6 +11,7 @@ internal enum RequestKind : byte
     Watch = 6,
     IsBlank = 7,
     Join = 8,
+    Forward = 9,
     Claim = 32,
     Leave = 33,
     LogEnd = 34,

@@ -1,4 +1,5 @@
 using Chirps.Consensus.Replication;
+using Chirps.Consensus.State;
 
 namespace Chirps.Consensus.Wire;
 
@@ -8,6 +9,9 @@ internal abstract record VoterRequest(RequestKind Kind)
 {
     /// <summary>The version of the protocol that this node speaks. Nodes that publish none speak version 1.</summary>
     public const int ProtocolVersion = 2;
+
+    /// <summary>How long a voter lets a request wait for a change.</summary>
+    public static TimeSpan LongestWait { get; } = TimeSpan.FromSeconds(10);
 
     /// <returns>The request; <see langword="null"/> if its kind is unknown or a field is missing.</returns>
     public static VoterRequest? Decode(ReadOnlyMemory<byte> bytes)
@@ -19,8 +23,9 @@ internal abstract record VoterRequest(RequestKind Kind)
             RequestKind.Change => ChangeRequest.Read(ref reader),
             RequestKind.Acquire => AcquireRequest.Read(ref reader),
             RequestKind.Read => ReadRequest.Read(ref reader),
-            RequestKind.List => new ListRequest(),
+            RequestKind.List => ListRequest.Read(ref reader),
             RequestKind.Watch => WatchRequest.Read(ref reader),
+            RequestKind.Forward => ForwardRequest.Read(ref reader),
             var kind => GroupRequest.Read(kind, ref reader),
         };
         return reader.IsIntact ? request : null;
@@ -40,8 +45,12 @@ internal abstract record VoterRequest(RequestKind Kind)
         null => DeclinedReply.Unknown,
         { Kind: AnswerKind.Applied or AnswerKind.Value } frame => ReadReply(frame) ?? DeclinedReply.Unknown,
         { Kind: AnswerKind.NotLeader } frame => NotLeaderReply.Read(frame),
+        { Code: StateCode.LimitReached, Extension.Length: > 0 } frame => LimitReply.Read(frame),
         var frame => new DeclinedReply(frame.Kind),
     };
+
+    /// <summary>Reads the reply to another request.</summary>
+    protected static Reply? ReadReplyOf(VoterRequest request, ReplyFrame frame) => request.ReadReply(frame);
 
     /// <summary>Writes the fields that follow the kind.</summary>
     protected abstract void Write(FieldWriter writer);

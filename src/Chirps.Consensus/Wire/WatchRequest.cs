@@ -10,9 +10,10 @@ internal abstract record WatchRequest() : VoterRequest(RequestKind.Watch)
     public const long NothingKnown = -1;
 
     /// <summary>Reads the fields, which have the layout of a reply.</summary>
-    public static WatchRequest? Read(ref FieldReader reader) => ReplyFrame.Decode(reader.Rest()) switch
+    public static VoterRequest? Read(ref FieldReader reader) => ReplyFrame.Decode(reader.Rest()) switch
     {
         { Kind: AnswerKind.Value } frame => new WatchValueRequest(frame.Text, frame.Number),
+        { Kind: AnswerKind.Applied, Extension.IsEmpty: false } frame => new ReadHolderRequest(frame.Text),
         { Kind: AnswerKind.Applied } frame => new WatchLeaseRequest(frame.Text, frame.Number),
         _ => null,
     };
@@ -30,6 +31,14 @@ internal sealed record WatchValueRequest(string Key, long KnownVersion) : WatchR
 internal sealed record WatchLeaseRequest(string Name, long KnownFence) : WatchRequest
 {
     protected override void Write(FieldWriter writer) => new ReplyFrame(AnswerKind.Applied, StateCode.Done, KnownFence, Name).Write(writer);
+
+    protected override Reply ReadReply(ReplyFrame frame) => new HolderReply(frame.Text, frame.Number);
+}
+
+/// <summary>Reads the holder of a lease at the leader, after a majority has confirmed that it leads. A voter of version 1 reads it as a watch, and answers at once.</summary>
+internal sealed record ReadHolderRequest(string Name) : VoterRequest(RequestKind.Watch)
+{
+    protected override void Write(FieldWriter writer) => new ReplyFrame(AnswerKind.Applied, StateCode.Done, WatchRequest.NothingKnown, Name, Extension: new byte[] { 1 }).Write(writer);
 
     protected override Reply ReadReply(ReplyFrame frame) => new HolderReply(frame.Text, frame.Number);
 }

@@ -29,6 +29,9 @@ internal sealed partial class RaftGroup : IRaftGroup
     /// <summary>Whether the group was closed.</summary>
     public bool IsClosed => _closed;
 
+    /// <summary>Returns the bytes of all groups that wait for a write to a peer.</summary>
+    public int QueuedBytes(MemberId peer, RaftMessageClass messageClass) => _transport.QueuedBytes(peer, messageClass);
+
     public RaftSend Send(MemberId peer, ReadOnlySpan<byte> message, RaftMessageClass messageClass = RaftMessageClass.Consensus)
         => _closed ? RaftSend.Closed : _transport.Send(Checked(peer), messageClass, RaftFrameKind.OneWay, Id, 0, message);
 

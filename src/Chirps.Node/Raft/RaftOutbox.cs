@@ -18,6 +18,9 @@ internal sealed class RaftOutbox(IMeshNode node, MemberId peer, RaftMessageClass
     private int _inFlight; // writes that are not acknowledged yet
     private bool _isScheduled; // whether a work item is queued or running
 
+    /// <summary>The bytes that wait for a write.</summary>
+    public int QueuedBytes => Volatile.Read(ref _bytes);
+
     /// <summary>Adds a message, and writes it as soon as possible.</summary>
     public RaftSend Add(RaftFrameKind kind, ulong group, ulong correlation, ReadOnlySpan<byte> message)
     {

@@ -99,6 +99,9 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
             : _outboxes.GetOrAdd((to, messageClass), static (key, self) => new RaftOutbox(self._node, key.Peer, key.Class, self.Options, self._messageBytesMax, self.Metrics, self.Requests), this)
                 .Add(kind, group, correlation, message);
 
+    /// <summary>Returns the bytes in the outbox of a peer.</summary>
+    internal int QueuedBytes(MemberId peer, RaftMessageClass messageClass) => _outboxes.TryGetValue((peer, messageClass), out var outbox) ? outbox.QueuedBytes : 0;
+
     /// <summary>Removes a closed group.</summary>
     internal void Remove(RaftGroup group) => _groups.TryRemove(new KeyValuePair<ulong, RaftGroup>(group.Id, group));
 

@@ -53,7 +53,13 @@ internal sealed class LeaseBenchNode(IHost host)
             case "leads":
                 return _voter.Status is { Role: Consensus.Raft.RaftRole.Leader } ? "yes" : "no";
             case "hold":
-                return (await _leases.AcquireAsync(words[1])).Fence.ToString(CultureInfo.InvariantCulture);
+                var lease = await _leases.AcquireAsync(words[1]);
+                lease.Lost.Register(() => _ = Task.Run(() => lease.DisposeAsync().AsTask()));
+                return lease.Fence.ToString(CultureInfo.InvariantCulture);
+            case "load":
+                return await new LeaseLoads(_leases, host.Services.GetRequiredService<IAgreedValues>()).RunAsync(words[1], int.Parse(words[2], null));
+            case "memory":
+                return (Process.GetCurrentProcess().PeakWorkingSet64 >> 20).ToString(CultureInfo.InvariantCulture);
             case "locks":
                 return await LocksAsync(int.Parse(words[1], null), TimeSpan.FromSeconds(double.Parse(words[2], CultureInfo.InvariantCulture)));
             case "processor":

@@ -1,0 +1,195 @@
+using System.Diagnostics;
+using Chirps.Consensus.Voting;
+using Chirps.Consensus.Wire;
+using Chirps.Engine.Membership;
+
+namespace Chirps.Consensus.Sessions;
+
+/// <summary>Finds the route to the leader: directly if possible, otherwise through a follower. All requests of a node share one search. Thread-safe.</summary>
+internal sealed class LeaderFinder(VoterNode node)
+{
+    private static readonly TimeSpan _probeTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _firstPause = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan _longestPause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long the leader has to answer a probe before followers are asked to forward one.</summary>
+    private static readonly TimeSpan _forwardAfter = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>How often a node that uses a follower tries to reach the leader directly.</summary>
+    private static readonly TimeSpan _directProbeInterval = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<(MemberId Voter, bool Forwards)> _probing = [];
+    private LeaderRoute? _route;
+    private bool _hasFailed;
+    private Search? _search;
+    private MemberId _named; // the leader that a voter has named last; this node may not know it as a voter yet
+    private long _probedDirectlyAt;
+
+    /// <summary>The last route that worked, even if it has failed since.</summary>
+    public LeaderRoute? Last => Volatile.Read(ref _route);
+
+    /// <summary>Returns the route. Waits while there is none that works.</summary>
+    public ValueTask<LeaderRoute> GetAsync(CancellationToken cancellationToken)
+    {
+        node.Want();
+        LeaderRoute? route;
+        bool isProbeDue;
+        lock (_gate)
+        {
+            route = _hasFailed ? null : _route;
+            isProbeDue = route is { Forwards: true } && Stopwatch.GetElapsedTime(_probedDirectlyAt) > _directProbeInterval;
+            _probedDirectlyAt = isProbeDue ? Stopwatch.GetTimestamp() : _probedDirectlyAt;
+        }
+
+        if (isProbeDue)
+        {
+            ProbeVoters(mayForward: false);
+        }
+
+        return route is null ? new(SearchAsync(cancellationToken)) : new(route);
+    }
+
+    /// <summary>Searches for a route, while requests continue to use the present one unless it has failed.</summary>
+    public async Task<LeaderRoute> SearchAsync(CancellationToken cancellationToken)
+    {
+        Search search;
+        bool isNew;
+        lock (_gate)
+        {
+            isNew = _search is null;
+            search = _search ??= new Search();
+            search.Callers++;
+        }
+
+        if (isNew)
+        {
+            _ = RunAsync(search);
+        }
+
+        try
+        {
+            return await search.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                search.Callers--;
+            }
+        }
+    }
+
+    /// <summary>Records whether a request has reached the leader on a route.</summary>
+    public void Report(LeaderRoute route, bool works)
+    {
+        lock (_gate)
+        {
+            if (route == _route)
+            {
+                _hasFailed = !works;
+            }
+        }
+    }
+
+    private async Task RunAsync(Search search)
+    {
+        var startedAt = Stopwatch.GetTimestamp();
+        for (var pause = _firstPause; IsNeeded(search); pause = pause * 2 < _longestPause ? pause * 2 : _longestPause)
+        {
+            ProbeVoters(mayForward: Stopwatch.GetElapsedTime(startedAt) >= _forwardAfter);
+            await ((Task)search.Task).WaitAsync(pause).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Whether a search has to continue. Ends it when its last caller has left.</summary>
+    private bool IsNeeded(Search search)
+    {
+        lock (_gate)
+        {
+            if (_search == search && search.Callers == 0)
+            {
+                _search = null;
+            }
+
+            return _search == search;
+        }
+    }
+
+    private void ProbeVoters(bool mayForward)
+    {
+        MemberId named;
+        lock (_gate)
+        {
+            (named, _named) = (_named, default);
+        }
+
+        foreach (var voter in node.Voters.Select(static voter => voter.Node).Append(named).Where(static voter => !voter.IsDefault))
+        {
+            _ = ProbeVoterAsync(voter, mayForward);
+        }
+    }
+
+    private async Task ProbeVoterAsync(MemberId voter, bool mayForward)
+    {
+        if (await ProbeAsync(voter, forwards: false).ConfigureAwait(false) is not NotLeaderReply { Leader.IsDefault: false } follower)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _named = follower.Leader;
+        }
+
+        if (mayForward)
+        {
+            await ProbeAsync(voter, forwards: true).ConfigureAwait(false);
+        }
+    }
+
+    /// <returns>The reply; <see langword="null"/> if the previous probe of this route is still in progress.</returns>
+    private async Task<Reply?> ProbeAsync(MemberId voter, bool forwards)
+    {
+        lock (_gate)
+        {
+            if (!_probing.Add((voter, forwards)))
+            {
+                return null;
+            }
+        }
+
+        var reply = await node.SendAsync(voter, forwards ? new ForwardRequest(ReadRequest.Probe, _probeTimeout) : ReadRequest.Probe, _probeTimeout).ConfigureAwait(false);
+        lock (_gate)
+        {
+            _probing.Remove((voter, forwards));
+
+            // A forwarded probe that succeeds after the search has ended must not replace a direct route.
+            if (reply is ValueReply && (!forwards || _search is not null))
+            {
+                Use(voter, forwards);
+            }
+        }
+
+        return reply;
+    }
+
+    private void Use(MemberId voter, bool forwards)
+    {
+        if (_route is null || _route.Node != voter || _route.Forwards != forwards)
+        {
+            var former = _route;
+            _route = new LeaderRoute(voter, forwards);
+            former?.Replace();
+        }
+
+        _search?.SetResult(_route);
+        (_search, _hasFailed, _probedDirectlyAt) = (null, false, Stopwatch.GetTimestamp());
+    }
+
+    private sealed class Search() : TaskCompletionSource<LeaderRoute>(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        /// <summary>The number of callers that wait for the result.</summary>
+        public int Callers { get; set; }
+    }
+}
