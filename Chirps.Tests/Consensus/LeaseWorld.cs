@@ -189,7 +189,7 @@ internal sealed class LeaseWorld
             voter.LoseDisk();
         }
 
-        RunFor(SessionKeeper.PatienceFor(TimeSpan.FromSeconds(LeaseSecondsMax)));
+        RunFor(SessionKeeper.TimeoutFor(TimeSpan.FromSeconds(LeaseSecondsMax)));
         Voters[0].Recover();
         RunFor(TimeSpan.FromSeconds(1));
         _cut.Clear();

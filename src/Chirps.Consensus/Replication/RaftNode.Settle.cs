@@ -105,7 +105,7 @@ public sealed partial class RaftNode<TState>
             (replica.State, replica.Applied, replica.AppliedBytes, replica.Received) = (received.State, point.Index, 0, null);
             replica.Restored++;
             Abandon(replica, upTo: point.Index);
-            replica.Duty?.Applied(replica.State);
+            replica.Hook?.Applied(replica.State);
         }
 
         var entries = replica.Core.TakeCommitted();
@@ -124,7 +124,7 @@ public sealed partial class RaftNode<TState>
 
         if (entries.Count > 0)
         {
-            replica.Duty?.Applied(replica.State);
+            replica.Hook?.Applied(replica.State);
         }
     }
 

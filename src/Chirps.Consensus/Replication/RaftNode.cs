@@ -56,8 +56,8 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     /// <param name="transport">The transport of the mesh.</param>
     /// <param name="options">The options.</param>
     /// <param name="logger">Receives the messages for operators.</param>
-    /// <param name="duty">Additional work of the replica of group 1.</param>
-    internal RaftNode(IRaftTransport transport, RaftNodeOptions options, ILogger logger, IGroupDuty<TState>? duty)
+    /// <param name="hook">Additional work of the replica of group 1.</param>
+    internal RaftNode(IRaftTransport transport, RaftNodeOptions options, ILogger logger, IReplicaHook<TState>? hook)
     {
         ArgumentNullException.ThrowIfNull(transport);
         ArgumentNullException.ThrowIfNull(options);
@@ -75,7 +75,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
 
         try
         {
-            Recover(images, duty);
+            Recover(images, hook);
         }
         catch
         {
@@ -241,7 +241,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
         return writer.Length;
     }
 
-    private void Recover(SortedDictionary<ulong, GroupImage> images, IGroupDuty<TState>? duty)
+    private void Recover(SortedDictionary<ulong, GroupImage> images, IReplicaHook<TState>? hook)
     {
         var random = new SeededRandom(BitConverter.ToUInt64(Guid.NewGuid().ToByteArray()));
         var initial = new Configuration(_options.Voters);
@@ -252,7 +252,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
             var image = images.GetValueOrDefault(group) ?? new GroupImage();
             var log = image.ToLog(initial);
             var files = new SnapshotFiles<TState>(Path.Combine(_options.DataDirectory, "snapshots", $"{group}"));
-            var replica = new Replica<TState>(group, new RaftCore(Self, settings, image.Hard, log, random.Split(group), Now()), new TState(), files) { Duty = group == 1 ? duty : null };
+            var replica = new Replica<TState>(group, new RaftCore(Self, settings, image.Hard, log, random.Split(group), Now()), new TState(), files) { Hook = group == 1 ? hook : null };
             _replicas[group] = replica;
             try
             {
@@ -389,14 +389,14 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
                     continue;
                 }
 
-                if (replica.Core.NextDeadline <= now || replica.DutyAt <= now || _touched.Contains(replica))
+                if (replica.Core.NextDeadline <= now || replica.HookAt <= now || _touched.Contains(replica))
                 {
                     replica.Core.Advance(now);
-                    replica.DutyAt = replica.Duty?.Advance(now, replica.Core, replica.State) ?? MeshInstant.Never;
+                    replica.HookAt = replica.Hook?.Advance(now, replica.Core, replica.State) ?? MeshInstant.Never;
                     Settle(now, replica);
                 }
 
-                next = MeshInstant.Min(next, MeshInstant.Min(replica.Core.NextDeadline, replica.DutyAt));
+                next = MeshInstant.Min(next, MeshInstant.Min(replica.Core.NextDeadline, replica.HookAt));
             }
 
             _touched.Clear();

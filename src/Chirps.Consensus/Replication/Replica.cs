@@ -23,10 +23,10 @@ internal sealed class Replica<TState>(ulong group, RaftCore core, TState state, 
 
     public ulong Applied { get; set; } = core.Snapshot.Index;
 
-    /// <summary>Additional work, which is due at <see cref="DutyAt"/>.</summary>
-    public IGroupDuty<TState>? Duty { get; init; }
+    /// <summary>Additional work, which is due at <see cref="HookAt"/>.</summary>
+    public IReplicaHook<TState>? Hook { get; init; }
 
-    public MeshInstant DutyAt { get; set; }
+    public MeshInstant HookAt { get; set; }
 
     /// <summary>Bytes applied since the last snapshot.</summary>
     public long AppliedBytes { get; set; }

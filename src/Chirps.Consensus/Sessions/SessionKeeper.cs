@@ -25,7 +25,7 @@ internal sealed class SessionKeeper(TimeSpan defaultTime)
     private MeshInstant _excusedUntil;
 
     /// <summary>Returns how long the leader waits for a silent process: the lease time, plus 2 % for the clock of the process and 2 % for the clocks of two leaders.</summary>
-    public static TimeSpan PatienceFor(TimeSpan leaseTime) => (leaseTime * 1.04) + TimeSpan.FromMilliseconds(20);
+    public static TimeSpan TimeoutFor(TimeSpan leaseTime) => (leaseTime * 1.04) + TimeSpan.FromMilliseconds(20);
 
     /// <summary>Records a renewal.</summary>
     /// <returns><see langword="false"/> if the session is about to end. The renewal must then not be answered.</returns>
@@ -79,7 +79,7 @@ internal sealed class SessionKeeper(TimeSpan defaultTime)
         return _sessions == 0 ? MeshInstant.Never : _checkAt;
     }
 
-    private TimeSpan TimeoutOf(Guid session) => PatienceFor(SessionId.LeaseTimeOf(session) ?? defaultTime);
+    private TimeSpan TimeoutOf(Guid session) => TimeoutFor(SessionId.LeaseTimeOf(session) ?? defaultTime);
 
     private void Begin(MeshInstant now, RaftCore core, ConsensusState state)
     {

@@ -45,7 +45,7 @@ internal sealed partial class VoterNode
             WatchRequest when !IsVoter => Task.FromResult<Reply>(new NotLeaderReply()),
             WatchValueRequest watch => WatchAsync(running, watch.Key, state => state.Get(watch.Key).Version == watch.KnownVersion ? null : ValueOf(state, watch.Key)),
             WatchLeaseRequest watch => WatchAsync(running, watch.Name, state => state.HolderOf(watch.Name).Fence == watch.KnownFence ? null : HolderOf(state, watch.Name)),
-            ForwardRequest forward => WithinAsync(Quotas.Forwarded(forward.Request), () => ForwardAsync(running.Duty.Leader, forward)),
+            ForwardRequest forward => WithinAsync(Quotas.Forwarded(forward.Request), () => ForwardAsync(running.Hook.Leader, forward)),
             _ => Task.FromResult<Reply>(DeclinedReply.Refused),
         };
         return await answering.ConfigureAwait(false);
@@ -116,7 +116,7 @@ internal sealed partial class VoterNode
     private Task<Reply> RenewAsync(Running running, Guid session)
     {
         var keepsTime = AllVotersKeepSessionTimes();
-        return ReadAsync(running, now => running.Duty.Keeper.Hear(now, session), state =>
+        return ReadAsync(running, now => running.Hook.Keeper.Hear(now, session), state =>
         {
             var revoked = state.RevokedOf(session).Take(RevokedMax).ToArray();
             return new RenewReply(state.Has(session), [.. revoked.Select(static lease => lease.Fence)])
@@ -146,7 +146,7 @@ internal sealed partial class VoterNode
 
     private async Task<Reply> AcquireAsync(Running running, AcquireRequest request)
     {
-        var (command, leader) = (request.Command, running.Duty.Leader);
+        var (command, leader) = (request.Command, running.Hook.Leader);
         var reply = await ProposeAsync(running, command, AttemptReply.Of).ConfigureAwait(false);
         if (reply is not AttemptReply { Status: StateCode.Waiting } || request.Wait <= TimeSpan.Zero)
         {
@@ -163,7 +163,7 @@ internal sealed partial class VoterNode
 
     private async Task<Reply> ProposeAsync(Running running, StateCommand command, Func<CommandResult, Reply> replyFor)
     {
-        var admission = running.Duty.Admission;
+        var admission = running.Hook.Admission;
         Reply? checkedReply = null;
         var answer = await running.Raft.ProposeAsync(Group, command.Encode(), Admit, (state, index) => admission.Proposed(command, state, index)).ConfigureAwait(false);
         var reply = answer.Kind switch
@@ -219,7 +219,7 @@ internal sealed partial class VoterNode
     }
 
     private Task<Reply> WatchAsync(Running running, string name, Func<ConsensusState, Reply?> check)
-        => WithinAsync(Quotas.ServedWaits, () => WaitAsync(running, running.Duty.Leader, new StatePart(name), VoterRequest.LongestWait, DeclinedReply.Busy, check));
+        => WithinAsync(Quotas.ServedWaits, () => WaitAsync(running, running.Hook.Leader, new StatePart(name), VoterRequest.LongestWait, DeclinedReply.Busy, check));
 
     /// <summary>Waits until a part of the state satisfies a condition. If the leader changes or this node shuts down, the reply names the next leader, so that the client continues at once.</summary>
     /// <param name="running">The replica.</param>
@@ -232,7 +232,7 @@ internal sealed partial class VoterNode
     {
         var answer = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
         bool Condition(ConsensusState state) => check(state) is { } reply && answer.TrySetResult(reply);
-        if (!running.Raft.Post(Group, (_, _, state) => running.Duty.Add(state, part, Condition)))
+        if (!running.Raft.Post(Group, (_, _, state) => running.Hook.Add(state, part, Condition)))
         {
             return new NotLeaderReply();
         }
@@ -245,12 +245,12 @@ internal sealed partial class VoterNode
             return await answer.Task.ConfigureAwait(false);
         }
 
-        running.Raft.Post(Group, (_, _, _) => running.Duty.Remove(part, Condition));
+        running.Raft.Post(Group, (_, _, _) => running.Hook.Remove(part, Condition));
         if (_stopping.IsCancellationRequested)
         {
             return Reply.Declined(_successor);
         }
 
-        return leader.Replaced.IsCancellationRequested ? new NotLeaderReply(running.Duty.Leader.Node) : unchanged;
+        return leader.Replaced.IsCancellationRequested ? new NotLeaderReply(running.Hook.Leader.Node) : unchanged;
     }
 }

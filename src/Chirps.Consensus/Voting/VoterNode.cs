@@ -51,7 +51,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
         _seeds = new SeedElectors(mesh.Options.Mesh, Dns.GetHostAddressesAsync, time);
         _known = Observe(VoterView.Of(Self, _disk.Origin, _disk.Remembered));
         Quotas = new RequestQuotas(mesh.Options.Raft.Requests);
-        Metrics = new ConsensusMetrics(mesh.Metrics, () => IsVoter && Status is { Leader.Length: > 0 }, Quotas, () => _running?.Duty.Usage ?? default);
+        Metrics = new ConsensusMetrics(mesh.Metrics, () => IsVoter && Status is { Leader.Length: > 0 }, Quotas, () => _running?.Hook.Usage ?? default);
         if (!_disk.Origin.IsNone && !_disk.IsRecovering)
         {
             _running = Start(recovers: false);
@@ -99,7 +99,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
     public GroupStatus? Status => _running?.Raft.Status is [var status, ..] ? status : null;
 
     /// <summary>How long after its last renewal a holder has certainly noticed that its leases have expired.</summary>
-    private TimeSpan SessionTimeout => SessionKeeper.PatienceFor(_options.LeaseTime);
+    private TimeSpan SessionTimeout => SessionKeeper.TimeoutFor(_options.LeaseTime);
 
     public async ValueTask DisposeAsync()
     {
@@ -167,7 +167,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
 
     private Running Start(bool recovers)
     {
-        var duty = new GroupDuty(new SessionKeeper(_options.LeaseTime), new Admission(Usage.Max(_options.StoredValueBytes)));
+        var hook = new ConsensusHook(new SessionKeeper(_options.LeaseTime), new Admission(Usage.Max(_options.StoredValueBytes)));
         var raft = new RaftNode<ConsensusState>(_transport, new RaftNodeOptions
         {
             DataDirectory = _disk.Directory,
@@ -180,12 +180,12 @@ internal sealed partial class VoterNode : IAsyncDisposable
             Raft = new RaftSettings { Heartbeat = TimeSpan.FromMilliseconds(200), Election = TimeSpan.FromMilliseconds(600), InFlight = 8 },
             LogFileBytes = 16 * 1024 * 1024,
             MessageBytes = MessageBytes,
-        }, _logger, duty);
-        return new Running(raft, duty);
+        }, _logger, hook);
+        return new Running(raft, hook);
     }
 
     /// <summary>A replica with its additional work.</summary>
-    private sealed record Running(RaftNode<ConsensusState> Raft, GroupDuty Duty)
+    private sealed record Running(RaftNode<ConsensusState> Raft, ConsensusHook Hook)
     {
         /// <summary>Whether <see cref="ConsensusState.IsRaised"/> was seen, which then stays so.</summary>
         public bool IsRaised { get; set; }

@@ -5,7 +5,7 @@ namespace Chirps.Consensus.Replication;
 
 /// <summary>Additional work of a replica on the loop of its node. Makes decisions only and does no I/O, so it can be simulated together with the replica.</summary>
 /// <typeparam name="TState">The state of the group.</typeparam>
-internal interface IGroupDuty<in TState>
+internal interface IReplicaHook<in TState>
 {
     /// <summary>Called when the state has changed.</summary>
     void Applied(TState state);

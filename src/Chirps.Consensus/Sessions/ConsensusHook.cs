@@ -6,7 +6,7 @@ using Chirps.Engine.Time;
 namespace Chirps.Consensus.Sessions;
 
 /// <summary>The additional work of the consensus replica: ends expired sessions while it leads, and answers requests that wait for a change. Its methods run on the loop of the replica.</summary>
-internal sealed class GroupDuty(SessionKeeper keeper, Admission admission) : IGroupDuty<ConsensusState>
+internal sealed class ConsensusHook(SessionKeeper keeper, Admission admission) : IReplicaHook<ConsensusState>
 {
     private readonly Dictionary<StatePart, HashSet<Func<ConsensusState, bool>>> _conditions = [];
     private volatile LeaderRoute _leader = new(default);
