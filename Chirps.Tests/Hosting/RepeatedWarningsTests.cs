@@ -34,6 +34,15 @@ public sealed partial class RepeatedWarningsTests : IDisposable
     }
 
     [Fact]
+    public void Warnings_that_differ_only_in_a_duration_are_repetitions()
+    {
+        LogWaited(_logger, 1176);
+        LogWaited(_logger, 2776);
+
+        Assert.Equal(["Waited 1176 ms"], Warnings);
+    }
+
+    [Fact]
     public void A_warning_is_logged_again_after_a_quiet_minute()
     {
         Refuse(40001);
@@ -90,6 +99,9 @@ public sealed partial class RepeatedWarningsTests : IDisposable
 
     [LoggerMessage(2, LogLevel.Information, "Accepted")]
     private static partial void LogAccepted(ILogger logger);
+
+    [LoggerMessage(3, LogLevel.Warning, "Waited {Milliseconds} ms")]
+    private static partial void LogWaited(ILogger logger, long milliseconds);
 
     private sealed class Recorder(ILogger logger) : ILoggerFactory
     {
