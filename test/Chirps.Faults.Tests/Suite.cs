@@ -1,5 +1,6 @@
 using Chirps.Faults.Cases;
 using Chirps.Faults.Checkers;
+using Chirps.Faults.Lab;
 using Chirps.Tests.Architecture;
 
 namespace Chirps.Faults;
@@ -53,6 +54,7 @@ internal sealed class Suite
             var directory = Directory.CreateDirectory(DirectoryOf(run.Name));
             directory.Delete(recursive: true);
             directory.Create();
+            await ChildProcess.RunAsync("sync", "--file-system", directory.FullName); // otherwise the nodes' first syncs wait for the output of the build
             var report = new Report(run, await Task.Run(() => Trial.RunAsync(run, directory.FullName)));
             await File.WriteAllTextAsync(Path.Combine(directory.FullName, "report.txt"), report.ToString());
             lock (_summaryLock)

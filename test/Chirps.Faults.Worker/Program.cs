@@ -45,7 +45,8 @@ switch (settings["Role"])
 
 builder.Services.AddHostedService<StatusReporter>();
 var app = builder.Build();
+app.Map("/bytes", static bytes => bytes.Run(StreamWorkload.AnswerHttpAsync)); // before routing, whose first request compiles all endpoints for a second or more
+app.UseRouting();
 app.MapChirps();
-app.MapGet("/bytes/{seed:int}", static (int seed, Worker worker) => Results.Bytes(StreamWorkload.BytesOf(worker.Node, seed)));
 app.Services.GetRequiredService<Worker>().ReadCommands();
 await app.RunAsync();

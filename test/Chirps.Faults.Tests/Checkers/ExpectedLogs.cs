@@ -1,9 +1,11 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using Chirps.Faults.Histories;
 
 namespace Chirps.Faults.Checkers;
 
 /// <summary>The warnings and errors that each kind of fault explains. <c>docs/logs.md</c> has their texts.</summary>
-internal static class ExpectedLogs
+internal static partial class ExpectedLogs
 {
     /// <summary>Whether the event describes the machine rather than Chirps.</summary>
     public static bool IsAboutMachine(Logged entry) => entry.EventId
@@ -22,6 +24,13 @@ internal static class ExpectedLogs
 
         return (!fault.IsGraceful && !entry.IsError) || Listed(fault.Kind).Contains(entry.EventId);
     }
+
+    /// <summary>Returns when the warning occurred. A node logs repetitions later, as one line with their number.</summary>
+    public static double FirstOccurrence(Logged entry)
+        => Repetitions().Match(entry.Text) is { Success: true } summary ? entry.At - int.Parse(summary.Groups[1].Value, CultureInfo.InvariantCulture) : entry.At;
+
+    [GeneratedRegex(@"more times? in (\d+) s\)")]
+    private static partial Regex Repetitions();
 
     private static int[] Listed(FaultKind kind) => kind switch
     {

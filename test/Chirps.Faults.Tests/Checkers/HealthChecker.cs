@@ -70,14 +70,15 @@ internal sealed class HealthChecker(Setup setup) : Checker(setup == Setup.Orlean
     private IEnumerable<Finding> Warnings(History history)
         => history.Of<Logged>()
             .Where(entry => !ExpectedLogs.IsAboutMachine(entry) && !history.ExpectedEvents.Contains(entry.EventId))
-            .Where(entry => !history.FaultsDuring(entry.At - ResumeSeconds, entry.At).Any(fault => ExpectedLogs.Explains(fault, entry)))
+            .Where(entry => !history.FaultsDuring(ExpectedLogs.FirstOccurrence(entry) - ResumeSeconds, entry.At).Any(fault => ExpectedLogs.Explains(fault, entry)))
             .Select(static entry => new Finding(entry.IsError ? "error" : "warning", entry.At, $"{entry.Process} {entry.Category}[{entry.EventId}] {entry.Text}"));
 
     private IEnumerable<Finding> Losses(History history)
-        => from statuses in history.Of<Status>().GroupBy(static status => status.Process)
+        => from statuses in history.Of<Status>().Where(static status => status.Node != CertificateChecker.RevokedNode).GroupBy(static status => status.Process)
            from pair in statuses.Prepend(null).Zip(statuses)
            from counter in pair.Second.Losses
            let count = counter.Value - (pair.First?.Losses.GetValueOrDefault(counter.Key) ?? 0)
-           where count > 0 && !Causes(history, pair.First?.At ?? pair.Second.At, pair.Second.At).Any()
+           let since = pair.First?.At ?? pair.Second.At
+           where count > 0 && !Causes(history, since, pair.Second.At).Any() && !history.FaultsDuring(since - 1, pair.Second.At).Any(static fault => fault.Kind == FaultKind.Revocation)
            select new Finding("loss-counted", pair.Second.At, $"{statuses.Key} counted {count} as {counter.Key}");
 }

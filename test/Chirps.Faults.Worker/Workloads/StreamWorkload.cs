@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace Chirps.Faults.Workloads;
@@ -12,12 +13,10 @@ public sealed class StreamWorkload(Worker worker, IMesh mesh) : Workload(worker,
     /// <summary>Only ends a transfer that hangs: Chirps ends the others sooner.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(30);
 
-    public static byte[] BytesOf(string node, int seed)
+    public static async Task AnswerHttpAsync(HttpContext context)
     {
-        var bytes = new byte[Size];
-        new Random(seed).NextBytes(bytes);
-        Encoding.UTF8.GetBytes(node, bytes);
-        return bytes;
+        var seed = int.Parse(context.Request.Path.Value.AsSpan(1), CultureInfo.InvariantCulture);
+        await context.Response.Body.WriteAsync(BytesOf(context.RequestServices.GetRequiredService<Worker>().Node, seed));
     }
 
     public override Task StartAsync(CancellationToken cancellationToken)
@@ -33,6 +32,14 @@ public sealed class StreamWorkload(Worker worker, IMesh mesh) : Workload(worker,
             SendAsync(Flow.ByteStream, Others, async note => Compare(note, await FetchAsync(note))),
             SendAsync(Flow.Http, Others, async note => Compare(note, await http.GetByteArrayAsync(new Uri($"http://{note.Key}/bytes/{note.Number}")))));
         await Task.Delay(Timeout.Infinite, stoppingToken); // the last requests still need the client
+    }
+
+    private static byte[] BytesOf(string node, int seed)
+    {
+        var bytes = new byte[Size];
+        new Random(seed).NextBytes(bytes);
+        Encoding.UTF8.GetBytes(node, bytes);
+        return bytes;
     }
 
     private static (Outcome, string) Compare(Note note, byte[] received)
