@@ -34,7 +34,7 @@ public sealed class ClusteringTests : IAsyncLifetime
 
         await _mesh.StopAsync("abc");
 
-        Assert.DoesNotContain(_mesh.Warnings, static warning => warning.StartsWith("Chirps.Clustering", StringComparison.Ordinal) || warning.Contains("[6023]", StringComparison.Ordinal));
+        Assert.DoesNotContain(_mesh.Log, static entry => entry.StartsWith("Chirps.Clustering", StringComparison.Ordinal) || entry.Contains("[6023]", StringComparison.Ordinal));
         await _mesh.StartAsync("bc");
         Assert.Equal((2, 3), (await RowsAsync('c', SiloStatus.Active), await RowsAsync('c', SiloStatus.Dead)));
     }
@@ -51,7 +51,7 @@ public sealed class ClusteringTests : IAsyncLifetime
 
         await _mesh.StopAsync("c");
 
-        Assert.Contains(_mesh.Warnings, static warning => warning.Contains("[4163] The status Dead", StringComparison.Ordinal));
+        Assert.Contains(_mesh.Log, static entry => entry.Contains("[4163] The status Dead", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -20,7 +20,7 @@ public sealed class FoundingTests : IAsyncLifetime
         await _mesh.StartAsync("a");
         await _mesh.WaitsAsync('a', "2 of the 3 seeds have answered that they know of none. If there is no group, run chirps leases found");
 
-        Assert.Contains(_mesh.Warnings, static warning => warning.Contains("[6020] Leases and agreed values are not available: waiting for 127.0.0.1:", StringComparison.Ordinal));
+        Assert.Contains(_mesh.Log, static entry => entry.Contains("[6024] Leases and agreed values are not available yet: waiting for 127.0.0.1:", StringComparison.Ordinal));
         await _mesh.StartAsync("bc");
         Assert.Equal("kept", await _mesh.ReadAsync('a'));
     }

@@ -1,3 +1,4 @@
+using Chirps.Consensus.Raft;
 using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Consensus;
@@ -68,6 +69,27 @@ public sealed class RecoveryTests : IAsyncLifetime
         Assert.Null(await _mesh.Voter('b').RecoverAsync(CancellationToken.None));
 
         Assert.Equal("kept", await _mesh.ReadAsync('a'));
+    }
+
+    [Fact]
+    public async Task A_follower_that_was_restored_from_a_backup_gets_the_data_again()
+    {
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+        var follower = "abc".Last(name => _mesh.Voter(name).Status!.Role != RaftRole.Leader);
+        var disk = _mesh.DiskOf(follower);
+        await _mesh.CrashAsync($"{follower}");
+        var backup = Directory.GetFiles(disk, "*", SearchOption.AllDirectories).ToDictionary(static file => file, File.ReadAllBytes);
+        await _mesh.StartAsync($"{follower}");
+        await _mesh.WriteAsync(follower, "later");
+        await MeshFixture.Eventually("the follower has applied the write", () => _mesh.Voter(follower).Status?.Keys == 1);
+        await _mesh.CrashAsync($"{follower}");
+        Directory.EnumerateFiles(disk, "*", SearchOption.AllDirectories).ToList().ForEach(File.Delete);
+        backup.ToList().ForEach(static file => File.WriteAllBytes(file.Key, file.Value));
+
+        await _mesh.StartAsync($"{follower}");
+
+        await MeshFixture.Eventually("the follower has the write again", () => _mesh.Voter(follower) is { IsVoter: true, Status.Keys: 1 });
     }
 
     private async Task<long> FenceAsync(char name)

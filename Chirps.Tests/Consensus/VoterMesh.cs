@@ -35,8 +35,8 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
     /// <summary>Whether the hosts that start from now on are silos with <c>UseChirpsClustering</c>.</summary>
     public bool AreSilos { get; set; }
 
-    /// <summary>The warnings and errors of all hosts, each with its category and number.</summary>
-    public ConcurrentQueue<string> Warnings { get; } = [];
+    /// <summary>The warnings and errors of all hosts, and the information from the voters, each with its category and number.</summary>
+    public ConcurrentQueue<string> Log { get; } = [];
 
     public T Get<T>(char name)
         where T : notnull => _hosts[name].Services.GetRequiredService<T>();
@@ -61,11 +61,13 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
     /// <summary>Ends hosts without a word to the others.</summary>
     public Task CrashAsync(string names) => EndAsync(names, static host => host.Services.GetRequiredService<MeshNode>().DisposeAsync().AsTask());
 
+    public string DiskOf(char name) => Path.Combine(_directory, "consensus", $"{name}");
+
     public void LoseDisks(string names)
     {
         foreach (var name in names)
         {
-            Directory.Delete(Path.Combine(_directory, "consensus", $"{name}"), recursive: true);
+            Directory.Delete(DiskOf(name), recursive: true);
         }
     }
 
@@ -81,7 +83,7 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
 
     /// <summary>Whether a node has these voters on its disk.</summary>
     public bool Remembers(char name, string voters)
-        => new VoterDisk(Path.Combine(_directory, "consensus", $"{name}")).Remembered?.Voters.Select(static voter => voter.Node.ToString()[0]).SequenceEqual(voters) == true;
+        => new VoterDisk(DiskOf(name)).Remembered?.Voters.Select(static voter => voter.Node.ToString()[0]).SequenceEqual(voters) == true;
 
     public async Task<long> WriteAsync(char name, string text) => (await Get<IAgreedValues>(name).WriteAsync("key", Encoding.UTF8.GetBytes(text)).WaitAsync(MeshFixture.Patience)).Version;
 
@@ -100,7 +102,7 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
         Directory.Delete(_directory, recursive: true);
     }
 
-    ILogger ILoggerProvider.CreateLogger(string categoryName) => new WarningRecorder(categoryName, Warnings);
+    ILogger ILoggerProvider.CreateLogger(string categoryName) => new Recorder(categoryName, Log);
 
     void IDisposable.Dispose()
     {
@@ -150,18 +152,18 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
     private void Configure(ConsensusOptions options)
         => (options.Voters, options.LeaseTime, options.ReplaceAfter) = ([.. NamedVoters.Select(static name => $"{name}")], TimeSpan.FromMilliseconds(500), ReplaceAfter);
 
-    private sealed class WarningRecorder(string category, ConcurrentQueue<string> warnings) : ILogger
+    private sealed class Recorder(string category, ConcurrentQueue<string> log) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= (category == "Chirps.Consensus" ? LogLevel.Information : LogLevel.Warning);
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
             if (IsEnabled(logLevel))
             {
-                warnings.Enqueue($"{category}[{eventId.Id}] {formatter(state, exception)} {exception}");
+                log.Enqueue($"{category}[{eventId.Id}] {formatter(state, exception)} {exception}");
             }
         }
     }

@@ -4,6 +4,9 @@ namespace Chirps.Consensus.Raft;
 /// <content>Handles the messages of the leader on a follower.</content>
 internal sealed partial class RaftCore
 {
+    /// <summary>Whether the log lacks entries that this replica has confirmed, because its disk was set back. The leader never sends them again, so it must return as another voter.</summary>
+    public bool HasLostEntries { get; private set; }
+
     private void ReceiveAppend(VoterId from, RaftMessage message)
     {
         var entries = message.Entries;
@@ -54,6 +57,8 @@ internal sealed partial class RaftCore
 
     private void ReceiveHeartbeat(VoterId from, RaftMessage message)
     {
+        // A heartbeat commits only entries that this replica has confirmed.
+        HasLostEntries |= message.Commit > _log.Last;
         Commit = Math.Max(Commit, Math.Min(message.Commit, _log.Last));
         Answer(from, new RaftMessage(MessageKind.HeartbeatReply, _term) { Round = message.Round });
     }

@@ -11,8 +11,16 @@ internal sealed partial class VoterNode
     /// <summary>How long a problem must last before it is reported. Elections and the founding of a group take less.</summary>
     private static readonly TimeSpan _reportAfter = TimeSpan.FromSeconds(4);
 
+    /// <summary>How long a node that has never seen the voters work reports a problem only as information. Nodes that are started together come up one by one.</summary>
+    private static readonly TimeSpan _startTime = TimeSpan.FromSeconds(30);
+
+    private bool _hasWorked;
+    private bool _hasWarned;
     private (Origin Group, long Timestamp)? _problemSince;
     private volatile string? _reported;
+
+    /// <summary>Whether the replica was on the disk at the start, and has not heard a leader yet.</summary>
+    private volatile bool _isRestarting;
 
     /// <summary>Why no group of voters works, whom this node waits for, and what an operator can do; <see langword="null"/> if this node knows of no problem.</summary>
     public string? Problem
@@ -50,8 +58,9 @@ internal sealed partial class VoterNode
         var lacksSeat = !isVoter && _named.Contains(Self.Node) && Voters.Count > 0;
         if (Problem is { } problem)
         {
-            // A node that neither votes nor uses the voters can serve without them.
-            var isAffected = isVoter || lacksSeat || (_isWanted && _reported is not null);
+            // An election does not make a voter unready, and a node that neither votes nor uses the voters can serve without them.
+            var lacksMajority = isVoter && (_isRestarting || !_known.HasMajority(Voters));
+            var isAffected = lacksSeat || lacksMajority || ((isVoter || _isWanted) && _reported is not null);
             return new(CheckName, !isAffected, problem);
         }
 
@@ -61,6 +70,7 @@ internal sealed partial class VoterNode
     /// <summary>Logs a problem that lasts, and its end. Called by the steering loop.</summary>
     private void ReportProblem()
     {
+        _isRestarting &= Status is not { Leader.Length: > 0 };
         if (Problem is not { } problem)
         {
             if (_reported is not null)
@@ -68,7 +78,8 @@ internal sealed partial class VoterNode
                 LogAvailable();
             }
 
-            (_problemSince, _reported) = (null, null);
+            (_problemSince, _reported, _hasWarned) = (null, null, false);
+            _hasWorked |= Voters.Count > 0 && !_isRestarting;
             return;
         }
 
@@ -76,15 +87,30 @@ internal sealed partial class VoterNode
         var since = _problemSince?.Group == Origin ? _problemSince.Value.Timestamp : _time.GetTimestamp();
         _problemSince = (Origin, since);
         var isAffected = _stop == StopPhase.None && (_isWanted || IsVoter || _waiting is not null);
-        if (isAffected && problem != _reported && _time.GetElapsedTime(since) >= _reportAfter)
+        var duration = _time.GetElapsedTime(since);
+        var warns = _hasWorked || duration >= _startTime;
+        if (!isAffected || duration < _reportAfter || (problem == _reported && warns == _hasWarned))
+        {
+            return;
+        }
+
+        if (warns)
         {
             LogUnavailable(problem);
-            _reported = problem;
         }
+        else
+        {
+            LogNotYetAvailable(problem);
+        }
+
+        (_reported, _hasWarned) = (problem, warns);
     }
 
     [LoggerMessage(6020, LogLevel.Warning, "Leases and agreed values are not available: {Problem}")]
     private partial void LogUnavailable(string problem);
+
+    [LoggerMessage(6024, LogLevel.Information, "Leases and agreed values are not available yet: {Problem}")]
+    private partial void LogNotYetAvailable(string problem);
 
     [LoggerMessage(6021, LogLevel.Information, "Leases and agreed values are available")]
     private partial void LogAvailable();

@@ -48,9 +48,9 @@ internal sealed partial class VoterNode
             {
                 pause = await StepAsync().ConfigureAwait(false);
             }
-            catch (Exception) when (_stopping.IsCancellationRequested || _mesh.Membership.Self.Status == MemberStatus.Left)
+            catch (Exception exception) when (_stopping.IsCancellationRequested || exception is ObjectDisposedException)
             {
-                return;
+                return; // the voter or the mesh node has stopped
             }
             catch (Exception exception)
             {
@@ -104,6 +104,12 @@ internal sealed partial class VoterNode
         if (_disk.IsRecovering)
         {
             await CompleteRecoveryAsync().ConfigureAwait(false);
+        }
+
+        if (await InspectAsync(static (core, _) => core.HasLostEntries).ConfigureAwait(false))
+        {
+            await StopReplicaAsync().ConfigureAwait(false);
+            LogDiskSetBack(_disk.Retire(_time.GetUtcNow()));
         }
 
         var origin = _disk.Origin;
@@ -285,6 +291,9 @@ internal sealed partial class VoterNode
         LogChanged(next.Voter.ToString(), next.Joins ? "joins" : "leaves", changed.Kind);
         return changed.Kind == AnswerKind.Applied ? TimeSpan.Zero : _shortPause;
     }
+
+    [LoggerMessage(6025, LogLevel.Warning, "The disk of this voter lacks changes that it has confirmed, as after a restore from a backup. Its files were moved to {Directory}, and it copies the data from the other voters")]
+    private partial void LogDiskSetBack(string directory);
 
     /// <summary>The decoded key-values of the members. A process that is still starting has the key, but no view.</summary>
     private sealed record PublishedViews(IReadOnlyList<NodeStateView> States, Dictionary<(MemberId, Generation), VoterView?> ByProcess);

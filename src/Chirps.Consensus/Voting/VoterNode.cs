@@ -54,7 +54,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
         Metrics = new ConsensusMetrics(mesh.Metrics, () => IsVoter && Status is { Leader.Length: > 0 }, Quotas, () => _running?.Hook.Usage ?? default);
         if (!_disk.Origin.IsNone && !_disk.IsRecovering)
         {
-            _running = Start(recovers: false);
+            (_running, _isRestarting) = (Start(recovers: false), true);
         }
 
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
