@@ -130,6 +130,11 @@ internal static class ChannelsCommand
         {
             output.WriteLine($"Warning: {trouble}.");
         }
+
+        if (answer.Outbox.RefusedDirectory is { } directory)
+        {
+            output.WriteLine($"Warning: the server rejected {Plain.Count(answer.Outbox.Refused)} queued messages. They are kept on the node, in {Plain.Line(directory)}.");
+        }
     }
 
     private static string Number(int number) => number.ToString(CultureInfo.InvariantCulture);

@@ -58,6 +58,42 @@ public sealed class InboxCleanerTests : IAsyncLifetime
         Assert.Equal(1, _mesh.Warnings.Count(3261));
     }
 
+    [Fact]
+    public async Task The_offsets_of_a_node_in_the_broadcasts_are_deleted_with_its_inbox()
+    {
+        var (host, cleaner) = await StartAsync(TimeSpan.Zero);
+        var worker = await StartWorkerAsync(host);
+        using (var subscription = worker.Subscribe("read"))
+        {
+            await BroadcastAsync("read");
+            await DurableMesh.TakeAsync(subscription, 1);
+            await MeshFixture.Eventually("the common offset is stored", async () => await CountOffsetsAsync() == 1);
+
+            // A topic without a subscriber holds the common offset back, so the other one gets its own.
+            await BroadcastAsync("unread");
+            await BroadcastAsync("read");
+            await DurableMesh.TakeAsync(subscription, 1);
+        }
+
+        await worker.DisposeAsync();
+        await MeshFixture.Eventually("it has left", () => host.Membership.TryGet(_worker, out var member) && !member.IsPresent);
+        Assert.Equal(3, await CountOffsetsAsync());
+
+        await CleanAsync(cleaner);
+
+        Assert.Equal(0, await CountOffsetsAsync());
+
+        async Task BroadcastAsync(string topic) => await host.BroadcastAsync("x"u8.ToArray(), Profile.Durable, topic, new SendSettings(OrderingKey: "key"));
+
+        async Task<int> CountOffsetsAsync()
+        {
+            var (link, partition) = (_mesh.Link(host), DurableChannels.PartitionOf(DurableChannels.Broadcast, "key", 4));
+            var consumers = DurableChannels.TopicReaders(_worker, "read").Append(DurableChannels.Reader(_worker));
+            var offsets = await Task.WhenAll(consumers.Select(consumer => link.Client!.GetOffsetAsync(consumer, link.Stream, DurableChannels.Broadcast, partition).AsTask()));
+            return offsets.Count(static offset => offset is not null);
+        }
+    }
+
     private static Task CleanAsync(InboxCleaner cleaner) => cleaner.CleanAsync(TimeSpan.Zero, CancellationToken.None);
 
     private async Task<(MeshNode Host, InboxCleaner Cleaner)> StartAsync(TimeSpan deleteAfter)

@@ -1,6 +1,7 @@
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
+using Chirps.Iggy.Protocol.Records;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Client;
 using Chirps.Tests.Node;
@@ -73,6 +74,41 @@ public sealed class RealServerTests : IAsyncLifetime
         isRefused = false;
 
         await MeshFixture.Eventually("the message is stored", () => _mesh.Channels(node).Status is { Problem: null, Outbox.Messages: 0 });
+    }
+
+    [Fact]
+    public async Task An_inbox_whose_messages_the_server_counts_but_does_not_return_is_not_deleted()
+    {
+        var changes = 0;
+        using var listed = new WireBuffer();
+        ClassicDialect.Instance.Bodies.WriteTopicRecord(listed, new TopicInfo(0, 0, 1, TopicSettings.Default, 0, 50, "chirps.inbox.gone"));
+        var topics = listed.Span.ToArray();
+        await using var server = new AnsweringServer(ClassicDialect.Instance, request =>
+        {
+            changes += request.Head.Command is IggyCommand.UpdateTopic or IggyCommand.DeleteTopic ? 1 : 0;
+            return (IggyStatus.Ok, request.Head.Command switch
+            {
+                IggyCommand.GetTopics => topics,
+                IggyCommand.GetTopic => _fullTopic,
+                IggyCommand.PollMessages => _noMessages,
+                _ => [],
+            });
+        });
+        var node = await StartAsync(server, "classic");
+
+        await _mesh.Backend(node).Cleaner!.CleanAsync(TimeSpan.Zero, CancellationToken.None);
+
+        Assert.Equal(0, changes);
+    }
+
+    [Fact]
+    public async Task The_status_says_that_a_server_of_0_8_can_lose_confirmed_messages()
+    {
+        await using var server = new AnsweringServer(ClassicDialect.Instance, static request => (IggyStatus.Ok, request.Head.Command == IggyCommand.GetTopic ? _fullTopic : []));
+
+        var node = await StartAsync(server, "classic");
+
+        Assert.EndsWith("Use Iggy 0.9 or later", _mesh.Channels(node).Status.Caveat, StringComparison.Ordinal);
     }
 
     /// <summary>A new version does not read the old files, and deletes them when the stream is created again.</summary>

@@ -8,15 +8,18 @@ internal sealed class AnsweringServer : IAsyncDisposable
 {
     private readonly ScriptedServer _server;
     private readonly Func<ReceivedRequest, (IggyStatus Status, byte[] Payload)> _answer;
+    private readonly Func<byte[]>? _cluster;
     private readonly Task _serving;
     private readonly List<Task> _connections = [];
 
     /// <param name="dialect">The dialect of the server.</param>
     /// <param name="answer">Returns the status and payload of each response. Called for one request at a time.</param>
-    public AnsweringServer(IIggyDialect dialect, Func<ReceivedRequest, (IggyStatus Status, byte[] Payload)> answer)
+    /// <param name="cluster">Returns the list of servers after a login; <see langword="null"/> for a server that has none.</param>
+    public AnsweringServer(IIggyDialect dialect, Func<ReceivedRequest, (IggyStatus Status, byte[] Payload)> answer, Func<byte[]>? cluster = null)
     {
         _server = new ScriptedServer(dialect);
         _answer = answer;
+        _cluster = cluster;
         _serving = Task.Run(AcceptAsync);
     }
 
@@ -48,7 +51,7 @@ internal sealed class AnsweringServer : IAsyncDisposable
     {
         try
         {
-            await peer.LogInAsync();
+            await peer.LogInAsync(_cluster?.Invoke());
             while (true)
             {
                 var request = await peer.ReceiveAsync();

@@ -27,39 +27,20 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task A_client_of_several_servers_uses_the_leader()
+    public async Task A_client_of_several_classic_servers_uses_the_leader()
     {
         await using var follower = new ScriptedServer();
         await using var leader = new ScriptedServer();
         await using var client = new IggyClient(follower.Options with { OtherServers = [$"127.0.0.1:{leader.Options.Port}"] });
         var sending = client.SendAsync("s", "t", Partitioning.To(0), _message).AsTask();
 
-        await TellClusterAsync(await follower.AcceptLoginAsync(), follower, leader);
-        var peer = await leader.AcceptLoginAsync();
-        await TellClusterAsync(peer, follower, leader);
+        await (await follower.AcceptAsync()).LogInAsync(ListOf(follower, leader));
+        var peer = await leader.AcceptAsync();
+        await peer.LogInAsync(ListOf(follower, leader));
         await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.SendMessages));
 
         await sending;
         Assert.Equal($"127.0.0.1:{leader.Options.Port}", client.Address);
-    }
-
-    [Fact]
-    public async Task A_client_leaves_a_follower_that_rejects_sends_for_the_leader()
-    {
-        await using var follower = new ScriptedServer();
-        await using var leader = new ScriptedServer();
-        var (client, peer) = await follower.ConnectAsync();
-        await using var _ = client;
-        var sending = client.SendAsync("s", "t", Partitioning.To(0), _message).AsTask();
-        await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.SendMessages), IggyStatus.TransientNotAccepted);
-        await Assert.ThrowsAsync<IggyException>(() => sending);
-
-        await TellClusterAsync(peer, follower, leader);
-        var next = await leader.AcceptLoginAsync();
-        sending = client.SendAsync("s", "t", Partitioning.To(0), _message).AsTask();
-        await next.AnswerAsync(await next.ReceiveAsync(IggyCommand.SendMessages));
-
-        await sending;
     }
 
     [Fact]
@@ -69,8 +50,7 @@ public sealed class ClusterTests
         await using var client = new IggyClient(server.Options with { Port = FreePort.Take(), OtherServers = [$"127.0.0.1:{server.Options.Port}"] });
         var connecting = client.ConnectAsync().AsTask();
 
-        var peer = await server.AcceptLoginAsync();
-        await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.GetClusterMetadata), IggyStatus.FeatureUnavailable);
+        await server.AcceptLoginAsync();
 
         await connecting;
     }
@@ -135,10 +115,12 @@ public sealed class ClusterTests
         await serving;
     }
 
-    private static async Task TellClusterAsync(ScriptedPeer peer, ScriptedServer follower, ScriptedServer leader)
+    private static byte[] ListOf(ScriptedServer follower, ScriptedServer leader)
     {
         var cluster = new global::Chirps.Iggy.Protocol.Records.ClusterInfo("c", [Node(follower, 1), Node(leader, 0)]);
-        await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.GetClusterMetadata), IggyStatus.Ok, buffer => cluster.Write(buffer, follower.Dialect.Bodies));
+        using var buffer = new WireBuffer();
+        cluster.Write(buffer, follower.Dialect.Bodies);
+        return buffer.Span.ToArray();
 
         static ClusterNode Node(ScriptedServer server, byte role) => new("n", "127.0.0.1", (ushort)server.Options.Port, 0, 0, 0, role, 0);
     }

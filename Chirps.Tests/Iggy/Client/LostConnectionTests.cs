@@ -50,16 +50,15 @@ public sealed class LostConnectionTests
     }
 
     [Fact]
-    public async Task A_failure_of_the_log_does_not_end_the_connection_for_good()
+    public async Task A_logger_and_a_callback_that_throw_do_not_end_the_connection()
     {
         await using var server = new ScriptedServer();
-        await using var client = new IggyClient(server.Options with { Logger = new StumblingLogger() });
+        await using var client = new IggyClient(server.Options with { Logger = new StumblingLogger(), ConnectionChanged = static () => throw new InvalidOperationException() });
         var pinging = client.PingAsync().AsTask();
-        await server.AcceptLoginAsync();
 
-        var next = await server.AcceptLoginAsync();
+        var peer = await server.AcceptLoginAsync();
 
-        await next.AnswerAsync(await next.ReceiveAsync(IggyCommand.Ping));
+        await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.Ping));
         await pinging;
     }
 
@@ -95,6 +94,26 @@ public sealed class LostConnectionTests
 
         Assert.True(GroupTarget.TryRead(again.Body, server.Dialect.Bodies, out var group));
         Assert.Equal(new GroupTarget("s", "t", "g"), group);
+    }
+
+    [Fact]
+    public async Task A_group_whose_rejoin_failed_with_an_unknown_error_is_joined_before_the_next_poll()
+    {
+        await using var server = new ScriptedServer();
+        var (client, peer) = await server.ConnectAsync();
+        await using var _ = client;
+        var joining = client.JoinGroupAsync("s", "t", "g").AsTask();
+        await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.JoinGroup));
+        await joining;
+        await peer.DisposeAsync();
+        var next = await server.AcceptLoginAsync();
+        await next.AnswerAsync(await next.ReceiveAsync(IggyCommand.JoinGroup), (IggyStatus)10006);
+
+        var polling = client.PollAsync(IggyConsumer.Group("g"), "s", "t", 0, PollingStrategy.Next, 1).AsTask();
+
+        await next.AnswerAsync(await next.ReceiveAsync(IggyCommand.JoinGroup));
+        await next.AnswerAsync(await next.ReceiveAsync(IggyCommand.PollMessages), IggyStatus.Ok, static buffer => buffer.WriteBytes(new byte[16]));
+        (await polling).Dispose();
     }
 
     [Fact]

@@ -25,12 +25,15 @@ internal sealed class ScriptedPeer(Stream stream, IIggyDialect dialect) : IAsync
         return request;
     }
 
-    /// <summary>Receives a login and accepts it.</summary>
-    public async Task<LoginRequest> LogInAsync()
+    /// <summary>Receives a login and accepts it. Then answers the request for the servers of the cluster.</summary>
+    /// <param name="cluster">The encoded list; <see langword="null"/> for a server that has none.</param>
+    public async Task<LoginRequest> LogInAsync(byte[]? cluster = null)
     {
         var request = await ReceiveAsync();
         Assert.True(dialect.Bodies.TryReadLogin(request.Head.Command, request.Body, out var login));
         await AnswerAsync(request, IggyStatus.Ok, buffer => dialect.Bodies.WriteLoginReply(buffer, new LoginReply(0, 42, dialect.Version, dialect.ServerVersion)));
+        var listing = await ReceiveAsync(IggyCommand.GetClusterMetadata);
+        await (cluster is null ? AnswerAsync(listing, IggyStatus.FeatureUnavailable) : AnswerAsync(listing, IggyStatus.Ok, buffer => buffer.WriteBytes(cluster)));
         return login;
     }
 

@@ -153,6 +153,36 @@ public sealed class ProtocolVersionTests
     }
 
     [Fact]
+    public async Task A_server_that_is_newer_than_the_client_is_named_with_both_versions_and_the_remedy()
+    {
+        await using var server = new ScriptedServer(VsrDialect.Latest);
+        await using var client = new IggyClient(server.Options);
+        var connecting = client.ConnectAsync().AsTask();
+
+        await (await server.AcceptAsync()).RefuseVersionAsync("0.12.3", "0.12.3");
+
+        Assert.EndsWith(
+            "It accepts 0.12.3; this client supports 0.11.0 to 0.12.2. The server is newer than this client: upgrade Chirps, or use Iggy 0.9.0 to 0.10.0.",
+            (await Assert.ThrowsAsync<IggyException>(() => connecting)).Message,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_offset_in_a_recreated_topic_is_found_with_the_route_of_the_former_one()
+    {
+        await using var kit = await ServerKit.StartAsync();
+        var client = await kit.ConnectWithTopicAsync(IggyDialect.Vsr);
+        await ServerKit.PollAsync(client, PollingStrategy.First);
+        var other = kit.Connect();
+        await other.DeleteTopicAsync("s", "t");
+        await other.CreateTopicAsync("s", "t", 1);
+        await other.SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(1));
+        await other.StoreOffsetAsync(IggyConsumer.Of("reader"), "s", "t", 0, 0);
+
+        Assert.NotNull(await client.GetOffsetAsync(IggyConsumer.Of("reader"), "s", "t", 0));
+    }
+
+    [Fact]
     public async Task A_server_that_rejects_a_version_is_offered_the_newest_it_accepts()
     {
         await using var server = new ScriptedServer(VsrDialect.Latest);

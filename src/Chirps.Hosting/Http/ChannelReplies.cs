@@ -17,7 +17,15 @@ internal sealed record ServerReply(bool Connected, string? Url, string? Host, st
 /// <summary>The messages that wait for the server on the node's disk.</summary>
 internal sealed record OutboxReply(int Messages, long Bytes, int MessagesMax, long BytesMax)
 {
-    public static OutboxReply Of(OutboxReport report) => new(report.Messages, report.Bytes, report.MessagesMax, report.BytesMax);
+    /// <summary>The number of rejected messages that are kept as files.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Refused { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? RefusedDirectory { get; init; }
+
+    public static OutboxReply Of(OutboxReport report)
+        => new(report.Messages, report.Bytes, report.MessagesMax, report.BytesMax) { Refused = report.Refused, RefusedDirectory = report.RefusedDirectory };
 }
 
 /// <summary>The response of <c>/api/lag</c>.</summary>

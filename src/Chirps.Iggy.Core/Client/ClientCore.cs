@@ -1,260 +1,203 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
-using Chirps.Iggy.Protocol.Requests;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Client;
 
-/// <summary>Maintains one connection to a server: connects, logs in, rejoins consumer groups, sends pings, and reconnects after a loss.</summary>
-internal sealed partial class ClientCore : IAsyncDisposable
+/// <summary>
+/// Sends each request to the server that is responsible for it: the primary of its partition, the leader, or any. Repeats it as
+/// <see cref="RetryPolicy"/> decides. Thread-safe.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "The owner disposes the servers, and a semaphore has nothing to release unless its wait handle is used.")]
+internal sealed partial class ClientCore
 {
-    private const int PooledRequests = 4096;
+    /// <summary>How long a call that does not wait for absent servers is repeated while it has had no effect. The planned move of a primary takes less.</summary>
+    private static readonly TimeSpan _moveTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Limit of outstanding requests to servers 0.9, which omit responses when more than 512 are outstanding.</summary>
-    private const int UnansweredMax = 256;
+    private static readonly TimeSpan _limitWarningInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>The longest wait that .NET timers support.</summary>
-    private static readonly TimeSpan _waitMax = TimeSpan.FromMilliseconds(int.MaxValue);
+    private readonly RouteTable _routes;
 
-    private readonly Lock _gate = new();
-    private readonly ILogger _logger;
-    private readonly SemaphoreSlim _slots;
-    private readonly SemaphoreSlim _unanswered = new(UnansweredMax);
-    private readonly PendingPool _pool = new(PooledRequests);
-    private readonly CancellationTokenSource _stop = new();
+    // Iggy 0.10 accepts one metadata change of a session at a time, and none with a lower number than the last.
+    private readonly SemaphoreSlim _changeTurn = new(1);
 
-    // The server binds memberships to a connection. The client rejoins these groups on each new connection before it publishes it to callers.
-    private readonly List<GroupTarget> _groups = [];
-
-    // What callers await while there is no connection. Replaced after each lost connection and each rejected login.
-    private TaskCompletionSource<IggyConnection> _ready = NewReady();
-
-    private volatile IggyConnection? _current;
-    private volatile Exception? _lastFailure;
-    private Task? _supervising;
-
-    // The dialect of the last login, to avoid detecting it again. Cleared after a failure, because another server version may have started.
-    private IIggyDialect? _known;
-
-    private long _logins;
-    private bool _isClosed;
+    private long _nextLimitWarning = long.MinValue;
 
     /// <summary>Creates a client that connects on the first call.</summary>
     public ClientCore(IggyClientOptions options)
     {
         Options = options;
-        _logger = options.Logger;
-        _slots = new SemaphoreSlim(options.OutstandingMax);
+        Servers = new ServerSet(options);
+        _routes = new RouteTable(Servers, options.Time);
     }
 
     /// <summary>The settings.</summary>
     public IggyClientOptions Options { get; }
 
-    /// <summary>Held during a send if only one may be outstanding, see <see cref="Protocol.Dialects.IMessageCodec.SendsInTurn"/>.</summary>
-    public SemaphoreSlim SendTurn { get; } = new(1);
+    /// <summary>The servers and their connections.</summary>
+    public ServerSet Servers { get; }
 
-    /// <summary>The current connection, or <see langword="null"/>.</summary>
-    public IggyConnection? Current => _current;
-
-    /// <summary>The reason for the last failed or lost connection.</summary>
-    public Exception? LastFailure => _lastFailure;
-
-    /// <summary>Number of successful logins.</summary>
-    public long Logins => Volatile.Read(ref _logins);
-
-    /// <summary>Returns the deadline of a call that starts now, in clock ticks. Timeouts are capped at what .NET timers support (24 days).</summary>
-    public long DeadlineIn(TimeSpan timeout) => Options.Time.GetTimestamp() + (long)(Math.Min(timeout.TotalSeconds, _waitMax.TotalSeconds) * Options.Time.TimestampFrequency);
-
-    /// <summary>Returns the current connection, or waits for the next one.</summary>
-    /// <exception cref="IggyException">There was no connection by the deadline, or the server rejected the login.</exception>
-    public ValueTask<IggyConnection> ConnectionAsync(long deadline, CancellationToken cancellationToken)
-        => _current is { } current ? new ValueTask<IggyConnection>(current) : WaitReadyAsync(deadline, cancellationToken);
-
-    /// <summary>Sends a request on the current or the next connection. If it was certainly not sent, it is repeated on the following one.</summary>
-    /// <param name="command">The command.</param>
-    /// <param name="body">The payload.</param>
-    /// <param name="deadline">The deadline, in clock ticks.</param>
-    /// <param name="cancellationToken">Stops waiting for the response.</param>
-    /// <param name="failsAtOnce">Whether to fail immediately if there is no connection.</param>
+    /// <summary>Sends a request.</summary>
     /// <returns>A successful response, which the caller must return.</returns>
-    /// <exception cref="IggyException">The server rejected the request or did not respond.</exception>
+    /// <exception cref="IggyException">The servers rejected the request or did not respond.</exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<ResponseLease> CallAsync<TBody>(IggyCommand command, TBody body, long deadline, CancellationToken cancellationToken, bool failsAtOnce = false)
+    public async ValueTask<ResponseLease> CallAsync<TBody>(IggyCall call, TBody body, CancellationToken cancellationToken)
         where TBody : struct, IRequestBody
     {
-        if (!_slots.Wait(0, CancellationToken.None) && !await _slots.WaitAsync(TimeLeft(deadline), cancellationToken).ConfigureAwait(false))
-        {
-            throw IggyException.Late(command, written: false);
-        }
+        var any = await Servers.ConnectionAsync(call.Deadline, call.FailsAtOnce, cancellationToken).ConfigureAwait(false);
+        var (kind, traits, partition) = (call.Kind, Servers.TraitsOf(any), PartitionOf(call, any));
+        var giveUpAt = call.FailsAtOnce && traits.IsReplicated ? Math.Min(call.Deadline, Options.Time.DeadlineIn(_moveTimeout)) : call.Deadline;
+        var turn = TurnOf(kind, partition, traits);
+        await (turn?.EnterAsync(call.Command, Options.Time, giveUpAt, cancellationToken) ?? ValueTask.CompletedTask).ConfigureAwait(false);
 
-        ResponseLease response;
+        // A write that may have taken effect. A refusal concerns only one attempt, so it stays open until a repeat succeeds.
+        WriteId? open = null;
         try
         {
-            response = await CallOnceAsync(command, body, deadline, failsAtOnce, cancellationToken).ConfigureAwait(false);
+            var (server, isOutdated) = (Servers.Default, false);
+            for (var repeats = 0; ; repeats = Math.Min(repeats + 1, RetryPolicy.RepeatsCounted))
+            {
+                Route? route = null;
+                WriteId? write = null;
+                IggyException failure;
+                try
+                {
+                    var deadline = open is null ? giveUpAt : call.Deadline;
+                    if (partition is not null)
+                    {
+                        route = await _routes.FindAsync(partition, server, deadline, cancellationToken).ConfigureAwait(false);
+                        server = route.Primary;
+                    }
+                    else if (traits.IsCluster && NeedsLeader(call, any))
+                    {
+                        server = await FindLeaderAsync(server, isOutdated, deadline, cancellationToken).ConfigureAwait(false);
+                    }
+
+                    var connection = server.Connection();
+                    write = IdOf(call.Command, kind, traits, connection, open);
+                    var response = server.CallAsync(connection, call.Command, new RoutedBody<TBody>(body, route?.Answer.Context ?? default), write?.Number ?? 0, call.Deadline, cancellationToken);
+                    if (!traits.IsReplicated)
+                    {
+                        // These servers execute overlapping writes in order.
+                        turn?.Release();
+                        turn = null;
+                    }
+
+                    return await response.ConfigureAwait(false);
+                }
+                catch (IggyException thrown)
+                {
+                    failure = thrown;
+                }
+
+                route?.Fail();
+                var step = RetryPolicy.Decide(failure, kind, traits, Servers.IsLeader(server));
+                if (write is not null && (failure.MayHaveTakenEffect || step == RetryStep.StartAgain))
+                {
+                    open = failure.MayHaveTakenEffect ? write : null;
+                }
+
+                var pause = RetryPolicy.Pause(repeats);
+                var failsAtOnce = call.FailsAtOnce && open is null;
+                var isAway = failure.Failure == IggyFailure.NotConnected && server.HasFailed;
+                isOutdated = isAway || failure.Failure != IggyFailure.NotConnected; // otherwise, the first connection to the server is being opened
+                if (step == RetryStep.Fail || (failsAtOnce && isAway) || Options.Time.TimeLeft(open is null ? giveUpAt : call.Deadline) <= pause)
+                {
+                    throw GiveUp(call, failure, step);
+                }
+
+                await Task.Delay(pause, Options.Time, cancellationToken).ConfigureAwait(false);
+
+                // Another version may have replaced the server.
+                any = await Servers.ConnectionAsync(call.Deadline, failsAtOnce, cancellationToken).ConfigureAwait(false);
+                (traits, partition, server) = (Servers.TraitsOf(any), PartitionOf(call, any), ServerToAsk(step, server));
+            }
+        }
+        catch (IggyException failure) when (open is not null && !failure.MayHaveTakenEffect)
+        {
+            throw failure.WithEffect(true);
         }
         finally
         {
-            _slots.Release();
+            turn?.Release();
         }
-
-        if (command == IggyCommand.SendMessages && response.Status == IggyStatus.Ok && _obstacle is not null)
-        {
-            _obstacle = null;
-        }
-
-        if (response.Status != IggyStatus.Ok)
-        {
-            if (response.Status == IggyStatus.TransientNotAccepted)
-            {
-                SeekLeader();
-            }
-
-            response.Return();
-            throw IggyException.Refused(command, response.Status);
-        }
-
-        return response;
     }
 
-    /// <summary>Returns the exception for a call that does not wait for a connection.</summary>
-    public IggyException NotConnected() => IggyException.NotConnected($"Not connected to {At}.", _lastFailure);
-
-    /// <summary>Returns the time until a deadline; zero if it has passed.</summary>
-    public TimeSpan TimeLeft(long deadline)
+    /// <summary>Returns the identity of a write, with which the server recognizes a repeat; <see langword="null"/> if it cannot.</summary>
+    /// <exception cref="IggyException">The session of the open write has ended, so a repeat might be executed twice.</exception>
+    private static WriteId? IdOf(IggyCommand command, RequestEffect kind, ServerTraits traits, IggyConnection connection, WriteId? open)
     {
-        var left = Options.Time.GetElapsedTime(Options.Time.GetTimestamp(), deadline);
-        return left < TimeSpan.Zero ? TimeSpan.Zero : left;
+        if (open is { } earlier)
+        {
+            return earlier.Session == connection.Session ? earlier : throw IggyException.SessionEnded(command);
+        }
+
+        var isWrite = kind is RequestEffect.PartitionWrite or RequestEffect.MetadataChange;
+        return isWrite && traits.KeepsSessions ? new WriteId(connection.Session, connection.Session.TakeRequestNumber()) : null;
     }
 
-    /// <summary>Adds a group to rejoin after each login.</summary>
-    public void Remember(GroupTarget group)
+    /// <summary>Whether a request without a route must go to the leader. Classic servers do not replicate, so all requests go to the same one.</summary>
+    private static bool NeedsLeader(in IggyCall call, IggyConnection connection)
+        => call.Kind == RequestEffect.MetadataChange || call.IsOfMember || connection.Dialect.Kind == IggyDialect.Classic;
+
+    /// <summary>Returns the partition of a request if it needs a route. On servers 0.9, a member is known only on its connection to the leader.</summary>
+    private PartitionEntry? PartitionOf(in IggyCall call, IggyConnection connection)
     {
-        lock (_gate)
-        {
-            if (!_groups.Contains(group))
-            {
-                _groups.Add(group);
-            }
-        }
+        var needsRoute = connection.Dialect.Messages.HasContext || (Servers.View.IsCluster && connection.Dialect.Kind == IggyDialect.Vsr && !call.IsOfMember);
+        return needsRoute && call.Partition is { } target ? _routes.Of(target) : null;
     }
 
-    /// <summary>Whether this client has joined a group and not left it.</summary>
-    public bool Remembers(GroupTarget group)
+    private SemaphoreSlim? TurnOf(RequestEffect kind, PartitionEntry? partition, ServerTraits traits) => kind switch
     {
-        lock (_gate)
-        {
-            return _groups.Contains(group);
-        }
-    }
+        RequestEffect.PartitionWrite => partition?.WriteTurn,
+        RequestEffect.MetadataChange when traits.IsReplicated => _changeTurn,
+        _ => null,
+    };
 
-    /// <summary>Removes a group from those to rejoin.</summary>
-    public void Forget(GroupTarget group)
+    private async ValueTask<ServerLink> FindLeaderAsync(ServerLink source, bool isOutdated, long deadline, CancellationToken cancellationToken)
     {
-        lock (_gate)
+        if (isOutdated || Servers.View.Leader is null)
         {
-            _groups.Remove(group);
+            await Servers.RefreshAsync(source.Connection(), deadline, cancellationToken).ConfigureAwait(false);
         }
+
+        return Servers.View.Leader ?? throw IggyException.NotConnected($"The cluster of {source.Options} has no leader.");
     }
 
-    /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
+    private ServerLink ServerToAsk(RetryStep step, ServerLink failed) => step switch
     {
-        Task? supervising;
-        lock (_gate)
-        {
-            supervising = _supervising;
-            _isClosed = true;
-            _ready.TrySetException(IggyException.NotConnected("The client is closed."));
-            _ = _ready.Task.Exception;
-        }
+        RetryStep.AskLeader => Servers.Default,
+        RetryStep.AskSameServer or RetryStep.StartAgain when failed.Current is not null => failed,
+        _ => Servers.After(failed),
+    };
 
-        await _stop.CancelAsync().ConfigureAwait(false);
-        if (supervising is not null)
-        {
-            await supervising.ConfigureAwait(false);
-        }
-    }
-
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ResponseLease> CallOnceAsync<TBody>(IggyCommand command, TBody body, long deadline, bool failsAtOnce, CancellationToken cancellationToken)
-        where TBody : struct, IRequestBody
+    /// <summary>Returns the error for the caller.</summary>
+    private IggyException GiveUp(in IggyCall call, IggyException failure, RetryStep step)
     {
-        while (true)
+        if (step == RetryStep.AskLeader)
         {
-            if (failsAtOnce && _current is null)
-            {
-                throw NotConnected();
-            }
-
-            var connection = await ConnectionAsync(deadline, cancellationToken).ConfigureAwait(false);
-            if (connection.IsFull)
-            {
-                await RoomAsync(connection, command, deadline, cancellationToken).ConfigureAwait(false);
-                continue;
-            }
-
-            var isCounted = connection.Dialect.Messages.SendsInTurn;
-            if (isCounted && !await _unanswered.WaitAsync(TimeLeft(deadline), cancellationToken).ConfigureAwait(false))
-            {
-                throw IggyException.Late(command, written: false);
-            }
-
-            try
-            {
-                return await connection.CallAsync(command, body, deadline, cancellationToken).ConfigureAwait(false);
-            }
-            catch (IggyException failure) when (failure is { Failure: IggyFailure.ConnectionLost, MayHaveTakenEffect: false })
-            {
-                Withdraw(connection);
-            }
-            finally
-            {
-                _ = isCounted ? _unanswered.Release() : 0;
-            }
+            // Callers create what is missing, or start without an offset. They must not do so on the word of a server that may be behind.
+            return IggyException.NotConnected($"The leader of the cluster did not confirm the answer of another server: {failure.Message}", failure);
         }
+
+        if (RetryPolicy.IsMissing(failure.Status) && call.Partition is { } missing)
+        {
+            _routes.Remove(missing);
+        }
+
+        if (failure.Status is IggyStatus.TooManyTopics or IggyStatus.PartitionLimitReached or IggyStatus.TooManyOffsets && Options.Time.GetTimestamp() >= Volatile.Read(ref _nextLimitWarning))
+        {
+            Volatile.Write(ref _nextLimitWarning, Options.Time.DeadlineIn(_limitWarningInterval));
+            LogLimit(Options.Logger, failure.Message);
+        }
+
+        return failure;
     }
 
-    private async ValueTask RoomAsync(IggyConnection connection, IggyCommand command, long deadline, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await connection.RoomAsync().WaitAsync(TimeLeft(deadline), Options.Time, cancellationToken).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            throw IggyException.Late(command, written: false);
-        }
-    }
+    [LoggerMessage(3006, LogLevel.Warning, "A limit of the Iggy server is reached, so new channels or the progress of new readers cannot be stored. Delete unused ones. {Reason}")]
+    private static partial void LogLimit(ILogger logger, string reason);
 
-    private async ValueTask<IggyConnection> WaitReadyAsync(long deadline, CancellationToken cancellationToken)
-    {
-        Task<IggyConnection> ready;
-        lock (_gate)
-        {
-            if (_isClosed)
-            {
-                throw IggyException.NotConnected("The client is closed.");
-            }
-
-            _supervising ??= Task.Run(() => LoopGuard.RunAsync("The connection to the Iggy server", _ => SuperviseAsync(), _logger, Options.Time, _stop.Token), CancellationToken.None);
-            ready = _ready.Task;
-        }
-
-        try
-        {
-            return await ready.WaitAsync(TimeLeft(deadline), Options.Time, cancellationToken).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            throw IggyException.NotConnected($"Could not connect to {At} in time: {_lastFailure?.Message ?? "the attempt is still in progress"}", _lastFailure);
-        }
-        catch (IggyException refused)
-        {
-            // Each waiting call gets its own exception object.
-            throw new IggyException(refused.Failure, refused.Status, mayHaveTakenEffect: false, refused.Message, refused);
-        }
-    }
-
-    private static TaskCompletionSource<IggyConnection> NewReady() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly record struct WriteId(WireSession Session, ulong Number);
 }

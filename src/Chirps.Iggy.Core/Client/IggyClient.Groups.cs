@@ -25,31 +25,52 @@ public sealed partial class IggyClient
     {
         var target = new GroupTarget(stream, topic, group);
         await CallAsync(IggyCommand.DeleteGroup, target, cancellationToken).ConfigureAwait(false);
-        _core.Forget(target);
+        Servers.Groups.Remove(target);
     }
 
     /// <summary>
-    /// Joins a consumer group. The membership is bound to the connection: the server removes it when the connection ends. After a
-    /// reconnect, the client rejoins the group and may get other partitions.
+    /// Joins a consumer group. The membership ends with the session, which ends with its connection except on Iggy 0.10. The client
+    /// then rejoins the group and may get other partitions.
     /// </summary>
     public async ValueTask JoinGroupAsync(IggyIdentifier stream, IggyIdentifier topic, IggyIdentifier group, CancellationToken cancellationToken = default)
     {
         var target = new GroupTarget(stream, topic, group);
-        var logins = Logins;
+        var session = (await ConnectionAsync(cancellationToken).ConfigureAwait(false)).Session;
         await CallAsync(IggyCommand.JoinGroup, target, cancellationToken).ConfigureAwait(false);
-        _core.Remember(target);
-        if (Logins != logins)
-        {
-            // The client may have reconnected before it remembered the group. Joining twice has no effect.
-            await CallAsync(IggyCommand.JoinGroup, target, cancellationToken).ConfigureAwait(false);
-        }
+        Servers.Groups.Add(target, session);
+
+        // The client may have reconnected before it recorded the group.
+        await EnsureMemberAsync(target, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Leaves a consumer group.</summary>
     public async ValueTask LeaveGroupAsync(IggyIdentifier stream, IggyIdentifier topic, IggyIdentifier group, CancellationToken cancellationToken = default)
     {
         var target = new GroupTarget(stream, topic, group);
-        _core.Forget(target);
+        Servers.Groups.Remove(target);
         await CallAsync(IggyCommand.LeaveGroup, target, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Joins a group again if the session of the membership has ended. Joining twice has no effect.</summary>
+    private async ValueTask EnsureMemberAsync(GroupTarget group, CancellationToken cancellationToken)
+    {
+        var session = (await ConnectionAsync(cancellationToken).ConfigureAwait(false)).Session;
+        if (!Servers.Groups.IsMissing(group, session))
+        {
+            return;
+        }
+
+        try
+        {
+            await CallAsync(IggyCommand.JoinGroup, group, cancellationToken).ConfigureAwait(false);
+        }
+        catch (IggyException failure)
+        {
+            Servers.Groups.RemoveIfDeleted(group, failure.Status);
+            throw;
+        }
+
+        Servers.Groups.Renew(group, session);
+        _router.Forget(group);
     }
 }

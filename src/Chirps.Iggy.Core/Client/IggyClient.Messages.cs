@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Chirps.Iggy.Protocol;
+using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Iggy.Protocol.Records;
 using Chirps.Iggy.Protocol.Requests;
@@ -12,7 +13,7 @@ public sealed partial class IggyClient
     private const uint NotOwned = uint.MaxValue;
 
     /// <summary>How long a server may take to recognize a new group member.</summary>
-    private static readonly TimeSpan _joinPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _joinTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Extra time for the response to a waiting poll.</summary>
     private static readonly TimeSpan _waitMargin = TimeSpan.FromSeconds(5);
@@ -64,7 +65,7 @@ public sealed partial class IggyClient
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
         var request = new PollRequest(consumer, stream, topic, partition, strategy, (uint)count, autoCommit);
-        return consumer.IsGroup && partition is null ? PollOwnAsync(request, cancellationToken) : PollAsync(request, _core.DeadlineIn(_timeout), cancellationToken);
+        return consumer.IsGroup && partition is null ? PollOwnAsync(request, cancellationToken) : PollAsync(request, cancellationToken);
     }
 
     /// <summary>Writes the messages of a partition that the server holds in memory to disk.</summary>
@@ -81,48 +82,55 @@ public sealed partial class IggyClient
     /// <returns>The offset, or <see langword="null"/> if none is stored or the stream, topic, partition or group does not exist.</returns>
     public async ValueTask<OffsetInfo?> GetOffsetAsync(IggyConsumer consumer, IggyIdentifier stream, IggyIdentifier topic, uint? partition, CancellationToken cancellationToken = default)
     {
-        ResponseLease response;
         try
         {
-            response = await CallAboutAsync(IggyCommand.GetConsumerOffset, new GetOffsetRequest(consumer, stream, topic, partition), new RouteRequest(stream, topic, partition ?? 0), cancellationToken).ConfigureAwait(false);
+            var call = ConsumerCall(IggyCommand.GetConsumerOffset, stream, topic, partition);
+            var response = await _core.CallAsync(call, new RequestBody<GetOffsetRequest>(new GetOffsetRequest(consumer, stream, topic, partition)), cancellationToken).ConfigureAwait(false);
+            return response.Read<OffsetInfo?>(call.Command, Answers.OffsetOrNone);
         }
         catch (IggyException exception) when (exception.Status is IggyStatus.StreamNotFound or IggyStatus.TopicNotFound or IggyStatus.PartitionNotFound or IggyStatus.GroupNotFound)
         {
             // Servers 0.10 return an error instead of an empty response.
             return null;
         }
-
-        var reader = new WireReader(response.Payload);
-        var read = Answers.OffsetOrNone(ref reader, response.Dialect.Bodies, out var offset) && reader.IsEmpty;
-        response.Return();
-        return read ? offset : throw IggyException.Malformed(IggyCommand.GetConsumerOffset);
     }
 
     /// <summary>Stores the last processed offset of a consumer. <see cref="PollingStrategy.Next"/> continues after it.</summary>
     /// <exception cref="IggyException"><see cref="IggyStatus.InvalidOffset"/> if the offset is above the newest message.</exception>
     public async ValueTask StoreOffsetAsync(IggyConsumer consumer, IggyIdentifier stream, IggyIdentifier topic, uint? partition, ulong offset, CancellationToken cancellationToken = default)
-        => (await CallAboutAsync(IggyCommand.StoreConsumerOffset, new StoreOffsetRequest(consumer, stream, topic, partition, offset), new RouteRequest(stream, topic, partition ?? 0), cancellationToken).ConfigureAwait(false)).Return();
+        => (await CallAsAsync(consumer, ConsumerCall(IggyCommand.StoreConsumerOffset, stream, topic, partition), new StoreOffsetRequest(consumer, stream, topic, partition, offset), cancellationToken).ConfigureAwait(false)).Return();
 
     /// <summary>Deletes the stored offset of a consumer.</summary>
     /// <exception cref="IggyException"><see cref="IggyStatus.ConsumerOffsetNotFound"/> if none is stored.</exception>
     public async ValueTask DeleteOffsetAsync(IggyConsumer consumer, IggyIdentifier stream, IggyIdentifier topic, uint? partition, CancellationToken cancellationToken = default)
-        => (await CallAboutAsync(IggyCommand.DeleteConsumerOffset, new DeleteOffsetRequest(consumer, stream, topic, partition), new RouteRequest(stream, topic, partition ?? 0), cancellationToken).ConfigureAwait(false)).Return();
+        => (await CallAsAsync(consumer, ConsumerCall(IggyCommand.DeleteConsumerOffset, stream, topic, partition), new DeleteOffsetRequest(consumer, stream, topic, partition), cancellationToken).ConfigureAwait(false)).Return();
 
     /// <summary>Returns the partitions that a group member may poll (VSR).</summary>
-    internal ValueTask<GroupAssignment?> SyncGroupAsync(GroupTarget group, CancellationToken cancellationToken)
-        => CallAsync<GroupTarget, GroupAssignment?>(IggyCommand.SyncGroup, group, Answers.AssignmentOrNone, cancellationToken);
+    internal async ValueTask<GroupAssignment?> SyncGroupAsync(GroupTarget group, CancellationToken cancellationToken)
+    {
+        // On servers 0.9, only the member's own connection knows its partitions.
+        var call = new IggyCall(IggyCommand.SyncGroup, Deadline()) { IsOfMember = ProtocolVersion == VsrDialect.ProtocolVersion };
+        var response = await _core.CallAsync(call, new RequestBody<GroupTarget>(group), cancellationToken).ConfigureAwait(false);
+        return response.Read<GroupAssignment?>(call.Command, Answers.AssignmentOrNone);
+    }
 
     /// <summary>Whether the server supports polls that wait for messages.</summary>
-    internal bool CanWait => _core.Current?.Dialect.Messages.HasContext ?? false;
+    internal bool CanWait => Servers.Current?.Dialect.Messages.HasContext ?? false;
 
     /// <summary>Waits until a partition has a message at or after an offset, or the time is up. Requires <see cref="CanWait"/>.</summary>
     internal async Task WaitAsync(IggyConsumer consumer, IggyIdentifier stream, IggyIdentifier topic, uint partition, ulong from, TimeSpan wait, CancellationToken cancellationToken)
     {
         var poll = new PollRequest(consumer, stream, topic, partition, PollingStrategy.FromOffset(from), 1, AutoCommit: false);
-        var patience = new Patience((ulong)wait.TotalMicroseconds, (ulong)(wait + _waitMargin).TotalMicroseconds, 1, Patience.BytesMin);
-        var body = new RequestBody<WaitingPollRequest>(new WaitingPollRequest(poll, patience));
-        var response = await CallAboutAsync(IggyCommand.PollAndWait, body, new RouteRequest(stream, topic, partition), _core.DeadlineIn(wait + _waitMargin), cancellationToken).ConfigureAwait(false);
-        response.Return();
+        var limits = new Patience((ulong)wait.TotalMicroseconds, (ulong)(wait + _waitMargin).TotalMicroseconds, 1, Patience.BytesMin);
+        var call = ConsumerCall(IggyCommand.PollAndWait, stream, topic, partition) with { Deadline = _core.Options.Time.DeadlineIn(wait + _waitMargin) };
+        try
+        {
+            (await CallAsAsync(consumer, call, new WaitingPollRequest(poll, limits), cancellationToken).ConfigureAwait(false)).Return();
+        }
+        catch (IggyException exception) when (exception.Failure == IggyFailure.DeadlinePassed && !IsEmbedded)
+        {
+            // The wait began again on another connection, and the time is up.
+        }
     }
 
     /// <summary>Whether the server can report any change of its data.</summary>
@@ -135,16 +143,12 @@ public sealed partial class IggyClient
     internal ValueTask<ulong> WaitForChangeAsync(ulong seen, TimeSpan wait)
         => WithTimeout(wait + _waitMargin).CallAsync<ChangeRequest, ulong>(IggyCommand.WaitForChange, new ChangeRequest(seen, (ulong)wait.TotalMicroseconds), Answers.Number, CancellationToken.None);
 
-    /// <summary>Returns the current incarnation of a partition (0.12).</summary>
-    internal ValueTask<PartitionRoute> GetRouteAsync(RouteRequest target, CancellationToken cancellationToken)
-        => CallAsync<RouteRequest, PartitionRoute>(IggyCommand.GetRoute, target, Answers.Route, cancellationToken);
-
     /// <summary>Sends a command that protocol 0.12 removed. The embedded server still supports it; other servers are not asked.</summary>
     private async ValueTask CallRetiredAsync<T>(IggyCommand command, T request, CancellationToken cancellationToken)
         where T : IRequest<T>
     {
-        var connection = await _core.ConnectionAsync(_core.DeadlineIn(_timeout), cancellationToken).ConfigureAwait(false);
-        if (!connection.Dialect.Frames.Knows(command) && (await GetClusterAsync(cancellationToken).ConfigureAwait(false)).Name != ClusterInfo.EmbeddedName)
+        var connection = await ConnectionAsync(cancellationToken).ConfigureAwait(false);
+        if (!connection.Dialect.Frames.Knows(command) && !IsEmbedded)
         {
             throw IggyException.Refused(command, IggyStatus.FeatureUnavailable);
         }
@@ -152,106 +156,46 @@ public sealed partial class IggyClient
         await CallAsync(command, request, cancellationToken).ConfigureAwait(false);
     }
 
-    private ValueTask<ResponseLease> CallAboutAsync<T>(IggyCommand command, T request, RouteRequest partition, CancellationToken cancellationToken)
+    private IggyCall ConsumerCall(IggyCommand command, IggyIdentifier stream, IggyIdentifier topic, uint? partition)
+        => new(command, Deadline()) { Partition = new RouteRequest(stream, topic, partition ?? 0) };
+
+    /// <summary>Sends a request about a partition for a consumer. For a group, the client must be a member.</summary>
+    private ValueTask<ResponseLease> CallAsAsync<T>(IggyConsumer consumer, in IggyCall call, T request, CancellationToken cancellationToken)
         where T : IRequest<T>
-        => CallAboutAsync(command, new RequestBody<T>(request), partition, _core.DeadlineIn(_timeout), cancellationToken);
+        => consumer.IsGroup ? CallAsMemberAsync(consumer.Id, call, request, cancellationToken) : _core.CallAsync(call, new RequestBody<T>(request), cancellationToken);
 
-    /// <summary>
-    /// Sends a request about one partition. In dialects with incarnations, the request names the expected one. If it is outdated,
-    /// the request had no effect and is repeated with the current one.
-    /// </summary>
-    private async ValueTask<ResponseLease> CallAboutAsync<TBody>(IggyCommand command, TBody body, RouteRequest partition, long deadline, CancellationToken cancellationToken)
-        where TBody : struct, IRequestBody
+    private async ValueTask<ResponseLease> CallAsMemberAsync<T>(IggyIdentifier group, IggyCall call, T request, CancellationToken cancellationToken)
+        where T : IRequest<T>
     {
-        var connection = _failsAtOnce && _core.Current is null ? null : await _core.ConnectionAsync(deadline, cancellationToken).ConfigureAwait(false);
-        if (connection?.Dialect.Messages.HasContext != true)
-        {
-            return await _core.CallAsync(command, body, deadline, cancellationToken, _failsAtOnce).ConfigureAwait(false);
-        }
-
-        try
-        {
-            return await CallRoutedAsync(command, body, partition, deadline, cancellationToken).ConfigureAwait(false);
-        }
-        catch (IggyException exception) when (exception.Status is IggyStatus.PartitionReplaced or IggyStatus.NotPrimary)
-        {
-            return await CallRoutedAsync(command, body, partition, deadline, cancellationToken).ConfigureAwait(false);
-        }
-    }
-
-    private async ValueTask<ResponseLease> CallRoutedAsync<TBody>(IggyCommand command, TBody body, RouteRequest partition, long deadline, CancellationToken cancellationToken)
-        where TBody : struct, IRequestBody
-    {
-        try
-        {
-            var call = await _router.BeginAsync(partition, Logins, context => _core.CallAsync(command, new RoutedBody<TBody>(body, context), deadline, cancellationToken, _failsAtOnce), cancellationToken).ConfigureAwait(false);
-            return await call.ConfigureAwait(false);
-        }
-        catch (IggyException)
-        {
-            _router.Forget(partition);
-            throw;
-        }
+        var partition = call.Partition!.Value;
+        await EnsureMemberAsync(new GroupTarget(partition.Stream, partition.Topic, group), cancellationToken).ConfigureAwait(false);
+        return await _core.CallAsync(call with { IsOfMember = true }, new RequestBody<T>(request), cancellationToken).ConfigureAwait(false);
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<SendPlace?> SendAsync(SendBody body, CancellationToken cancellationToken)
     {
-        var deadline = _core.DeadlineIn(_timeout);
+        var deadline = Deadline();
 
-        // Needs the connection first, even if that means waiting for it: the dialect determines how a message is sent.
-        var messages = (_failsAtOnce ? _core.Current ?? throw _core.NotConnected() : await _core.ConnectionAsync(deadline, cancellationToken).ConfigureAwait(false)).Dialect.Messages;
-        if (body.Partitioning.Kind != PartitioningKind.Partition && messages.RoutesAtClient)
+        // Needs the connection first, even if that means waiting for it: the dialect determines who chooses the partition.
+        var connection = await Servers.ConnectionAsync(deadline, _failsAtOnce, cancellationToken).ConfigureAwait(false);
+        if (body.Partitioning.Kind != PartitioningKind.Partition && connection.Dialect.Messages.RoutesAtClient)
         {
             body = body.To(await _router.PartitionAsync(body.Stream, body.Topic, body.Partitioning, cancellationToken).ConfigureAwait(false));
         }
 
-        var response = messages.HasContext
-            ? await CallAboutAsync(IggyCommand.SendMessages, body, new RouteRequest(body.Stream, body.Topic, body.Partitioning.Partition), deadline, cancellationToken).ConfigureAwait(false)
-            : messages.SendsInTurn
-            ? await SendInTurnAsync(body, deadline, cancellationToken).ConfigureAwait(false)
-            : await _core.CallAsync(IggyCommand.SendMessages, body, deadline, cancellationToken, _failsAtOnce).ConfigureAwait(false);
+        var call = new IggyCall(IggyCommand.SendMessages, deadline) { Partition = new RouteRequest(body.Stream, body.Topic, body.Partitioning.Partition), FailsAtOnce = _failsAtOnce };
+        var response = await _core.CallAsync(call, body, cancellationToken).ConfigureAwait(false);
         var read = SendPlace.TryRead(response.Payload, out var place);
         response.Return();
         return read ? place : throw IggyException.Malformed(IggyCommand.SendMessages);
     }
 
-    /// <summary>
-    /// Sends to servers 0.9, one at a time. These servers omit responses to sends in quick succession and give all of them the
-    /// same number: with two outstanding sends, the client could confirm the wrong one. If a response does not arrive, the
-    /// connection is closed, so that a late response is not matched to the next send.
-    /// </summary>
-    private async ValueTask<ResponseLease> SendInTurnAsync(SendBody body, long deadline, CancellationToken cancellationToken)
-    {
-        if (!await _core.SendTurn.WaitAsync(_core.TimeLeft(deadline), cancellationToken).ConfigureAwait(false))
-        {
-            throw IggyException.Late(IggyCommand.SendMessages, written: false);
-        }
-
-        // The connection that the send will most likely use. If a reconnect intervenes, this one has already ended.
-        var connection = _core.Current;
-        try
-        {
-            return await _core.CallAsync(IggyCommand.SendMessages, body, deadline, cancellationToken, _failsAtOnce).ConfigureAwait(false);
-        }
-        catch (Exception exception) when (exception is OperationCanceledException or IggyException { Failure: IggyFailure.DeadlinePassed, MayHaveTakenEffect: true })
-        {
-            connection?.Fail(new TimeoutException("A send was not answered, and a late response could be matched to the next send."));
-            throw;
-        }
-        finally
-        {
-            _core.SendTurn.Release();
-        }
-    }
-
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<PolledMessages> PollAsync(PollRequest request, long deadline, CancellationToken cancellationToken)
+    private async ValueTask<PolledMessages> PollAsync(PollRequest request, CancellationToken cancellationToken)
     {
-        var body = new RequestBody<PollRequest>(request);
-        var response = HasContext
-            ? await CallAboutAsync(IggyCommand.PollMessages, body, new RouteRequest(request.Stream, request.Topic, request.Partition ?? 0), deadline, cancellationToken).ConfigureAwait(false)
-            : await _core.CallAsync(IggyCommand.PollMessages, body, deadline, cancellationToken).ConfigureAwait(false);
+        var call = ConsumerCall(IggyCommand.PollMessages, request.Stream, request.Topic, request.Partition) with { Commits = request.AutoCommit };
+        var response = await CallAsAsync(request.Consumer, call, request, cancellationToken).ConfigureAwait(false);
         var status = response.Dialect.Messages.TryReadPoll(response.Payload, _core.Options.VerifyChecksums, out var reply);
         if (status == IggyStatus.Ok)
         {
@@ -269,14 +213,14 @@ public sealed partial class IggyClient
     private async ValueTask<PolledMessages> PollOwnAsync(PollRequest request, CancellationToken cancellationToken)
     {
         var group = new GroupTarget(request.Stream, request.Topic, request.Consumer.Id);
-        var deadline = _core.DeadlineIn(_timeout < _joinPatience ? _timeout : _joinPatience);
+        var deadline = _core.Options.Time.DeadlineIn(_timeout < _joinTimeout ? _timeout : _joinTimeout);
         while (true)
         {
             try
             {
                 return await PollOwnOnceAsync(request, group, cancellationToken).ConfigureAwait(false);
             }
-            catch (IggyException exception) when (exception.Status == IggyStatus.NotAMember && _core.Remembers(group) && _core.Options.Time.GetTimestamp() < deadline)
+            catch (IggyException exception) when (exception.Status == IggyStatus.NotAMember && Servers.Groups.Contains(group) && _core.Options.Time.GetTimestamp() < deadline)
             {
                 _router.Forget(group);
                 await Task.Delay(_joinPause, _core.Options.Time, cancellationToken).ConfigureAwait(false);
@@ -287,13 +231,13 @@ public sealed partial class IggyClient
     /// <summary>Polls one of the member's partitions. If the server does not choose it, the client does.</summary>
     private async ValueTask<PolledMessages> PollOwnOnceAsync(PollRequest request, GroupTarget group, CancellationToken cancellationToken)
     {
-        var deadline = _core.DeadlineIn(_timeout);
-        var connection = await _core.ConnectionAsync(deadline, cancellationToken).ConfigureAwait(false);
+        var connection = await ConnectionAsync(cancellationToken).ConfigureAwait(false);
         if (!connection.Dialect.Messages.RoutesAtClient)
         {
-            return await PollAsync(request, deadline, cancellationToken).ConfigureAwait(false);
+            return await PollAsync(request, cancellationToken).ConfigureAwait(false);
         }
 
+        await EnsureMemberAsync(group, cancellationToken).ConfigureAwait(false);
         if (await _router.OwnAsync(group, Logins, cancellationToken).ConfigureAwait(false) is not { } partition)
         {
             return PolledMessages.None(NotOwned);
@@ -301,7 +245,7 @@ public sealed partial class IggyClient
 
         try
         {
-            var polled = await PollAsync(request with { Partition = partition }, deadline, cancellationToken).ConfigureAwait(false);
+            var polled = await PollAsync(request with { Partition = partition }, cancellationToken).ConfigureAwait(false);
             if (polled.Partition != NotOwned)
             {
                 return polled;
@@ -316,12 +260,9 @@ public sealed partial class IggyClient
 
         _router.Forget(group);
         return await _router.OwnAsync(group, Logins, cancellationToken).ConfigureAwait(false) is { } next
-            ? await PollAsync(request with { Partition = next }, deadline, cancellationToken).ConfigureAwait(false)
+            ? await PollAsync(request with { Partition = next }, cancellationToken).ConfigureAwait(false)
             : PolledMessages.None(NotOwned);
     }
-
-    /// <summary>Whether polls use the path with incarnations. Also true without a connection: that path waits for one and then checks the dialect.</summary>
-    private bool HasContext => _core.Current?.Dialect.Messages.HasContext ?? true;
 
     private ulong Now() => IggyTime.ToMicroseconds(_core.Options.Time.GetUtcNow());
 }

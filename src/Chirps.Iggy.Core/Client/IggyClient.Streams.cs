@@ -6,6 +6,8 @@ namespace Chirps.Iggy.Client;
 
 public sealed partial class IggyClient
 {
+    private static readonly IggyConsumer _endFinder = IggyConsumer.Of("chirps.finder");
+
     /// <summary>Creates a stream.</summary>
     /// <param name="name">1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Stops waiting for the response; the request may still take effect.</param>
@@ -85,6 +87,37 @@ public sealed partial class IggyClient
     /// <summary>Deletes the oldest closed segments of a partition.</summary>
     public ValueTask DeleteSegmentsAsync(IggyIdentifier stream, IggyIdentifier topic, uint partition, uint count, CancellationToken cancellationToken = default)
         => CallAsync(IggyCommand.DeleteSegments, new SegmentsRequest(stream, topic, partition, count), cancellationToken);
+
+    /// <summary>Returns a topic with the ends of its partitions as their primaries report them. In a cluster, the counts of <see cref="GetTopicAsync"/> come from one server, which may be behind.</summary>
+    /// <param name="stream">The stream.</param>
+    /// <param name="topic">The topic.</param>
+    /// <param name="only">The only partition whose end is needed; <see langword="null"/> for all.</param>
+    /// <param name="cancellationToken">Stops waiting for the responses.</param>
+    internal async ValueTask<TopicDetails?> GetTopicFromPrimariesAsync(IggyIdentifier stream, IggyIdentifier topic, uint? only, CancellationToken cancellationToken)
+    {
+        var listed = await GetTopicAsync(stream, topic, cancellationToken).ConfigureAwait(false);
+        if (listed is null || !IsCluster)
+        {
+            return listed;
+        }
+
+        var partitions = await Task.WhenAll(listed.Partitions.Select(partition => partition.Id == (only ?? partition.Id) ? WithEndAsync(partition) : Task.FromResult(partition))).ConfigureAwait(false);
+        var messages = partitions.Aggregate(0ul, static (sum, partition) => sum + partition.Messages);
+        return new TopicDetails(listed.Topic with { Messages = messages }, partitions);
+
+        async Task<PartitionInfo> WithEndAsync(PartitionInfo partition)
+        {
+            // A poll after the end reports it without a message. Only a message shows whether offset 0 is in use.
+            using var after = await PollAsync(_endFinder, stream, topic, partition.Id, PollingStrategy.FromOffset(long.MaxValue), 1, false, cancellationToken).ConfigureAwait(false);
+            if (after.CurrentOffset > 0 || partition.Messages > 0)
+            {
+                return partition.WithNewest(after.CurrentOffset);
+            }
+
+            using var first = await PollAsync(_endFinder, stream, topic, partition.Id, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false);
+            return first.Count > 0 ? partition.WithNewest(first.CurrentOffset) : partition;
+        }
+    }
 
     private static PartitionsRequest Partitions(IggyIdentifier stream, IggyIdentifier topic, int count)
     {

@@ -21,8 +21,8 @@ public sealed record IggyClientOptions
 
     /// <summary>Additional servers of the same cluster, each <c>host:port</c>.</summary>
     /// <remarks>
-    /// The client connects to the leader of the cluster, which it can find through any server. It follows a server's redirect to
-    /// the leader even if this list is empty.
+    /// The first server that answers names all servers of its cluster, and the client connects to each of them. So this list is
+    /// needed only while the first server is down at the start.
     /// </remarks>
     /// <value>None by default.</value>
     public IReadOnlyList<string> OtherServers { get; init; } = [];
@@ -101,7 +101,7 @@ public sealed record IggyClientOptions
     public TimeSpan ReconnectDelayMax { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Interval between pings.</summary>
-    /// <remarks>VSR servers disconnect clients after 36 seconds of silence.</remarks>
+    /// <remarks>VSR servers disconnect clients after 36 seconds of silence. In a cluster, the interval is at most one second, because pings detect a frozen server.</remarks>
     /// <value>Five seconds by default; <see cref="Timeout.InfiniteTimeSpan"/> for never.</value>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -142,6 +142,9 @@ public sealed record IggyClientOptions
 
     /// <summary>Whether the server is an embedded one. It reports individual offsets if messages are not stored consecutively.</summary>
     internal bool IsEmbedded { get; init; }
+
+    /// <summary>Called with the servers of the cluster, each <c>host:port</c>, whenever a server has listed them; with none for a standalone server. It must not throw.</summary>
+    internal Action<string[]>? ServersListed { get; init; }
 
     /// <summary>
     /// Parses <c>iggy://user:password@host:port</c> or <c>iggy+tls://…</c>. Servers of a cluster are separated by commas:

@@ -41,7 +41,7 @@ internal sealed partial class IggyConnection
                 }
 
                 end += read;
-                Volatile.Write(ref _lastReceived, _options.Time.GetTimestamp());
+                Volatile.Write(ref _lastProgress, _options.Time.GetTimestamp());
             }
         }
         catch (Exception failure)
@@ -87,7 +87,7 @@ internal sealed partial class IggyConnection
             }
 
             rest = rest[read..];
-            Volatile.Write(ref _lastReceived, _options.Time.GetTimestamp());
+            Volatile.Write(ref _lastProgress, _options.Time.GetTimestamp());
         }
     }
 
@@ -105,7 +105,7 @@ internal sealed partial class IggyConnection
             Accepted = head.Accepted;
             if (VsrOperation.IsRepeatable(head.Operation))
             {
-                _session.MetadataNumber = Math.Max(_session.MetadataNumber, head.ChangeNumber);
+                Session.Observe(head.ChangeNumber);
             }
 
             // An eviction rejects a login, or ends the session without belonging to a request.
@@ -121,7 +121,8 @@ internal sealed partial class IggyConnection
             pending.Answer(Open(head, body, pending.Command));
         }
 
-        if (head.IsLast)
+        // In 0.12, these statuses mean that the connection is no longer bound to a session.
+        if (head.IsLast || (Dialect.Messages.HasContext && head.Status is IggyStatus.StaleClient or IggyStatus.Unauthenticated))
         {
             throw new InvalidDataException($"The server ended the session: {head.Status} ({(uint)head.Status}).");
         }

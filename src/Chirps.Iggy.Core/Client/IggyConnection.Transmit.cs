@@ -4,6 +4,8 @@ namespace Chirps.Iggy.Client;
 
 internal sealed partial class IggyConnection
 {
+    private const int SliceBytes = 256 * 1024;
+
     /// <summary>Writes queued requests. The request that finds no active writer schedules this work item.</summary>
     void IThreadPoolWorkItem.Execute() => _ = FlushAsync();
 
@@ -13,7 +15,15 @@ internal sealed partial class IggyConnection
         {
             while (TrySwap())
             {
-                await _stream.WriteAsync(_writing.Memory, _stop.Token).ConfigureAwait(false);
+                // On a slow network, a large write takes longer than a server may be silent. Its slices show that the server still reads.
+                var rest = _writing.Memory;
+                for (; rest.Length > SliceBytes; rest = rest[SliceBytes..])
+                {
+                    await _stream.WriteAsync(rest[..SliceBytes], _stop.Token).ConfigureAwait(false);
+                    Volatile.Write(ref _lastProgress, _options.Time.GetTimestamp());
+                }
+
+                await _stream.WriteAsync(rest, _stop.Token).ConfigureAwait(false);
                 _writing.Clear();
             }
         }
@@ -110,9 +120,9 @@ internal sealed partial class IggyConnection
             _timerAt = long.MaxValue;
             if (_pending.Count > 0)
             {
-                // Silence is measured from the last received bytes or from the start of the oldest outstanding request, whichever is later: an idle
+                // Silence is measured from the last progress or from the start of the oldest outstanding request, whichever is later: an idle
                 // connection is not a silent server.
-                var silenceEnd = SilenceEnd(Math.Max(_pending[0].Begun, Volatile.Read(ref _lastReceived)));
+                var silenceEnd = SilenceEnd(Math.Max(_pending[0].Begun, LastProgress));
                 silent = silenceEnd <= now;
                 Arm(now, Math.Min(next, silenceEnd));
             }

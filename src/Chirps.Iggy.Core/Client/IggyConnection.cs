@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 
@@ -16,7 +15,6 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
     private readonly Stream _stream;
     private readonly IggyClientOptions _options;
     private readonly PendingPool _pool;
-    private readonly WireSession _session = new(NewClientId());
     private readonly PendingRequests _pending = new();
     private readonly TaskCompletionSource<Exception> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stop = new();
@@ -25,29 +23,39 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
     private WireBuffer _filling = new(); // two buffers: requests are encoded into one while the other is written, so callers never wait for the socket
     private WireBuffer _writing = new();
     private TaskCompletionSource? _room; // completes when the queued bytes have been taken for writing
-    private Exception? _failure;
+    private volatile Exception? _failure;
 
     // _numbers counts all requests, _written those handed to the socket. A request with a number above _written has certainly not reached the server.
     private long _numbers;
     private long _written;
 
     private long _timerAt = long.MaxValue;
-    private long _lastReceived; // when the last bytes from the server arrived
+    private long _lastProgress;
     private bool _flushing; // whether a work item is writing or scheduled
 
     /// <summary>Creates a connection on an open stream. The login follows later.</summary>
-    public IggyConnection(Stream stream, IIggyDialect dialect, IggyClientOptions options, PendingPool pool)
+    public IggyConnection(Stream stream, IIggyDialect dialect, WireSession session, IggyClientOptions options, PendingPool pool)
     {
         _stream = stream;
         Dialect = dialect;
+        Session = session;
         _options = options;
         _pool = pool;
-        _lastReceived = options.Time.GetTimestamp();
+        _lastProgress = options.Time.GetTimestamp();
         _timer = options.Time.CreateTimer(static state => ((IggyConnection)state!).CheckDeadlines(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>The dialect of the connection.</summary>
     public IIggyDialect Dialect { get; }
+
+    /// <summary>The session that the requests belong to.</summary>
+    public WireSession Session { get; }
+
+    /// <summary>Whether the connection has not ended.</summary>
+    public bool IsOpen => _failure is null;
+
+    /// <summary>When the server last sent bytes, or accepted a part of a large write.</summary>
+    public long LastProgress => Volatile.Read(ref _lastProgress);
 
     /// <summary>Completes with the reason when the connection has ended.</summary>
     public Task<Exception> Closed => _closed.Task;
@@ -57,15 +65,6 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
 
     /// <summary>Starts receiving.</summary>
     public void Start() => _receiving = Task.Run(ReceiveAsync);
-
-    /// <summary>Stores the session of the login for the headers of further requests.</summary>
-    public void Bind(ulong session)
-    {
-        lock (_gate)
-        {
-            _session.Session = session;
-        }
-    }
 
     /// <summary>The protocol versions that the server reported when it rejected the client's version.</summary>
     public VersionWindow Accepted { get; private set; }
@@ -100,12 +99,13 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
     /// <summary>Sends a request.</summary>
     /// <param name="command">The command.</param>
     /// <param name="body">The payload, encoded before this method returns.</param>
+    /// <param name="number">The request number; 0 for the next one of the session.</param>
     /// <param name="deadline">The deadline for the response, in clock ticks.</param>
     /// <param name="cancellationToken">Stops waiting for the response; the request may still take effect.</param>
     /// <returns>The response, which the caller must return. Server errors are responses too.</returns>
     /// <exception cref="IggyException">There was no response.</exception>
     /// <exception cref="ArgumentException">The payload cannot be encoded; nothing was sent.</exception>
-    public ValueTask<ResponseLease> CallAsync<TBody>(IggyCommand command, in TBody body, long deadline, CancellationToken cancellationToken)
+    public ValueTask<ResponseLease> CallAsync<TBody>(IggyCommand command, in TBody body, ulong number, long deadline, CancellationToken cancellationToken)
         where TBody : struct, IRequestBody
     {
         PendingRequest pending;
@@ -118,7 +118,7 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
             }
 
             // Encoding, numbering and queueing happen under one lock: responses are matched in the order in which requests were written.
-            var mark = Encode(command, body);
+            var mark = Encode(command, body, number);
             var now = _options.Time.GetTimestamp();
             pending = _pool.Take();
             pending.Begin(command, mark, ++_numbers, now, deadline);
@@ -136,6 +136,13 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
 
         return answer;
     }
+
+    /// <summary>Sends a request that belongs to the connection itself, regardless of the client's limits.</summary>
+    /// <returns>A successful response, which the caller must return.</returns>
+    /// <exception cref="IggyException">The server rejected the request or did not respond.</exception>
+    public async Task<ResponseLease> RequestAsync<TBody>(IggyCommand command, TBody body, long deadline, CancellationToken cancellationToken)
+        where TBody : struct, IRequestBody
+        => (await CallAsync(command, body, 0, deadline, cancellationToken).ConfigureAwait(false)).OrThrow(command);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -176,14 +183,14 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
         _closed.TrySetResult(reason);
     }
 
-    private RequestMark Encode<TBody>(IggyCommand command, in TBody body)
+    private RequestMark Encode<TBody>(IggyCommand command, in TBody body, ulong number)
         where TBody : struct, IRequestBody
     {
         var start = _filling.Length;
-        var number = _session.RequestNumber;
+        var next = Session.RequestNumber;
         try
         {
-            var mark = Dialect.Frames.BeginRequest(_filling, command, _session);
+            var mark = Dialect.Frames.BeginRequest(_filling, command, Session, number);
             body.Write(_filling, Dialect);
             Dialect.Frames.EndRequest(_filling, mark);
             return mark;
@@ -191,7 +198,13 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
         catch
         {
             _filling.CutTo(start);
-            _session.RequestNumber = number;
+
+            // In 0.12, other connections share the counter, and a gap does no harm.
+            if (!Dialect.Messages.HasContext)
+            {
+                Session.RequestNumber = next;
+            }
+
             throw;
         }
     }
@@ -201,14 +214,5 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
     {
         _filling.Dispose();
         _writing.Dispose();
-    }
-
-    private static UInt128 NewClientId()
-    {
-        Span<byte> bytes = stackalloc byte[16];
-        RandomNumberGenerator.Fill(bytes);
-        // A client id must not be 0.
-        bytes[0] |= 1;
-        return System.Buffers.Binary.BinaryPrimitives.ReadUInt128LittleEndian(bytes);
     }
 }

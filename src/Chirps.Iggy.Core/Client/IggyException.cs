@@ -19,7 +19,7 @@ public sealed class IggyException : Exception
 
     /// <summary>
     /// The status returned by the server. Without a response: <see cref="IggyStatus.ConnectionClosed"/>, or
-    /// <see cref="IggyStatus.Ok"/> if the deadline passed.
+    /// <see cref="IggyStatus.Ok"/> if the deadline passed, or <see cref="IggyStatus.SessionExpired"/> if the session ended too.
     /// </summary>
     public IggyStatus Status { get; }
 
@@ -35,18 +35,33 @@ public sealed class IggyException : Exception
     /// </summary>
     public bool MayHaveTakenEffect { get; }
 
+    /// <summary>The protocol versions that the server accepts, if it rejected the client's version.</summary>
+    internal VersionWindow Accepted { get; private init; }
+
     internal static IggyException Refused(IggyCommand command, IggyStatus status)
-        => new(IggyFailure.Refused, status, status == IggyStatus.TransientNotCommitted, $"The server rejected {command}: {status} ({(uint)status}).");
+    {
+        var isOpen = status is IggyStatus.TransientNotCommitted or IggyStatus.AlreadyApplied or IggyStatus.RequestTooOld or IggyStatus.PollTimedOut;
+        return new(IggyFailure.Refused, status, isOpen, $"The server rejected {command}: {status} ({(uint)status}).");
+    }
 
     internal static IggyException Incompatible(IggyCommand command, uint offered, VersionWindow accepted)
     {
         var wanted = accepted.Newest == 0 ? "It does not report the versions it accepts" : $"It accepts {accepted}";
-        return new(
-            IggyFailure.Refused,
-            IggyStatus.IncompatibleProtocol,
-            mayHaveTakenEffect: false,
-            $"The server rejected {command}: {IggyStatus.IncompatibleProtocol} ({(uint)IggyStatus.IncompatibleProtocol}). The client offered protocol {VsrDialect.Text(offered)}. {wanted}; this client supports {VersionWindow.Ours}.");
+        var supported = $"Iggy {VsrDialect.Instance.ServerVersion} to {VsrDialect.Latest.ServerVersion}";
+        var advice = accepted switch
+        {
+            { Newest: 0 } => $"Use {supported}.",
+            _ when accepted.Oldest > VersionWindow.Ours.Newest => $"The server is newer than this client: upgrade Chirps, or use {supported}.",
+            _ when accepted.Newest < VersionWindow.Ours.Oldest => $"The server is older than this client: upgrade it to {supported}.",
+            _ => $"Leave {nameof(IggyClientOptions.VsrProtocolVersion)} at its default, or use {supported}.",
+        };
+        var message = $"The server rejected {command}: {IggyStatus.IncompatibleProtocol} ({(uint)IggyStatus.IncompatibleProtocol}). "
+            + $"The client offered protocol {VsrDialect.Text(offered)}. {wanted}; this client supports {VersionWindow.Ours}. {advice}";
+        return new(IggyFailure.Refused, IggyStatus.IncompatibleProtocol, mayHaveTakenEffect: false, message) { Accepted = accepted };
     }
+
+    internal static IggyException SessionEnded(IggyCommand command)
+        => new(IggyFailure.ConnectionLost, IggyStatus.SessionExpired, mayHaveTakenEffect: true, $"The session ended before {command} was answered; its outcome is unknown.");
 
     internal static IggyException Malformed(IggyCommand command, IggyStatus status = IggyStatus.InvalidFormat)
         => new(IggyFailure.Malformed, status, mayHaveTakenEffect: true, $"The server's response to {command} is invalid: {status} ({(uint)status}).");
@@ -68,4 +83,8 @@ public sealed class IggyException : Exception
             IggyStatus.Ok,
             written,
             written ? $"{command} was not answered in time; its outcome is unknown." : $"{command} was not sent in time.");
+
+    /// <summary>Returns this error for a call that consists of several requests, whose effect differs from that of the failed one.</summary>
+    internal IggyException WithEffect(bool mayHaveTakenEffect)
+        => new(Failure, Status, mayHaveTakenEffect, mayHaveTakenEffect ? $"{Message} An earlier attempt may have taken effect." : Message, this);
 }

@@ -4,8 +4,8 @@ namespace Chirps.Iggy.Client;
 public enum IggyFailure
 {
     /// <summary>
-    /// The server responded with an error. The request had no effect, unless the error is
-    /// <see cref="Protocol.IggyStatus.TransientNotCommitted"/>.
+    /// The server responded with an error. The request had no effect, unless
+    /// <see cref="IggyException.MayHaveTakenEffect"/> is set.
     /// </summary>
     Refused,
 

@@ -45,6 +45,9 @@ internal static class IggyUrl
             ? (uri.DnsSafeHost, uri.IsDefaultPort || uri.Port <= 0 ? IggyClientOptions.DefaultPort : uri.Port)
             : throw new FormatException("A server in the Iggy URL does not have the form host:port.");
 
+    /// <summary>Returns the form that <see cref="ParseServer"/> reads.</summary>
+    public static string FormatServer(string host, int port) => host.Contains(':', StringComparison.Ordinal) ? $"[{host}]:{port}" : $"{host}:{port}";
+
     /// <summary>Splits a URL into the URL with only the first server, and the other servers.</summary>
     private static (string Url, string[] Others) Split(string url)
     {

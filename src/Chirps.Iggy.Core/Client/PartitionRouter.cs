@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Chirps.Iggy.Protocol;
-using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Requests;
 
 namespace Chirps.Iggy.Client;
@@ -18,7 +17,6 @@ internal sealed class PartitionRouter(IggyClient client, TimeProvider time)
 
     private readonly ConcurrentDictionary<TopicTarget, KnownTopic> _topics = new();
     private readonly ConcurrentDictionary<GroupTarget, KnownGroup> _groups = new();
-    private readonly ConcurrentDictionary<RouteRequest, KnownRoute> _routes = new();
 
     /// <summary>Returns the partition for a send.</summary>
     /// <exception cref="IggyException">The topic does not exist or has no partitions, or the server did not respond.</exception>
@@ -58,48 +56,8 @@ internal sealed class PartitionRouter(IggyClient client, TimeProvider time)
         return known.Partitions.Count > 0 ? known.NextTurn() : null;
     }
 
-    /// <summary>
-    /// Starts a request about a partition with the context that 0.12 requires. The context is looked up once per login and again
-    /// after an error. Requests start in the order of the calls.
-    /// </summary>
-    /// <returns>The started request.</returns>
-    /// <exception cref="IggyException">The partition does not exist, or the server did not respond.</exception>
-    public async ValueTask<Task<ResponseLease>> BeginAsync(RouteRequest target, long login, Func<PartitionContext, ValueTask<ResponseLease>> begin, CancellationToken cancellationToken)
-    {
-        var known = _routes.GetOrAdd(target, static _ => new KnownRoute());
-        await known.Turn.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            if (known.Login != login)
-            {
-                known.Context = (await client.GetRouteAsync(target, cancellationToken).ConfigureAwait(false)).Context;
-                known.Login = login;
-            }
-
-            // Starts the request without awaiting it: further requests for the partition may overlap. The lock only preserves their order.
-            return begin(known.Context).AsTask();
-        }
-        finally
-        {
-            known.Turn.Release();
-        }
-    }
-
-    /// <summary>Discards the cached context of a partition.</summary>
-    public void Forget(RouteRequest target) => _routes.TryRemove(target, out _);
-
     /// <summary>Discards the cached assignment of a group.</summary>
     public void Forget(GroupTarget group) => _groups.TryRemove(group, out _);
-
-    private sealed class KnownRoute
-    {
-        public SemaphoreSlim Turn { get; } = new(1);
-
-        public PartitionContext Context { get; set; }
-
-        /// <summary>The login for which the context was looked up; 0 for none.</summary>
-        public long Login { get; set; }
-    }
 
     private sealed class KnownTopic(uint partitions, long asked, uint turns)
     {

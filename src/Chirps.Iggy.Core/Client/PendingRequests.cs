@@ -57,11 +57,11 @@ internal sealed class PendingRequests
         return false;
     }
 
-    /// <summary>Removes the oldest request if it is a login.</summary>
+    /// <summary>Removes the oldest request if it is a login, or binds a session.</summary>
     public bool TryDequeueLogin([NotNullWhen(true)] out PendingRequest? request)
     {
         request = null;
-        return Count > 0 && this[0].Command is (IggyCommand.LoginRegister or IggyCommand.LoginRegisterWithToken) && RemoveAt(0, out request);
+        return Count > 0 && this[0].Command is (IggyCommand.LoginRegister or IggyCommand.LoginRegisterWithToken or IggyCommand.BindSession) && RemoveAt(0, out request);
     }
 
     private bool RemoveAt(int index, [NotNullWhen(true)] out PendingRequest? request)

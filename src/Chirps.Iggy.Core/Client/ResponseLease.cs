@@ -21,6 +21,34 @@ internal readonly struct ResponseLease(IIggyDialect dialect, IggyStatus status, 
     /// <summary>The payload. Valid until the memory is returned.</summary>
     public ReadOnlySpan<byte> Payload => rented.AsSpan(start, length);
 
+    /// <summary>Returns this response if it reports success. Otherwise, returns its memory to the pool and throws.</summary>
+    /// <exception cref="IggyException">The server rejected the request.</exception>
+    public ResponseLease OrThrow(IggyCommand command)
+    {
+        if (Status == IggyStatus.Ok)
+        {
+            return this;
+        }
+
+        Return();
+        throw IggyException.Refused(command, Status);
+    }
+
+    /// <summary>Reads the complete payload, and returns the memory to the pool.</summary>
+    /// <exception cref="IggyException">The payload is malformed.</exception>
+    public T Read<T>(IggyCommand command, AnswerReader<T> read)
+    {
+        try
+        {
+            var reader = new WireReader(Payload);
+            return read(ref reader, Dialect.Bodies, out var answer) && reader.IsEmpty ? answer : throw IggyException.Malformed(command);
+        }
+        finally
+        {
+            Return();
+        }
+    }
+
     /// <summary>Returns the memory to the pool. The owner must call this exactly once.</summary>
     public void Return()
     {

@@ -68,6 +68,9 @@ internal enum IggyCommand : uint
     GetConsumerOffset = 120,
     StoreConsumerOffset = 121,
     DeleteConsumerOffset = 122,
+
+    /// <summary>0.11.0 only, from Iggy 0.9.0 on. Returns the primary that stores the offsets of a partition.</summary>
+    GetOffsetRoute = 123,
     GetStream = 200,
     GetStreams = 201,
     CreateStream = 202,

@@ -221,4 +221,25 @@ public enum IggyStatus : uint
 
     /// <summary>The number of partitions of the topic is fixed (VSR 0.12).</summary>
     PartitionsFixed = 2023,
+
+    /// <summary>The server no longer knows the result of a repeated request. It may have taken effect (VSR 0.12).</summary>
+    RequestTooOld = 85,
+
+    /// <summary>The stream, topic or group is being deleted. The request had no effect (VSR 0.12).</summary>
+    DeletionInProgress = 88,
+
+    /// <summary>The topic would have more copies than the cluster has servers (VSR 0.12).</summary>
+    InvalidReplicationFactor = 2018,
+
+    /// <summary>The stream has the maximum number of topics (VSR).</summary>
+    TooManyTopics = 2021,
+
+    /// <summary>The cluster has its configured maximum number of partitions (VSR 0.12).</summary>
+    PartitionLimitReached = 2022,
+
+    /// <summary>The partition has the maximum number of stored offsets (VSR).</summary>
+    TooManyOffsets = 3024,
+
+    /// <summary>A poll got no result inside the server. It may have stored its offset (VSR).</summary>
+    PollTimedOut = 11001,
 }

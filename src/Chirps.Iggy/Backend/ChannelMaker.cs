@@ -1,5 +1,6 @@
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
+using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Iggy.Protocol.Records;
 
@@ -27,14 +28,15 @@ internal static class ChannelMaker
     /// <param name="doubt">Called with the reason if a crash of the server may lose confirmed messages.</param>
     /// <param name="beginning">Called before the stream is created. Throws if it must not be created.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
+    /// <param name="copies">On how many servers a new channel is stored; 0 for the cluster's default. Only servers of Iggy 0.10 have this option.</param>
     /// <exception cref="IggyException">The server refused the request or did not answer.</exception>
     public static async ValueTask<int> PartitionsAsync(
-        IggyClient client, string stream, string channel, int partitions, ulong expiry, Action<string>? doubt, Action? beginning, CancellationToken cancellationToken)
+        IggyClient client, string stream, string channel, int partitions, ulong expiry, Action<string>? doubt, Action? beginning, CancellationToken cancellationToken, int copies = 0)
     {
         var topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
         if (topic is null)
         {
-            var (count, settings) = (DurableChannels.PartitionsOf(channel, partitions), new TopicSettings { ExpiryMicroseconds = expiry });
+            var (count, settings) = (DurableChannels.PartitionsOf(channel, partitions), new TopicSettings { ExpiryMicroseconds = expiry, Options = CopiesOption(client, copies) });
             try
             {
                 await CreateAsync(client, stream, channel, count, settings, doubt, cancellationToken).ConfigureAwait(false);
@@ -92,17 +94,33 @@ internal static class ChannelMaker
         => (UserHeaders.TryFind(options, "durability"u8, out var durability) && durability.Value.SequenceEqual("persisted"u8))
             || (UserHeaders.TryFind(options, "enforce_fsync"u8, out var sync) && IsTrue(sync) && UserHeaders.TryFind(options, "messages_required_to_save"u8, out var count) && IsOne(count));
 
+    private static byte[] CopiesOption(IggyClient client, int copies)
+    {
+        if (copies == 0 || client.IsEmbedded || client.ProtocolVersion < VsrDialect.Newest)
+        {
+            return [];
+        }
+
+        return new UserHeadersBuilder().Add("replication_factor", HeaderKind.Unsigned32, [(byte)copies, 0, 0, 0]).ToArray();
+    }
+
     private static bool IsTrue(in UserHeader option) => option.Value.SequenceEqual((ReadOnlySpan<byte>)[1]) || option.Value.SequenceEqual("true"u8);
 
     private static bool IsOne(in UserHeader option) => option.Value.SequenceEqual((ReadOnlySpan<byte>)[1, 0, 0, 0]) || option.Value.SequenceEqual("1"u8);
 
     private static async ValueTask CreateAsync(IggyClient client, string stream, string channel, int partitions, TopicSettings settings, Action<string>? doubt, CancellationToken cancellationToken)
     {
-        foreach (var options in client.Dialect == IggyDialect.Vsr ? _safe : [])
+        // The dialect is unknown after a lost connection. The channel must not be created without the options because of that.
+        var hasOptions = client.Dialect switch
+        {
+            IggyDialect.Auto => throw IggyException.NotConnected("The connection was lost before the channel was created."),
+            var dialect => dialect == IggyDialect.Vsr,
+        };
+        foreach (var options in hasOptions ? _safe : [])
         {
             try
             {
-                await IfMissing(client.CreateTopicAsync(stream, channel, partitions, settings with { Options = options }, cancellationToken), IggyStatus.TopicNameExists).ConfigureAwait(false);
+                await IfMissing(client.CreateTopicAsync(stream, channel, partitions, settings with { Options = (byte[])[.. options, .. settings.Options.Span] }, cancellationToken), IggyStatus.TopicNameExists).ConfigureAwait(false);
                 return;
             }
             catch (IggyException exception) when (exception.Status is IggyStatus.UnknownOption or IggyStatus.InvalidOptionValue)
@@ -112,7 +130,7 @@ internal static class ChannelMaker
         }
 
         await IfMissing(client.CreateTopicAsync(stream, channel, partitions, settings, cancellationToken), IggyStatus.TopicNameExists).ConfigureAwait(false);
-        if (client.Dialect == IggyDialect.Vsr)
+        if (hasOptions)
         {
             doubt?.Invoke("it has no topic option to write messages to disk before it confirms them");
         }
@@ -126,7 +144,7 @@ internal static class ChannelMaker
             // Only the older options can be set on an existing topic.
             await client.UpdateTopicAsync(stream, channel, channel, settings with { Options = _safe[^1] }, cancellationToken).ConfigureAwait(false);
         }
-        catch (IggyException exception) when (exception.Failure == IggyFailure.Refused)
+        catch (IggyException exception) when (exception.Failure == IggyFailure.Refused && !RetryPolicy.IsTransient(exception.Status))
         {
             doubt?.Invoke($"channel {channel} was created without the option durability = persisted, which cannot be added later");
         }

@@ -21,6 +21,9 @@ internal sealed partial class ChannelReader : IAsyncDisposable
     /// <summary>Returns the number of messages in the inbox, or in the broadcast channel, that subscribers have not processed.</summary>
     public long Lag(bool inbox) => _readers.Where(reader => DurableChannels.IsInbox(reader.Channel) == inbox).Sum(static reader => reader.Lag);
 
+    /// <summary>Returns the highest number of offsets that this node has stored in a partition of the broadcast channel.</summary>
+    public int BroadcastOffsets() => _readers.Where(static reader => reader.Channel == DurableChannels.Broadcast).Select(static reader => reader.StoredOffsets).DefaultIfEmpty(1).Max();
+
     /// <summary>The number of messages whose topics have no subscriber.</summary>
     public long Waiting => _readers.Sum(static reader => reader.Waiting);
 

@@ -20,6 +20,9 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
     /// <summary>The maximum number of messages by other writers after ours among which a message is searched.</summary>
     private const int OthersMax = 100;
 
+    /// <summary>The shortest timeout in a cluster. It replaces a failed primary after 5 s, and only then can an unanswered send be completed there.</summary>
+    private static readonly TimeSpan _failoverTimeout = TimeSpan.FromSeconds(10);
+
     private static readonly IggyConsumer _checker = IggyConsumer.Of("chirps.writer");
 
     /// <summary>The login in which each partition was last written to.</summary>
@@ -32,7 +35,7 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
         => exception.Status is IggyStatus.StreamNotFound or IggyStatus.StreamNameNotFound or IggyStatus.TopicNotFound or IggyStatus.TopicNameNotFound or IggyStatus.ResourceNotFound;
 
     /// <summary>Whether the server has rejected a message because of the message itself, so that it will never store it.</summary>
-    /// <remarks>A queued message is deleted after such an error. So every other status, also an unknown one, makes the message wait: a primary may have moved, or a disk may be full.</remarks>
+    /// <remarks>A queued message leaves the outbox after such an error. So every other status, also an unknown one, makes the message wait: a primary may have moved, or a disk may be full.</remarks>
     public static bool IsFinal(IggyException exception)
         => exception is { Failure: IggyFailure.Refused, MayHaveTakenEffect: false, Status: IggyStatus.PayloadTooBig or IggyStatus.HeadersTooBig or IggyStatus.TooSmallMessage };
 
@@ -145,7 +148,7 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
 
             return false;
         }
-        catch (IggyException exception) when (exception.Failure is IggyFailure.Refused or IggyFailure.Malformed)
+        catch (IggyException exception) when (exception.Status == IggyStatus.Unauthorized || DamageFinder.IsDamage(exception))
         {
             // Some accounts can only write. Readers report partitions that cannot be read.
             return true;
@@ -176,6 +179,12 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
     private IggyClient Client()
     {
         var client = server.Client ?? throw IggyException.NotConnected("No durable server is known.");
-        return timeout is not { } limit ? client : awaitsConnection ? client.WithTimeout(limit) : client.WithTimeout(limit).FailingAtOnce();
+        if (timeout is not { } limit)
+        {
+            return client;
+        }
+
+        var limited = client.WithTimeout(client.IsCluster && limit < _failoverTimeout ? _failoverTimeout : limit);
+        return awaitsConnection ? limited : limited.FailingAtOnce();
     }
 }

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Protocol;
 
@@ -72,4 +74,16 @@ public static class DurableChannels
 
     /// <summary>Returns the consumer under which a node stores its progress.</summary>
     public static IggyConsumer Reader(MemberId node) => IggyConsumer.Of(ConsumerPrefix + node);
+
+    /// <summary>
+    /// Returns the two consumers under which a node stores its progress in one topic; the lower offset applies. An Iggy server identifies a consumer by a 32-bit hash of its name. Two
+    /// topics can collide in one of their names, but practically not in both.
+    /// </summary>
+    internal static IggyConsumer[] TopicReaders(MemberId node, string topic)
+    {
+        var self = node.ToString();
+        // The name of a consumer has at most 255 bytes, so long topics are replaced by a hash.
+        var name = Encoding.UTF8.GetByteCount(topic) + Encoding.UTF8.GetByteCount(self) < 200 ? topic : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(topic)));
+        return [IggyConsumer.Of($"{ConsumerPrefix}{self}/1/{name}"), IggyConsumer.Of($"{ConsumerPrefix}{self}/2/{name}")];
+    }
 }

@@ -12,7 +12,7 @@ internal sealed class DurableMetrics
     private readonly CounterFamily _refused;
     private readonly CounterFamily _foreign;
 
-    public DurableMetrics(MetricTable table, Func<Outbox?> outbox, Func<long> inboxLag, Func<long> broadcastLag, Func<long> waiting, Func<long> openBytes)
+    public DurableMetrics(MetricTable table, Func<Outbox?> outbox, Func<long> refusedFiles, Func<long> inboxLag, Func<long> broadcastLag, Func<long> waiting, Func<long> openBytes)
     {
         _publish = table.Histogram("chirps.durable.publish.duration", "Time from sending a durable message to the server's answer.");
         _queued = table.Counter("chirps.outbox.queued", "{message}", "Messages added to the outbox because the server could not be reached.");
@@ -22,6 +22,7 @@ internal sealed class DurableMetrics
         _foreign = table.Counter("chirps.durable.foreign", "{message}", "Stored messages that were skipped because another program wrote them.");
         table.Gauge("chirps.outbox.depth", "{message}", "Messages in the outbox.", () => outbox()?.Count ?? 0);
         table.Gauge("chirps.outbox.size", "By", "Bytes of the messages in the outbox.", () => outbox()?.Bytes ?? 0);
+        table.Gauge("chirps.outbox.refused.files", "{message}", "Rejected messages from the outbox that are kept as files until an operator deletes them.", refusedFiles);
         table.Gauge("chirps.durable.lag.inbox", "{message}", "Messages in this node's inbox that its subscribers have not processed yet.", inboxLag);
         table.Gauge("chirps.durable.lag.broadcast", "{message}", "Broadcasts that this node's subscribers have not processed yet.", broadcastLag);
         table.Gauge("chirps.durable.unclaimed", "{message}", "Stored messages for this node that wait because their topics have no subscriber.", waiting);

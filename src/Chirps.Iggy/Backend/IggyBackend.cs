@@ -23,6 +23,7 @@ internal sealed class IggyBackend(MeshNode node, IggyLink link, OutboxFeeds feed
     private bool _isEnded;
     private IggyHost? _host;
     private Outbox? _outbox;
+    private RefusedMessages? _refused;
     private OutboxSender? _sender;
     private ChannelReader? _reader;
     private ReaderNameWatch? _names;
@@ -76,6 +77,11 @@ internal sealed class IggyBackend(MeshNode node, IggyLink link, OutboxFeeds feed
             }
 
             var outbox = _outbox?.Report ?? new OutboxReport(0, 0, 0, 0);
+            if (_refused is { Count: > 0 and var kept } refused)
+            {
+                outbox = outbox with { Refused = kept, RefusedDirectory = refused.Directory };
+            }
+
             var problem = link.Problem is { } why ? $"{why}; {outbox.Messages} messages wait in the outbox, which {(outbox.HasRoom ? "has space left" : "is full")}" : null;
             return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox) { Problem = problem, Caveat = link.Caveat };
         }
@@ -87,7 +93,7 @@ internal sealed class IggyBackend(MeshNode node, IggyLink link, OutboxFeeds feed
     public void Start()
     {
         // Register all instruments at startup, because alerts refer to them.
-        _metrics = new DurableMetrics(node.Metrics, () => _outbox, () => _reader?.Lag(inbox: true) ?? 0, () => _reader?.Lag(inbox: false) ?? 0, () => _reader?.Waiting ?? 0, () => _reader?.Bytes ?? 0);
+        _metrics = new DurableMetrics(node.Metrics, () => _outbox, () => _refused?.Count ?? 0, () => _reader?.Lag(inbox: true) ?? 0, () => _reader?.Lag(inbox: false) ?? 0, () => _reader?.Waiting ?? 0, () => _reader?.Bytes ?? 0);
         _hostMetrics = new Lazy<HostMetrics>(() => new HostMetrics(node.Metrics, () => _host?.Connections ?? 0));
         if (IggyHost.IsAllowed(node.Options) && IggyHost.IsFirstOf(node.Options))
         {
@@ -219,9 +225,10 @@ internal sealed class IggyBackend(MeshNode node, IggyLink link, OutboxFeeds feed
             link.Start(isLate);
             _notifications = new StoreNotifications(node, time);
             var held = new HeldPartitions();
-            _sender = new OutboxSender(_outbox, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
+            _refused = new RefusedMessages(Path.Combine(OutboxDirectory, "refused"), time);
+            _sender = new OutboxSender(_outbox, _refused, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
             _reader = new ChannelReader(new ReaderContext(node, link, _notifications, troubles, Seen, time, Log));
-            Cleaner = new InboxCleaner(node, link, time, Log);
+            Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);
             // Last, because it accepts messages as soon as it exists.
             _publisher = new DurablePublisher(link, _outbox, held, _metrics!, _notifications.Notify, iggy.SendTimeout, time, loggers.CreateLogger<DurablePublisher>());
         }

@@ -6,6 +6,7 @@ using Chirps.Engine.Membership;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
+using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Node;
 using Chirps.Quic;
 using Microsoft.Extensions.Logging;
@@ -33,6 +34,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
 
     private static readonly TimeSpan _reconnectMax = TimeSpan.FromSeconds(1);
 
+    private readonly Lock _replaced = new();
     private readonly MeshNode _node;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -81,13 +83,12 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     {
         _ when IsMoving => "this node is moving its stored messages to another host",
         { } server when !server.Client.IsConnected || IsLost(server) => $"the durable server at {Address}{(server.Host.IsDefault ? "" : $", hosted by {server.Host},")} cannot be reached: {Explain(server)}",
-        { Client.Obstacle: { } why } => $"the durable server accepts no messages: {why}",
         { } server => server.Refusals.FirstOrDefault() is { Key: { } channel, Value: var why } ? $"the durable server at {Address} accepts no messages to channel {channel}: {why}" : null,
         null => $"no durable server is available: {ExplainNone()}",
     };
 
     /// <summary>Why a crash of the server may lose confirmed messages; <see langword="null"/> if no such reason is known.</summary>
-    internal string? Caveat => _server is { Doubt: { } why } ? $"a crash of the server may lose messages whose receipt says Persisted: {why}" : null;
+    internal string? Caveat => _server is { } server && (server.Doubt ?? WeaknessOf(server.Client)) is { } why ? $"a crash of the server may lose messages whose receipt says Persisted: {why}" : null;
 
     /// <summary>Whether this node itself uses durable messages, and not only because other members do. Set before the link is started.</summary>
     internal bool IsUsed { get; set; }
@@ -142,7 +143,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             expiry ??= retention > TimeSpan.Zero && await _node.KnowsOlderMemberAsync(cancellationToken).ConfigureAwait(false) ? 0 : InboxExpiry.UntilOwnerComes(retention);
         }
 
-        var partitions = await ChannelMaker.PartitionsAsync(server.Client, Stream, channel, Options.Partitions, expiry ?? (ulong)retention.TotalMicroseconds, Doubt, () => CheckNotReplaced(server), cancellationToken).ConfigureAwait(false);
+        var partitions = await ChannelMaker.PartitionsAsync(server.Client, Stream, channel, Options.Partitions, expiry ?? (ulong)retention.TotalMicroseconds, Doubt, () => CheckNotReplaced(server), cancellationToken, Options.Copies).ConfigureAwait(false);
         NoteStream(server);
         // The configured retention also applies to existing channels: the broadcast channel and this node's own inbox.
         if (isOwnInbox || (retention > TimeSpan.Zero && channel == DurableChannels.Broadcast))
@@ -171,10 +172,16 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             return;
         }
 
-        // A message that the server rejects for good says nothing about other messages.
-        if (failure is IggyException { Failure: IggyFailure.Refused } refusal && !ChannelWriter.IsFinal(refusal) && server.Refusals.Count < RefusalsMax)
+        // A message that the server rejects for good says nothing about other messages. A cluster counts as connected while the primary of a partition is not.
+        var isOfChannel = failure switch
         {
-            server.Refusals[channel] = refusal.Message;
+            IggyException { Failure: IggyFailure.Refused } refusal => !ChannelWriter.IsFinal(refusal),
+            IggyException { Failure: IggyFailure.NotConnected } => server.Client is { IsCluster: true, IsConnected: true },
+            _ => false,
+        };
+        if (isOfChannel && server.Refusals.Count < RefusalsMax)
+        {
+            server.Refusals[channel] = failure!.Message;
         }
         else if (failure is null && !server.Refusals.IsEmpty)
         {
@@ -233,9 +240,13 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
         {
             var options = ReadUrl();
             _looking = SayAsync(ServerUser.None);
-            _note = new ServerNote(Path.Combine(_node.Options.Mesh.DataDirectory, "outbox", _node.Membership.Self.Id.ToString(), "server"), $"{options.Host}:{options.Port}");
+            var directory = Path.Combine(_node.Options.Mesh.DataDirectory, "outbox", _node.Membership.Self.Id.ToString());
+            var known = new KnownServers(Path.Combine(directory, "cluster"), options, _log);
+            _note = new ServerNote(Path.Combine(directory, "server"), $"{options.Host}:{options.Port}");
             _server = new Server(default, $"{options.Host}:{options.Port}", new IggyClient(options with
             {
+                OtherServers = [.. options.OtherServers, .. known.Read()],
+                ServersListed = known.Write,
                 ConnectionChanged = Changed.Raise,
                 Dialect = options.Dialect == IggyDialect.Auto ? (IggyDialect)Options.Dialect : options.Dialect,
                 ReconnectDelayMax = _reconnectMax,
@@ -262,8 +273,15 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     /// <summary>Forgets a channel that does not exist on the server. It is created when it is next needed.</summary>
     internal void Forget(string channel) => _server?.Partitions.TryRemove(channel, out _);
 
-    /// <summary>Checks whether a missing stream may be created. After an upgrade to a version that cannot read the old files, that would delete them.</summary>
-    /// <exception cref="IggyException">An operator must confirm it first.</exception>
+    /// <summary>Returns how real servers of a version have lost confirmed messages in tests, in spite of all settings.</summary>
+    private static string? WeaknessOf(IggyClient client) => client switch
+    {
+        { IsEmbedded: true } => null,
+        { Dialect: IggyDialect.Classic } => "Iggy 0.8 and earlier can lose a few of the newest ones when it is killed. Use Iggy 0.9 or later",
+        { IsCluster: true, ProtocolVersion: VsrDialect.ProtocolVersion } => "a cluster of Iggy 0.9 can lose a few of the newest ones if all its servers fail at once",
+        _ => null,
+    };
+
     private IggyClientOptions ReadUrl()
     {
         try
@@ -276,14 +294,20 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
         }
     }
 
+    /// <summary>Checks whether a missing stream may be created. After an upgrade to a version that cannot read the old files, that would delete them.</summary>
+    /// <exception cref="IggyException">An operator must confirm it first.</exception>
     private void CheckNotReplaced(Server server)
     {
         if (server.Client.Protocol is { } protocol && _note?.FormerProtocol(protocol) is { } former)
         {
-            if (!server.IsReplaced)
+            // Several channels are requested at once. The log has the event once, before any of them reports the error.
+            lock (_replaced)
             {
-                server.IsReplaced = true;
-                LogReplaced(_log, Stream, Address!, former, protocol);
+                if (!server.IsReplaced)
+                {
+                    server.IsReplaced = true;
+                    LogReplaced(_log, Stream, Address!, former, protocol);
+                }
             }
 
             throw new IggyException(

@@ -1,4 +1,5 @@
 using Chirps.Engine.Membership;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
@@ -8,11 +9,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Backend;
 
-/// <summary>Removes the inboxes of nodes that do not return. One node does it for the whole mesh.</summary>
+/// <summary>Removes the inboxes and offsets of nodes that do not return, and watches the limits of the server. One node does it for the whole mesh.</summary>
 internal sealed partial class InboxCleaner : IAsyncDisposable
 {
     /// <summary>How long the owner must have been away. If it returns later, it creates its inbox again.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromHours(1);
+    public static readonly TimeSpan Absence = TimeSpan.FromHours(1);
 
     private const int BatchMessages = 512;
 
@@ -20,15 +21,18 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
 
     private readonly MeshNode _node;
     private readonly IggyLink _link;
+    private readonly Func<int> _ownOffsets;
+    private readonly ServerLimits _limits;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<MemberId, long> _awaySince = [];
     private readonly Task _running;
 
-    public InboxCleaner(MeshNode node, IggyLink link, TimeProvider time, ILogger log)
+    public InboxCleaner(MeshNode node, IggyLink link, Func<int> ownOffsets, TimeProvider time, ILogger log)
     {
-        (_node, _link, _time, _log) = (node, link, time, log);
+        (_node, _link, _ownOffsets, _time, _log) = (node, link, ownOffsets, time, log);
+        _limits = new ServerLimits(log);
         _running = Task.Run(() => LoopGuard.RunAsync("Removing inboxes of nodes that are gone", RunAsync, log, time, _stopping.Token));
     }
 
@@ -40,23 +44,29 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     }
 
     /// <summary>Checks all inboxes once.</summary>
-    /// <param name="patience">How long the owner must have been away.</param>
+    /// <param name="absence">How long the owner must have been away.</param>
     /// <param name="cancellationToken">Stops the check.</param>
     /// <exception cref="IggyException">The server cannot be reached or refused a request.</exception>
-    internal async Task CleanAsync(TimeSpan patience, CancellationToken cancellationToken)
+    internal async Task CleanAsync(TimeSpan absence, CancellationToken cancellationToken)
     {
         if (_link.Client is not { } client)
         {
             return;
         }
 
-        foreach (var topic in await client.GetTopicsAsync(_link.Stream, cancellationToken).ConfigureAwait(false))
+        var topics = await client.GetTopicsAsync(_link.Stream, cancellationToken).ConfigureAwait(false);
+        if (client is { IsEmbedded: false, Dialect: IggyDialect.Vsr })
+        {
+            _limits.Check(_link.Stream, [.. topics.Select(static topic => topic.Name)], _ownOffsets());
+        }
+
+        foreach (var topic in topics)
         {
             if (topic.Name.StartsWith(DurableChannels.RemovedPrefix, StringComparison.Ordinal))
             {
                 await RemoveAsync(client, topic.Name, cancellationToken).ConfigureAwait(false);
             }
-            else if (DurableChannels.NodeOf(topic.Name) is { } owner && IsGone(owner, patience))
+            else if (DurableChannels.NodeOf(topic.Name) is { } owner && IsGone(owner, absence))
             {
                 await CleanAsync(client, topic, owner, cancellationToken).ConfigureAwait(false);
             }
@@ -73,7 +83,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
                 // For a hosted server, only its host may do this.
                 if (_link.Host.IsDefault ? MeshHosting.IsCaretaker(_node) : _link.Host == _node.Membership.Self.Id)
                 {
-                    await CleanAsync(Patience, stopping).ConfigureAwait(false);
+                    await CleanAsync(Absence, stopping).ConfigureAwait(false);
                 }
             }
             catch (Exception exception) when (exception is IggyException or ObjectDisposedException)
@@ -83,7 +93,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         }
     }
 
-    private bool IsGone(MemberId owner, TimeSpan patience)
+    private bool IsGone(MemberId owner, TimeSpan absence)
     {
         if (_node.Membership.TryGet(owner, out var member) && member.IsPresent)
         {
@@ -92,20 +102,24 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         }
 
         _awaySince.TryAdd(owner, _time.GetTimestamp());
-        return _time.GetElapsedTime(_awaySince[owner]) >= patience;
+        return _time.GetElapsedTime(_awaySince[owner]) >= absence;
     }
 
     private async Task CleanAsync(IggyClient client, TopicInfo topic, MemberId owner, CancellationToken cancellationToken)
     {
-        var (unread, oldest) = await FindUnreadAsync(client, topic.Name, owner, cancellationToken).ConfigureAwait(false);
+        var next = await FirstUnreadAsync(client, topic.Name, owner, cancellationToken).ConfigureAwait(false);
+        var (unread, oldest) = await FindUnreadAsync(client, topic.Name, owner, next, cancellationToken).ConfigureAwait(false);
         var limit = _node.Options.Backends.Iggy.DeleteInboxesAfter;
         if (unread > 0 && limit > TimeSpan.Zero && _time.GetUtcNow() - oldest >= limit)
         {
+            await BroadcastOffsets.DeleteAsync(client, _link.Stream, owner, cancellationToken).ConfigureAwait(false);
             await client.DeleteTopicAsync(_link.Stream, topic.Name, cancellationToken).ConfigureAwait(false);
             LogDeleted(_log, unread, owner.ToString(), limit);
         }
-        else if (unread == 0)
+        else if (unread == 0 && await IsReadAsync(client, topic.Name, next, cancellationToken).ConfigureAwait(false))
         {
+            await BroadcastOffsets.DeleteAsync(client, _link.Stream, owner, cancellationToken).ConfigureAwait(false);
+
             // A message that arrives at this moment must not be deleted. After renaming, the channel receives no more messages, so that the remaining ones can be moved.
             var removed = DurableChannels.RemovedPrefix + owner;
             await client.UpdateTopicAsync(_link.Stream, topic.Name, removed, topic.Settings with { Options = default }, cancellationToken).ConfigureAwait(false);
@@ -126,7 +140,8 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         }
 
         var writer = new ChannelWriter(_link, doubt: _link.Doubt);
-        for (var next = await FirstUnreadAsync(client, removed, owner, cancellationToken).ConfigureAwait(false); ;)
+        var next = await FirstUnreadAsync(client, removed, owner, cancellationToken).ConfigureAwait(false);
+        while (true)
         {
             using var polled = await client.PollAsync(DurableChannels.Reader(owner), _link.Stream, removed, 0, PollingStrategy.FromOffset(next), BatchMessages, false, cancellationToken).ConfigureAwait(false);
             if (polled.Count == 0)
@@ -148,12 +163,21 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
             }
         }
 
-        await client.DeleteTopicAsync(_link.Stream, removed, cancellationToken).ConfigureAwait(false);
+        if (await IsReadAsync(client, removed, next, cancellationToken).ConfigureAwait(false))
+        {
+            await client.DeleteTopicAsync(_link.Stream, removed, cancellationToken).ConfigureAwait(false);
+        }
     }
 
-    private async Task<(ulong Count, DateTimeOffset Oldest)> FindUnreadAsync(IggyClient client, string channel, MemberId owner, CancellationToken cancellationToken)
+    /// <summary>Whether an inbox has no message from an offset on. An empty poll does not prove it: after a full disk, Iggy 0.8 counts messages and returns none.</summary>
+    private async Task<bool> IsReadAsync(IggyClient client, string channel, ulong next, CancellationToken cancellationToken)
     {
-        var next = await FirstUnreadAsync(client, channel, owner, cancellationToken).ConfigureAwait(false);
+        var topic = await client.GetTopicFromPrimariesAsync(_link.Stream, channel, null, cancellationToken).ConfigureAwait(false);
+        return topic is not null && topic.Partitions.All(partition => partition.Messages == 0 || ChannelStart.EndOf(partition) <= next);
+    }
+
+    private async Task<(ulong Count, DateTimeOffset Oldest)> FindUnreadAsync(IggyClient client, string channel, MemberId owner, ulong next, CancellationToken cancellationToken)
+    {
         using var polled = await client.PollAsync(DurableChannels.Reader(owner), _link.Stream, channel, 0, PollingStrategy.FromOffset(next), 1, false, cancellationToken).ConfigureAwait(false);
         foreach (var message in polled)
         {

@@ -7,15 +7,22 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>
-/// Sends the messages of the outbox to the server when it can be reached: in large batches, in order for each partition. A batch whose answer was lost is sent again; the server
+/// Sends the messages of the outbox to the server when it can be reached: in large batches, in order for each partition. A batch whose answer was lost is sent again; the embedded server
 /// detects duplicates by their ids. A partition that accepts no messages is retried periodically, while the messages of the others are sent.
 /// </summary>
 internal sealed partial class OutboxSender : IAsyncDisposable
 {
+    /// <summary>The longest pause between trials while the primary of a partition is away. Its successor is elected within seconds, and a trial sends no message until then.</summary>
+    private const long FailoverPauseMilliseconds = 400;
+
+    /// <summary>How long to wait for the answer to a batch.</summary>
+    private static readonly TimeSpan _sendTimeout = TimeSpan.FromSeconds(30);
+
     /// <summary>The pause after an error of the outbox itself.</summary>
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
 
     private readonly Outbox _outbox;
+    private readonly RefusedMessages _refused;
     private readonly HeldPartitions _held;
     private readonly IggyLink _link;
     private readonly DurableMetrics _metrics;
@@ -34,9 +41,10 @@ internal sealed partial class OutboxSender : IAsyncDisposable
     /// <summary>The position to continue at. Earlier messages wait for partitions that accept none.</summary>
     private ulong _next;
 
-    public OutboxSender(Outbox outbox, HeldPartitions held, IggyLink link, DurableMetrics metrics, OutboxFeeds feeds, Action<string> stored, TimeProvider time, ILogger log)
+    public OutboxSender(Outbox outbox, RefusedMessages refused, HeldPartitions held, IggyLink link, DurableMetrics metrics, OutboxFeeds feeds, Action<string> stored, TimeProvider time, ILogger log)
     {
         _outbox = outbox;
+        _refused = refused;
         _held = held;
         _link = link;
         _metrics = metrics;
@@ -44,7 +52,9 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         _stored = stored;
         _time = time;
         _log = log;
-        _writer = new ChannelWriter(link, doubt: link.Doubt);
+
+        // It does not wait for a primary that is away, because the messages of other partitions would wait too.
+        _writer = new ChannelWriter(link, _sendTimeout, link.Doubt);
         _running = Task.Run(RunAsync);
     }
 
@@ -142,8 +152,10 @@ internal sealed partial class OutboxSender : IAsyncDisposable
             }
 
             _ = released.Length > 0 && _untilTrial.End();
-            _untilTrial.Begin(Environment.TickCount64);
-            return Settle([.. sends.SelectMany(parts => parts)]);
+            SentPart[] results = [.. sends.SelectMany(parts => parts)];
+            var isAway = Array.Exists(results, static part => part.Failure is IggyException { Failure: IggyFailure.NotConnected });
+            _untilTrial.Begin(Environment.TickCount64, isAway ? FailoverPauseMilliseconds : PartitionPause.LongestMilliseconds);
+            return Settle(results);
         }
         finally
         {
@@ -156,8 +168,9 @@ internal sealed partial class OutboxSender : IAsyncDisposable
 
     /// <summary>Records the results of sends.</summary>
     /// <returns>The number of messages that have left the outbox.</returns>
-    private int Settle(SentPart[] parts)
+    private int Settle(SentPart[] results)
     {
+        var parts = Array.ConvertAll(results, part => part.Kind == OutboxChangeKind.Refused ? SetAside(part) : part);
         foreach (var part in parts.Where(part => part.Kind is null))
         {
             _held.Add(part.Messages[0].Channel, part.Partition, part.Messages);
@@ -187,6 +200,31 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         }
 
         return done.Length;
+    }
+
+    /// <summary>Keeps a message that the server will never store. If that fails, the message stays in the outbox.</summary>
+    private SentPart SetAside(SentPart part)
+    {
+        var (message, why) = (part.Messages[0], part.Why!.Message);
+        try
+        {
+            if (_refused.TryAdd(message, why) is { } path)
+            {
+                LogSetAside(_log, message.Channel, path, why);
+            }
+            else
+            {
+                LogRefused(_log, message.Channel, _refused.Directory, why);
+            }
+
+            _metrics.Refused();
+            return part;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            LogBroken(_log, exception);
+            return part with { Kind = null, Failure = exception };
+        }
     }
 
     /// <summary>Sends messages to one channel, to all its partitions in parallel.</summary>
@@ -255,14 +293,6 @@ internal sealed partial class OutboxSender : IAsyncDisposable
             _link.Report(channel, null);
             _stored(channel);
         }
-        else
-        {
-            foreach (var _ in part.Messages)
-            {
-                LogRefused(_log, channel, part.Why!.Message);
-                _metrics.Refused();
-            }
-        }
 
         var count = part.Messages.Length;
         ulong[] offsets = part.Place is { } told && (told.Offsets?.Count ?? count) == count ? [.. Enumerable.Range(0, count).Select(told.OffsetOf)] : [];
@@ -275,8 +305,11 @@ internal sealed partial class OutboxSender : IAsyncDisposable
     [LoggerMessage(3241, LogLevel.Debug, "{Count} messages wait in the outbox: {Why}")]
     private static partial void LogWaiting(ILogger logger, int count, string why);
 
-    [LoggerMessage(3242, LogLevel.Error, "Dropped a message of the outbox to channel {Channel}, because the server rejected it: {Why}")]
-    private static partial void LogRefused(ILogger logger, string channel, string why);
+    [LoggerMessage(3242, LogLevel.Error, "Dropped a message of the outbox to channel {Channel}, because the server rejected it and {Directory} is full: {Why}")]
+    private static partial void LogRefused(ILogger logger, string channel, string directory, string why);
+
+    [LoggerMessage(3244, LogLevel.Error, "The server rejected a message of the outbox to channel {Channel}. It is kept in {Path}: {Why}")]
+    private static partial void LogSetAside(ILogger logger, string channel, string path, string why);
 
     [LoggerMessage(3243, LogLevel.Error, "Reading or writing the outbox failed. It will be retried")]
     private static partial void LogBroken(ILogger logger, Exception exception);

@@ -11,6 +11,18 @@ internal sealed partial class PartitionPlaces
     /// <summary>The same limit while only messages of other topics arrive. Its offset only saves reading past other messages after a restart.</summary>
     private const ulong PassedMax = 10_000;
 
+    /// <summary>The number of topics that have an offset of their own at the server.</summary>
+    public int StoredTopics
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _notes.Values.Count(static note => note.Stored > 0);
+            }
+        }
+    }
+
     /// <summary>Returns the progress to store: the offset before which all subscribers have processed everything, and the offsets of topics that are further. For a topic with offset 0, the stored one can be deleted.</summary>
     /// <param name="isLast">Whether to include small differences that are not worth storing while reading continues.</param>
     public (ulong Mark, List<(string Topic, ulong Done)> Ahead) Progress(bool isLast)

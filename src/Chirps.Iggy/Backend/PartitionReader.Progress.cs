@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 
@@ -22,17 +20,10 @@ internal sealed partial class PartitionReader
 
     private ulong? _storedMark;
 
-    /// <summary>
-    /// Returns the two consumer names for the offset of a topic; the lower offset applies. An Iggy server identifies a consumer by a 32-bit hash of its name. Two
-    /// topics can collide in one of their names, but practically not in both.
-    /// </summary>
-    private IggyConsumer[] NamesOf(string topic)
-    {
-        var self = _node.Membership.Self.Id.ToString();
-        // The name of a consumer has at most 255 bytes, so long topics are replaced by a hash.
-        var name = Encoding.UTF8.GetByteCount(topic) + Encoding.UTF8.GetByteCount(self) < 200 ? topic : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(topic)));
-        return [IggyConsumer.Of($"chirps.node.{self}/1/{name}"), IggyConsumer.Of($"chirps.node.{self}/2/{name}")];
-    }
+    /// <summary>The number of offsets that this node has stored in the partition: the common one, and two for each topic that is ahead.</summary>
+    public int StoredOffsets => 1 + (2 * _places.StoredTopics);
+
+    private IggyConsumer[] NamesOf(string topic) => DurableChannels.TopicReaders(_node.Membership.Self.Id, topic);
 
     /// <returns>The offset after the last processed message of a topic; 0 if none is stored.</returns>
     private async Task<ulong> LoadStoredAsync(IggyClient client, string topic)

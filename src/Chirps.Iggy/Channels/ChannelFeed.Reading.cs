@@ -46,7 +46,9 @@ public sealed partial class ChannelFeed
     /// <returns>Whether there were any.</returns>
     private async Task<bool> ReadAsync(IggyClient client, CancellationToken cancellationToken)
     {
-        if (await client.GetTopicAsync(_server.Stream, _channel, cancellationToken).ConfigureAwait(false) is not { } topic)
+        // The start needs exact ends. Later, an outdated one only delays a poll.
+        var request = _begin is null ? client.GetTopicFromPrimariesAsync(_server.Stream, _channel, null, cancellationToken) : client.GetTopicAsync(_server.Stream, _channel, cancellationToken);
+        if (await request.ConfigureAwait(false) is not { } topic)
         {
             return false;
         }

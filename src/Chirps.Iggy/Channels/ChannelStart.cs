@@ -131,7 +131,7 @@ public sealed record ChannelStart
             {
                 return (await FindAsync(client, stream, channel, partition, PollingStrategy.FromTime(instant), cancellationToken).ConfigureAwait(false))?.Offset ?? end;
             }
-            catch (IggyException exception) when (DamageFinder.IsDamage(exception) && step < _searchMax)
+            catch (IggyException exception) when (DamageFinder.IsCorrupt(exception) && step < _searchMax)
             {
                 // The message at that time is damaged. Search for the next readable one.
                 instant += step;

@@ -11,9 +11,13 @@ internal sealed class DamageFinder(string channel, uint partition, IggyConsumer 
 
     private const uint LastMessageError = 4199;
 
-    /// <summary>Whether an error means that messages are damaged, rather than that the server is unavailable or refuses the request.</summary>
+    /// <summary>Whether an error concerns the messages of a partition, rather than a server that is unavailable or refuses the request.</summary>
     public static bool IsDamage(IggyException exception)
         => exception.Failure == IggyFailure.Malformed || (exception.Failure == IggyFailure.Refused && exception.Code is >= FirstMessageError and <= LastMessageError);
+
+    /// <summary>Whether an error proves that a message is damaged. Readers skip a message only then; after any other error, also an unknown one, they wait.</summary>
+    public static bool IsCorrupt(IggyException exception)
+        => exception.Status is IggyStatus.InvalidMessageChecksum or IggyStatus.InvalidBatchChecksum or IggyStatus.InvalidMessagesSize or IggyStatus.TooSmallMessage or IggyStatus.InvalidOffset;
 
     /// <summary>Searches with steps that first double and then halve, so that few requests are needed for any size. Readable messages between damaged ones can be skipped.</summary>
     /// <param name="client">The client of the server.</param>
@@ -50,7 +54,7 @@ internal sealed class DamageFinder(string channel, uint partition, IggyConsumer 
             using var polled = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(offset), 1, false, cancellationToken).ConfigureAwait(false);
             return true;
         }
-        catch (IggyException exception) when (IsDamage(exception))
+        catch (IggyException exception) when (IsCorrupt(exception))
         {
             return false;
         }

@@ -3,8 +3,9 @@ namespace Chirps.Iggy.Channels;
 /// <summary>The pause after a partition has failed. It doubles with each failure to limit the load on the server.</summary>
 internal sealed class PartitionPause
 {
+    public const long LongestMilliseconds = 5000;
+
     private const long FirstMilliseconds = 50;
-    private const long LongestMilliseconds = 5000;
 
     private long _length;
     private long _until;
@@ -16,10 +17,12 @@ internal sealed class PartitionPause
     public TimeSpan Left(long now) => TimeSpan.FromMilliseconds(IsOver(now) ? 0 : _until - now);
 
     /// <summary>Records a failure.</summary>
+    /// <param name="now">The time, in milliseconds.</param>
+    /// <param name="longest">The longest pause, in milliseconds.</param>
     /// <returns>The pause before the next attempt.</returns>
-    public TimeSpan Begin(long now)
+    public TimeSpan Begin(long now, long longest = LongestMilliseconds)
     {
-        _length = Math.Clamp(_length * 2, FirstMilliseconds, LongestMilliseconds);
+        _length = Math.Clamp(_length * 2, FirstMilliseconds, longest);
         _until = now + _length;
         return TimeSpan.FromMilliseconds(_length);
     }

@@ -17,6 +17,9 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
 
     private static readonly TimeSpan _lostPause = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>How long a server of a cluster may answer from an outdated copy. A primary that is cut off from the others does so for up to 8 s.</summary>
+    private static readonly TimeSpan _staleMax = TimeSpan.FromSeconds(10);
+
     private readonly Lock _gate = new();
     private readonly DamageFinder _finder = new(channel, partition, consumer);
 
@@ -28,6 +31,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     private long _logins; // the connection of the client on which the partition was checked
     private long _checkedAt;
     private long _end;
+    private long? _shortSince; // since when a cluster reports an end before the newest message that was read
 
     /// <summary>The offset after the newest message, as of the last answer.</summary>
     public ulong End => (ulong)Interlocked.Read(ref _end);
@@ -46,7 +50,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     {
         lock (_gate)
         {
-            (_newest, _earlier, _client) = (null, null, null);
+            (_newest, _earlier, _client, _shortSince) = (null, null, null, null);
         }
     }
 
@@ -100,7 +104,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
                 // Read the messages before the damaged one first.
                 count /= 2;
             }
-            catch (IggyException exception) when (DamageFinder.IsDamage(exception))
+            catch (IggyException exception) when (DamageFinder.IsCorrupt(exception))
             {
                 var end = await LookAsync(client, stream, cancellationToken).ConfigureAwait(false);
                 return new PartitionAnswer(null, await _finder.BehindAsync(client, stream, from, end, exception, cancellationToken).ConfigureAwait(false));
@@ -111,7 +115,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     /// <summary>Requests the end of the partition without reading messages.</summary>
     public async Task<ulong> LookAsync(IggyClient client, string stream, CancellationToken cancellationToken)
     {
-        var topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
+        var topic = await client.GetTopicFromPrimariesAsync(stream, channel, partition, cancellationToken).ConfigureAwait(false);
         var end = topic is { } found && found.Partitions.Count > partition ? ChannelStart.EndOf(found.Partitions[(int)partition]) : 0;
         Interlocked.Exchange(ref _end, (long)end);
         return end;
@@ -125,6 +129,12 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
         if (end < from)
         {
             var first = await CheckAsync(client, stream, _newest, cancellationToken).ConfigureAwait(false);
+            if (first is null && client.IsCluster && await LookAsync(client, stream, cancellationToken).ConfigureAwait(false) >= from)
+            {
+                // The answer came from a server that was behind.
+                return new PartitionAnswer(null, from);
+            }
+
             return new PartitionAnswer(null, first ?? await SinceStartAsync(client, stream, end, cancellationToken).ConfigureAwait(false));
         }
 
@@ -164,7 +174,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
         lock (_gate)
         {
             (_client, _logins, _earlier) = (client, logins, first is null ? newest : null);
-            _newest = first is null ? _newest : null;
+            (_newest, _shortSince) = (first is null ? _newest : null, null);
             Interlocked.Exchange(ref _checkedAt, Environment.TickCount64);
         }
 
@@ -182,7 +192,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
             var stats = await client.GetStatsAsync(cancellationToken).ConfigureAwait(false);
             return Math.Min(end, await SinceAsync(client, stream, stats.StartMicroseconds, end, cancellationToken).ConfigureAwait(false));
         }
-        catch (IggyException exception) when (exception.Failure is IggyFailure.Refused or IggyFailure.Malformed)
+        catch (IggyException exception) when (exception.Failure == IggyFailure.Malformed || exception.Status is IggyStatus.Unauthorized or IggyStatus.FeatureUnavailable or IggyStatus.InvalidCommand)
         {
             // Some accounts may not request the statistics.
             return end;
@@ -219,12 +229,37 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
                 return message.Offset == mark.Offset ? message.BrokerMicroseconds == mark.StoredAt : message.BrokerMicroseconds >= mark.StoredAt;
             }
 
-            return polled.CurrentOffset >= mark.Offset && polled.CurrentOffset > 0;
+            var isThere = polled.CurrentOffset >= mark.Offset && polled.CurrentOffset > 0;
+            if (!isThere && client.IsCluster)
+            {
+                await ThrowIfBehindAsync(client, stream, mark, cancellationToken).ConfigureAwait(false);
+            }
+
+            return isThere;
         }
         catch (IggyException exception) when (DamageFinder.IsDamage(exception))
         {
             // The message exists but is damaged, so it is still the same partition.
             return true;
+        }
+    }
+
+    /// <summary>In a cluster, an early end may come from a server that is behind. It counts only if the partition was created again, or if it lasts.</summary>
+    /// <exception cref="IggyException">It is too early to tell. The partition is checked again before anything is read.</exception>
+    private async Task ThrowIfBehindAsync(IggyClient client, string stream, ReadMark mark, CancellationToken cancellationToken)
+    {
+        long since;
+        lock (_gate)
+        {
+            _client = null;
+            since = _shortSince ??= Environment.TickCount64;
+        }
+
+        var topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
+        var isNew = topic?.Partitions.ElementAtOrDefault((int)partition)?.CreatedMicroseconds > mark.StoredAt;
+        if (!isNew && Environment.TickCount64 - since < _staleMax.TotalMilliseconds)
+        {
+            throw IggyException.NotConnected($"The server that answers for partition {partition} of channel {channel} does not have offset {mark.Offset}, which was read before. It may be behind.");
         }
     }
 

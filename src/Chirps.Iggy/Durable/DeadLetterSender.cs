@@ -23,7 +23,7 @@ internal static class DeadLetterSender
     public static async Task<int> ResendAsync(IggyBackend backend, IggyClient client, string channel, int limit, CancellationToken cancellationToken)
     {
         var stream = backend.Link.Stream;
-        var topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
+        var topic = await client.GetTopicFromPrimariesAsync(stream, channel, null, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
         var sent = 0;
         foreach (var partition in topic.Partitions)
         {

@@ -27,6 +27,12 @@ public sealed record DurableStatus(bool IsConnected, string? Address, MemberId H
 /// <param name="BytesMax">The maximum size in bytes.</param>
 public sealed record OutboxReport(int Messages, long Bytes, int MessagesMax, long BytesMax)
 {
+    /// <summary>The number of queued messages that the server has rejected for good, and that are kept as files in <see cref="RefusedDirectory"/>.</summary>
+    public int Refused { get; init; }
+
+    /// <summary>The directory with the rejected messages; <see langword="null"/> if there are none.</summary>
+    public string? RefusedDirectory { get; init; }
+
     /// <summary>Whether the outbox has space for another small message.</summary>
     public bool HasRoom => Messages < MessagesMax && Bytes < BytesMax;
 }

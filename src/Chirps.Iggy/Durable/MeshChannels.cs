@@ -28,9 +28,10 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
 
         foreach (var channel in stream.Topics.Select(topic => topic.Name).Order(StringComparer.Ordinal))
         {
-            if (await ReportAsync(client, backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) is { } report)
+            // The counts of one server are enough here, so that the list does not depend on every primary of a cluster.
+            if (await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) is { } topic)
             {
-                reports.Add(report);
+                reports.Add(await ReportAsync(client, backend.Link.Stream, channel, topic, cancellationToken).ConfigureAwait(false));
             }
         }
 
@@ -211,11 +212,12 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
 
     private static async Task<ChannelReport?> ReportAsync(IggyClient client, string stream, string channel, CancellationToken cancellationToken)
     {
-        if (await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) is not { } topic)
-        {
-            return null;
-        }
+        var topic = await client.GetTopicFromPrimariesAsync(stream, channel, null, cancellationToken).ConfigureAwait(false);
+        return topic is null ? null : await ReportAsync(client, stream, channel, topic, cancellationToken).ConfigureAwait(false);
+    }
 
+    private static async Task<ChannelReport> ReportAsync(IggyClient client, string stream, string channel, TopicDetails topic, CancellationToken cancellationToken)
+    {
         var partitions = new List<PartitionReport>(topic.Partitions.Count);
         foreach (var partition in topic.Partitions)
         {

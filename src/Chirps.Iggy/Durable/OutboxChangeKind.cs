@@ -6,9 +6,9 @@ public enum OutboxChangeKind
     /// <summary>The server has stored the messages.</summary>
     Delivered,
 
-    /// <summary>The server rejected the messages, and they were dropped.</summary>
+    /// <summary>The server rejected the messages, so they have left the outbox; see <see cref="OutboxReport.Refused"/>.</summary>
     Refused,
 
-    /// <summary>The outbox is empty: all messages were delivered or dropped.</summary>
+    /// <summary>The outbox is empty: all messages were delivered or rejected.</summary>
     Emptied,
 }

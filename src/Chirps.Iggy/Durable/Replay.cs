@@ -19,7 +19,7 @@ internal sealed class Replay(IggyLink link, IggyClient client, TimeSpan patience
     /// <summary>Fixes the start of the replay and, unless it follows, the end.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        var topic = await _client.GetTopicAsync(link.Stream, channel, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
+        var topic = await _client.GetTopicFromPrimariesAsync(link.Stream, channel, (uint?)settings.Partition, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
         var from = settings.From;
         if (settings.Partition is { } wanted && topic.Partitions.All(partition => partition.Id != wanted))
         {

@@ -6,7 +6,7 @@ public sealed class IggyOptions
     /// <summary>The name of the backend in the routes.</summary>
     public const string BackendName = "iggy";
 
-    /// <summary>The URL of the Iggy server: <c>iggy://user:password@host:8090</c>, or <c>iggy+tls://…</c> for TLS.</summary>
+    /// <summary>The URL of the Iggy server: <c>iggy://user:password@host:8090</c>, or <c>iggy+tls://…</c> for TLS. Servers of a cluster are separated by commas.</summary>
     /// <remarks><c>?password-file=…</c> or <c>?password-env=…</c> keeps the password out of the URL. If empty, one node hosts an embedded server for all: the one that was started
     /// without seeds, or the first seed if all nodes have the same seeds. Its messages are lost if its disk is lost.</remarks>
     /// <value>Empty by default: an embedded server.</value>
@@ -28,6 +28,13 @@ public sealed class IggyOptions
     /// <value>4 by default; 1 to 1,000.</value>
     [Between(1, 1000)]
     public int Partitions { get; set; } = 4;
+
+    /// <summary>On how many servers of an Iggy 0.10 cluster a new channel is stored. 0 stores it on all.</summary>
+    /// <remarks>Use 3 in a larger cluster. With 1 or 2, a partition stands still while one of its servers is down. With more than the cluster has servers, messages to new channels wait
+    /// in the outbox. Existing channels keep their number, and other servers ignore it.</remarks>
+    /// <value>0 by default; up to 32.</value>
+    [Between(0, 32)]
+    public int Copies { get; set; }
 
     /// <summary>How long stored messages are kept, processed or not. 0 keeps them forever.</summary>
     /// <remarks>Set a time if the disk of the server could fill up. It applies to channels that nodes create, and to the existing channels of broadcasts and of this node's inbox. Use
@@ -59,7 +66,7 @@ public sealed class IggyOptions
     public int Port { get; set; }
 
     /// <summary>How long unread messages wait for a node that is gone, before its inbox is deleted. 0 keeps them forever.</summary>
-    /// <remarks>Set a time if nodes get a new name at each start. An inbox without unread messages is always deleted an hour after its node has gone. The next message creates it again.</remarks>
+    /// <remarks>Set a time if nodes get a new name at each start. An inbox without unread messages is always deleted an hour after its node has gone, with the position of that node in the broadcasts. The next message creates it again.</remarks>
     /// <value>0 by default; up to 36,500 days.</value>
     [Between("0ms", "36500d")]
     public TimeSpan DeleteInboxesAfter { get; set; }

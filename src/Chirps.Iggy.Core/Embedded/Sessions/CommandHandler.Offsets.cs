@@ -18,12 +18,21 @@ internal sealed partial class CommandHandler
 
         // The response is empty for anything that does not exist. Clients that are not members of a group may also read its offsets.
         var status = TryFind(get.Stream, get.Topic, out var stream, out var topic, out var open);
-        if (status == IggyStatus.Ok
-            && May(request.Client, Polling, stream, topic)
-            && TryKey(request.Client, topic, open, get.Consumer, get.Partition, takesTurn: false, out var place) is IggyStatus.Ok or IggyStatus.NotAMember or IggyStatus.PartitionNotOwned
-            && !request.IsOutdated(place.Context)
-            && place.Partition is { } partition
-            && Storage.Offsets.Find(place.Key) is { } stored)
+        if (status != IggyStatus.Ok
+            || !May(request.Client, Polling, stream, topic)
+            || TryKey(request.Client, topic, open, get.Consumer, get.Partition, takesTurn: false, out var place) is not (IggyStatus.Ok or IggyStatus.NotAMember or IggyStatus.PartitionNotOwned)
+            || place.Partition is not { } partition)
+        {
+            return IggyStatus.Ok;
+        }
+
+        // An empty response would make the reader start at the beginning, although the new partition may have its offset.
+        if (request.IsOutdated(place.Context))
+        {
+            return IggyStatus.PartitionReplaced;
+        }
+
+        if (Storage.Offsets.Find(place.Key) is { } stored)
         {
             new OffsetInfo(partition.Id, partition.CurrentOffset, stored).Write(request.Reply);
         }

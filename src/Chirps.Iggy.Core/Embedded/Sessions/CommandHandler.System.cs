@@ -131,7 +131,7 @@ internal sealed partial class CommandHandler
     {
         var local = request.Client.Local;
         var address = local.Address.IsIPv4MappedToIPv6 ? local.Address.MapToIPv4() : local.Address;
-        new ClusterInfo(ClusterInfo.EmbeddedName, [new ClusterNode("chirps", address.ToString(), (ushort)local.Port, 0, 0, 0, 0, 0)]).Write(request.Reply, request.Client.Dialect.Bodies);
+        new ClusterInfo(ClusterInfo.EmbeddedName, [new ClusterNode(ClusterInfo.EmbeddedName, address.ToString(), (ushort)local.Port, 0, 0, 0, 0, 0)]).Write(request.Reply, request.Client.Dialect.Bodies);
         return IggyStatus.Ok;
     }
 

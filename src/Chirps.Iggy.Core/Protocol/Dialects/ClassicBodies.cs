@@ -154,7 +154,11 @@ internal sealed class ClassicBodies : IBodyCodec
     }
 
     /// <inheritdoc/>
-    public bool TrySkipReplica(ref WireReader reader) => true;
+    public bool TryReadReplica(ref WireReader reader, out byte replica)
+    {
+        replica = 0;
+        return true;
+    }
 
     /// <inheritdoc/>
     public void WriteFiles(WireBuffer buffer, ulong openFiles, ulong openFilesMax)

@@ -18,7 +18,7 @@ internal sealed class ClassicFrames : IFrameCodec
     public int ResponseHeaderBytes => HeaderBytes;
 
     /// <inheritdoc/>
-    public RequestMark BeginRequest(WireBuffer buffer, IggyCommand command, WireSession session)
+    public RequestMark BeginRequest(WireBuffer buffer, IggyCommand command, WireSession session, ulong number = 0)
     {
         var start = buffer.Length;
         buffer.WriteUInt32(0);

@@ -76,8 +76,8 @@ internal interface IBodyCodec
     /// <summary>Appends the replica field that precedes the record of a cluster node.</summary>
     void WriteReplica(WireBuffer buffer);
 
-    /// <summary>Skips the replica field that precedes the record of a cluster node.</summary>
-    bool TrySkipReplica(ref WireReader reader);
+    /// <summary>Reads the replica id that precedes the record of a cluster node; 0 in dialects without one.</summary>
+    bool TryReadReplica(ref WireReader reader, out byte replica);
 
     /// <summary>Appends the file counts at the end of the server statistics.</summary>
     /// <param name="buffer">The buffer to append to.</param>

@@ -10,7 +10,11 @@ internal interface IFrameCodec
     int ResponseHeaderBytes { get; }
 
     /// <summary>Begins a request by appending its header. The caller appends the payload, then calls <see cref="EndRequest"/>.</summary>
-    RequestMark BeginRequest(WireBuffer buffer, IggyCommand command, WireSession session);
+    /// <param name="buffer">The buffer to append to.</param>
+    /// <param name="command">The command.</param>
+    /// <param name="session">The session.</param>
+    /// <param name="number">The request number if the caller has taken one, as for a repeated write; otherwise 0.</param>
+    RequestMark BeginRequest(WireBuffer buffer, IggyCommand command, WireSession session, ulong number = 0);
 
     /// <summary>Whether the dialect has a command. Protocol 0.12 removed some.</summary>
     bool Knows(IggyCommand command);

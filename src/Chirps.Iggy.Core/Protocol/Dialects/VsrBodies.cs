@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Chirps.Iggy.Protocol.Messages;
@@ -22,6 +23,18 @@ internal sealed class VsrBodies(uint version) : IBodyCodec
 
     /// <summary>Reads the protocol version at the start of a login. Its position is the same in all versions; what follows may differ.</summary>
     public static bool TryReadVersion(ReadOnlySpan<byte> payload, out uint version) => new WireReader(payload).TryReadUInt32(out version);
+
+    /// <summary>Appends the request that continues the session of a login on another connection (0.12).</summary>
+    public static void WriteBind(WireBuffer buffer, LoginRequest login, WireSession session)
+    {
+        buffer.WriteUInt32(login.ProtocolVersion);
+        buffer.WriteName(login.SdkName);
+        buffer.WriteName(login.SdkVersion);
+        BinaryPrimitives.WriteUInt128LittleEndian(buffer.Take(2 * sizeof(ulong)), session.ClientId);
+        buffer.WriteUInt64(session.Session);
+        buffer.WriteUInt64(session.MetadataNumber);
+        buffer.WriteBytes(login.Secret.Span);
+    }
 
     /// <inheritdoc/>
     public IggyCommand WriteLogin(WireBuffer buffer, LoginRequest login)
@@ -280,7 +293,11 @@ internal sealed class VsrBodies(uint version) : IBodyCodec
     public void WriteReplica(WireBuffer buffer) => buffer.WriteZeros(_is12 ? 1 : 0);
 
     /// <inheritdoc/>
-    public bool TrySkipReplica(ref WireReader reader) => !_is12 || reader.TryReadByte(out _);
+    public bool TryReadReplica(ref WireReader reader, out byte replica)
+    {
+        replica = 0;
+        return !_is12 || reader.TryReadByte(out replica);
+    }
 
     /// <inheritdoc/>
     public void WriteFiles(WireBuffer buffer, ulong openFiles, ulong openFilesMax)

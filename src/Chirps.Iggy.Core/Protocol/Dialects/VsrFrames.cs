@@ -59,11 +59,10 @@ internal sealed class VsrFrames(uint version) : IFrameCodec
     public int ResponseHeaderBytes => HeaderBytes;
 
     /// <inheritdoc/>
-    public RequestMark BeginRequest(WireBuffer buffer, IggyCommand command, WireSession session)
+    public RequestMark BeginRequest(WireBuffer buffer, IggyCommand command, WireSession session, ulong number = 0)
     {
         var operation = Operation(command);
-        // A login has request number 0. In 0.12, so do all requests before the login.
-        var number = operation == VsrOperation.Register || (_is12 && session.Session == 0) ? 0 : session.RequestNumber;
+        number = number == 0 ? NextNumber(operation, session) : number;
         var mark = new RequestMark(buffer.Length, operation, number);
         var header = NewHeader(buffer, RequestKind);
         BinaryPrimitives.WriteUInt128LittleEndian(header[RequestClientAt..], session.ClientId);
@@ -84,11 +83,6 @@ internal sealed class VsrFrames(uint version) : IFrameCodec
             }
 
             BinaryPrimitives.WriteUInt64LittleEndian(header[RequestMetadataAt..], operation == VsrOperation.Other ? session.MetadataNumber : 0);
-        }
-
-        if (_is12 ? number > 0 : VsrOperation.Counts(operation))
-        {
-            session.RequestNumber++;
         }
 
         return mark;
@@ -247,6 +241,17 @@ internal sealed class VsrFrames(uint version) : IFrameCodec
     /// <summary>Returns the operation of a command. In 0.12, one operation updates streams, topics and users.</summary>
     private byte Operation(IggyCommand command)
         => _is12 && command is (IggyCommand.UpdateStream or IggyCommand.UpdateTopic) ? VsrOperation.UpdateResource : VsrOperation.Of(command);
+
+    private ulong NextNumber(byte operation, WireSession session)
+    {
+        // A login has request number 0. In 0.12, so do all requests before the login.
+        if (operation == VsrOperation.Register || (_is12 && session.Session == 0))
+        {
+            return 0;
+        }
+
+        return _is12 || VsrOperation.Counts(operation) ? session.TakeRequestNumber() : session.RequestNumber;
+    }
 
     private static Span<byte> NewHeader(WireBuffer buffer, byte kind)
     {

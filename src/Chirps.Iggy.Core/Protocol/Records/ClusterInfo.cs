@@ -8,8 +8,11 @@ namespace Chirps.Iggy.Protocol.Records;
 /// <param name="Nodes">Its nodes.</param>
 public sealed record ClusterInfo(string Name, IReadOnlyList<ClusterNode> Nodes)
 {
-    /// <summary>The cluster name that an embedded server reports.</summary>
+    /// <summary>The name that an embedded server reports for its cluster and for itself.</summary>
     internal const string EmbeddedName = "chirps";
+
+    /// <summary>Whether this is the list of an embedded server.</summary>
+    internal bool IsEmbedded => this is { Name: EmbeddedName, Nodes: [{ Name: EmbeddedName, HttpPort: 0 }] };
 
     internal void Write(WireBuffer buffer, IBodyCodec bodies)
     {
@@ -33,12 +36,12 @@ public sealed record ClusterInfo(string Name, IReadOnlyList<ClusterNode> Nodes)
         var nodes = new List<ClusterNode>();
         for (; count > 0; count--)
         {
-            if (!bodies.TrySkipReplica(ref reader) || !ClusterNode.TryRead(ref reader, out var node))
+            if (!bodies.TryReadReplica(ref reader, out var replica) || !ClusterNode.TryRead(ref reader, out var node))
             {
                 return false;
             }
 
-            nodes.Add(node);
+            nodes.Add(node with { Replica = replica });
         }
 
         cluster = new ClusterInfo(name, nodes);

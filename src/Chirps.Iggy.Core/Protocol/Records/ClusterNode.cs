@@ -17,6 +17,9 @@ public sealed record ClusterNode(string Name, string Address, ushort TcpPort, us
 
     internal const byte Healthy = 0;
 
+    /// <summary>The id by which routes name the node (0.12).</summary>
+    internal byte Replica { get; init; }
+
     internal void Write(WireBuffer buffer)
     {
         buffer.WriteLongText(Name);

@@ -14,6 +14,19 @@ public sealed record PartitionInfo(uint Id, ulong CreatedMicroseconds, uint Segm
     /// <summary>Size of the encoded record.</summary>
     internal const int Bytes = 40;
 
+    /// <summary>Returns the record after later messages, up to an offset, were added. Their size is estimated from the earlier ones.</summary>
+    internal PartitionInfo WithNewest(ulong offset)
+    {
+        var end = Messages == 0 && CurrentOffset == 0 ? 0 : CurrentOffset + 1;
+        if (offset < end)
+        {
+            return this;
+        }
+
+        var added = offset + 1 - end;
+        return this with { CurrentOffset = offset, Messages = Messages + added, SizeBytes = SizeBytes + (added * (SizeBytes / Math.Max(1, Messages))) };
+    }
+
     internal void Write(WireBuffer buffer)
     {
         buffer.WriteUInt32(Id);

@@ -1,0 +1,222 @@
+using System.Net.Sockets;
+using Chirps.Iggy.Protocol;
+using Chirps.Iggy.Protocol.Dialects;
+using Chirps.Iggy.Protocol.Requests;
+using Microsoft.Extensions.Logging;
+
+namespace Chirps.Iggy.Client;
+
+/// <content>Connects, sends pings, and reconnects after a loss.</content>
+internal sealed partial class ServerLink
+{
+    /// <summary>The number of failures after which the pause no longer doubles.</summary>
+    private const int FailuresCounted = 31;
+
+    /// <summary>The interval between pings in a cluster.</summary>
+    private static readonly TimeSpan _probeInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a server of a cluster may leave a ping unanswered. With <see cref="_probeInterval"/>, it is less than the 5 s after which the cluster replaces the server.</summary>
+    private static readonly TimeSpan _probeTimeout = TimeSpan.FromSeconds(3);
+
+    // The dialect of the last login, to avoid detecting it again. Cleared after a failure, because another server version may have started.
+    private IIggyDialect? _known;
+
+    /// <summary>The version offered first: the configured one, or the layout of the newest version if the configured one is unknown.</summary>
+    private IIggyDialect Offered => VsrDialect.Of(options.VsrProtocolVersion) ?? VsrDialect.Latest;
+
+    /// <summary>Keeps a connection until the client is closed or the server has left the cluster.</summary>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        for (var failures = 0; await servers.WaitUntilNeededAsync(this, stopping).ConfigureAwait(false);)
+        {
+            var begun = options.Time.GetTimestamp();
+            var wasConnected = await TryKeepConnectionAsync(stopping).ConfigureAwait(false);
+
+            // A connection that ends right after the login counts as a failure. Otherwise, the client would reconnect without a pause to a server
+            // that closes every connection.
+            var hasWorked = wasConnected && options.Time.GetElapsedTime(begun) > options.ReconnectDelayMax;
+            failures = hasWorked ? 0 : Math.Min(failures + 1, FailuresCounted);
+            await Task.Delay(Pause(failures), options.Time, stopping).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Handles one connection: opens it, publishes it to callers, and sends pings until it ends.</summary>
+    /// <returns>Whether it was opened.</returns>
+    private async Task<bool> TryKeepConnectionAsync(CancellationToken stopping)
+    {
+        IggyConnection connection;
+        try
+        {
+            connection = await OpenAsync(stopping).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (!stopping.IsCancellationRequested)
+        {
+            _known = null;
+            var reason = await ExplainAsync(failure, stopping).ConfigureAwait(false) is { } why ? new IOException(why, failure) : failure;
+            if (reason.Message != _failure?.Message && !servers.IsClosed)
+            {
+                LogFailed(options.Logger, options, reason.Message);
+            }
+
+            _failure = reason;
+            servers.OnAttemptFailed(reason);
+            return false;
+        }
+
+        await using (connection.ConfigureAwait(false))
+        {
+            LogConnected(options.Logger, options, connection.Dialect.Kind);
+            servers.OnConnected(this, connection);
+            await PingUntilClosedAsync(connection, stopping).ConfigureAwait(false);
+        }
+
+        var loss = await connection.Closed.ConfigureAwait(false);
+        _failure = loss;
+        servers.OnLost(loss);
+        if (!servers.IsClosed)
+        {
+            LogLost(options.Logger, options, loss.Message);
+        }
+
+        return true;
+    }
+
+    private async Task<IggyConnection> OpenAsync(CancellationToken stopping)
+    {
+        using var timeout = new CancellationTokenSource(Deadlines.Capped(options.ConnectTimeout), options.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
+        IggyConnection? connection = null;
+        try
+        {
+            var dialect = _known ?? servers.Current?.Dialect ?? await DetectAsync(either.Token).ConfigureAwait(false);
+            connection = await servers.Authenticator.OpenAsync(options, dialect, either.Token).ConfigureAwait(false);
+            await servers.RefreshAsync(connection, options.Time.DeadlineIn(options.ConnectTimeout), either.Token).ConfigureAwait(false);
+            await JoinAgainAsync(connection, either.Token).ConfigureAwait(false);
+            _known = connection.Dialect;
+            return connection;
+        }
+        catch (Exception failure)
+        {
+            await (connection?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+            if (failure is OperationCanceledException or IggyException { Failure: IggyFailure.DeadlinePassed } && !stopping.IsCancellationRequested)
+            {
+                throw new IOException($"The login to {options} did not complete within {options.ConnectTimeout.TotalSeconds} s.", failure);
+            }
+
+            throw;
+        }
+    }
+
+    private async Task<IIggyDialect> DetectAsync(CancellationToken cancellationToken)
+    {
+        var isVsr = options.Dialect == IggyDialect.Vsr || (options.Dialect == IggyDialect.Auto && await ConnectionOpener.DetectAsync(options, cancellationToken).ConfigureAwait(false));
+        return isVsr ? Offered : ClassicDialect.Instance;
+    }
+
+    /// <summary>Restores the memberships on a standalone server. In a cluster, that needs the leader, so a member does it before its next request.</summary>
+    private async Task JoinAgainAsync(IggyConnection connection, CancellationToken cancellationToken)
+    {
+        foreach (var group in servers.View.IsCluster ? [] : servers.Groups.MissingIn(connection.Session))
+        {
+            try
+            {
+                var deadline = options.Time.DeadlineIn(options.ConnectTimeout);
+                (await connection.RequestAsync(IggyCommand.JoinGroup, new RequestBody<GroupTarget>(group), deadline, cancellationToken).ConfigureAwait(false)).Return();
+                servers.Groups.Renew(group, connection.Session);
+            }
+            catch (IggyException refusal) when (refusal.Failure == IggyFailure.Refused)
+            {
+                LogNotJoined(options.Logger, group.Group, refusal.Status);
+                servers.Groups.RemoveIfDeleted(group, refusal.Status);
+            }
+        }
+    }
+
+    /// <summary>Returns the wrong setting if a reachable server does not understand this client; otherwise <see langword="null"/>.</summary>
+    private async Task<string?> ExplainAsync(Exception failure, CancellationToken stopping)
+    {
+        // After the first successful login, the settings are known to fit. A rejected login already states its reason, and an unreachable server cannot be probed.
+        if (options.IsEmbedded || servers.Logins > 0 || failure is IggyException { Failure: IggyFailure.Refused or IggyFailure.NotConnected } or IOException { InnerException: SocketException })
+        {
+            return null;
+        }
+
+        try
+        {
+            using var timeout = new CancellationTokenSource(Deadlines.Capped(options.ConnectTimeout), options.Time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
+            return await ConnectionOpener.ExplainAsync(options, either.Token).ConfigureAwait(false);
+        }
+        catch (Exception other) when (other is IOException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    private async Task PingUntilClosedAsync(IggyConnection connection, CancellationToken stopping)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(connection.Stopping, stopping);
+        try
+        {
+            while (true)
+            {
+                // An infinite interval is negative, so it stays.
+                var isCluster = servers.View.IsCluster;
+                var interval = isCluster && options.HeartbeatInterval > _probeInterval ? _probeInterval : options.HeartbeatInterval;
+                await Task.Delay(interval, options.Time, either.Token).ConfigureAwait(false);
+                await PingAsync(connection, isCluster, either.Token).ConfigureAwait(false);
+                servers.RefreshIfDue(connection);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The connection has ended, or closing the client ends it.
+        }
+    }
+
+    /// <summary>Sends a ping. In a cluster, gives up a silent server, so that its requests can move to the next primary.</summary>
+    private async Task PingAsync(IggyConnection connection, bool isCluster, CancellationToken cancellationToken)
+    {
+        var sentAt = options.Time.GetTimestamp();
+        try
+        {
+            var deadline = options.Time.DeadlineIn(isCluster ? _probeTimeout : options.RequestTimeout);
+            (await connection.CallAsync(IggyCommand.Ping, default(RequestBody<EmptyRequest>), 0, deadline, cancellationToken).ConfigureAwait(false)).Return();
+        }
+        catch (IggyException)
+        {
+            // The ping may only be waiting behind a large request or response.
+            if (isCluster && connection.LastProgress <= sentAt)
+            {
+                connection.Fail(new TimeoutException($"The server did not answer a ping within {_probeTimeout.TotalSeconds} s."));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns the pause before the next attempt: none after a working connection was lost, then doubling. Random jitter prevents
+    /// many clients from reconnecting at once.
+    /// </summary>
+    private TimeSpan Pause(int failures)
+    {
+        if (failures == 0)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var seconds = Math.Min(options.ReconnectDelayMin.TotalSeconds * Math.Pow(2, failures - 1), options.ReconnectDelayMax.TotalSeconds);
+        return Deadlines.Capped(TimeSpan.FromSeconds(seconds * (0.5 + (Random.Shared.NextDouble() / 2))));
+    }
+
+    [LoggerMessage(3001, LogLevel.Information, "Logged in to {Server} with the {Dialect} protocol")]
+    private static partial void LogConnected(ILogger logger, IggyClientOptions server, IggyDialect dialect);
+
+    [LoggerMessage(3002, LogLevel.Warning, "The connection to {Server} was lost: {Reason}")]
+    private static partial void LogLost(ILogger logger, IggyClientOptions server, string reason);
+
+    [LoggerMessage(3003, LogLevel.Warning, "Could not connect to {Server}: {Reason}")]
+    private static partial void LogFailed(ILogger logger, IggyClientOptions server, string reason);
+
+    [LoggerMessage(3004, LogLevel.Warning, "Could not rejoin consumer group {Group}: {Status}")]
+    private static partial void LogNotJoined(ILogger logger, IggyIdentifier group, IggyStatus status);
+}
