@@ -115,6 +115,18 @@ public sealed class LeaseLimitTests : IAsyncLifetime
         await Task.WhenAll(held.Select(static lease => lease.DisposeAsync().AsTask()));
     }
 
+    [Fact]
+    public async Task A_node_that_cannot_store_its_session_still_acquires_leases()
+    {
+        await StartAsync();
+        var directory = Path.Combine(_services.GetRequiredService<MeshNode>().Options.Mesh.DataDirectory, "consensus", "a");
+        Directory.CreateDirectory(Path.Combine(directory, "session.new")); // writing that file now fails, as on a full disk
+
+        await using var lease = await _services.GetRequiredService<ILeases>().AcquireAsync("job").WaitAsync(MeshFixture.Patience);
+
+        Assert.False(File.Exists(Path.Combine(directory, "session")));
+    }
+
     private async Task StartAsync(int storedValueBytes = 32 << 20)
     {
         _mesh.ConfigureServices = services => services.AddSingleton(new ConsensusOptions { LeaseTime = _mesh.LeaseTime, StoredValueBytes = storedValueBytes });

@@ -27,7 +27,7 @@ public sealed class ConsensusOptions
     public TimeSpan ReplaceAfter { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The size in bytes of all agreed values and their keys together. Writes that would exceed it are refused.</summary>
-    /// <remarks>The leader applies its own value, so set the same one on all voters. A voter needs up to six times as much memory.</remarks>
+    /// <remarks>The leader applies its own value, so set the same one on all voters. Give a voter eight times as much memory.</remarks>
     /// <value>32 MiB by default; 1 MiB to 1 GiB.</value>
     [Between(1 << 20, 1 << 30)]
     public int StoredValueBytes { get; set; } = 32 * 1024 * 1024;

@@ -65,8 +65,7 @@ internal sealed class SessionRenewer(ConsensusClient client, SessionKind kind, F
 
                 former?.End(); // its leases must be lost before another process can acquire them
                 var session = new Session(SessionId.Create(kind.LeaseTime, Guid.NewGuid()), clock);
-                var previous = IsStored ? client.Node.ReplaceSession(session.Id) : _lastId;
-                _lastId = session.Id;
+                var previous = ReplaceId(session.Id);
                 await client.AskLeaderAsync(new ChangeRequest(new OpenCommand(session.Id, previous, client.Node.Self.Node.ToString())), cancellationToken).ConfigureAwait(false);
                 await RenewAsync(session, cancellationToken).ConfigureAwait(false);
                 Volatile.Write(ref _session, session);
@@ -123,9 +122,23 @@ internal sealed class SessionRenewer(ConsensusClient client, SessionKind kind, F
         }
 
         session.End();
-        if (IsStored)
+        ReplaceId(Guid.Empty);
+    }
+
+    /// <summary>Records the session that the next one has to end.</summary>
+    /// <returns>The previous one.</returns>
+    private Guid ReplaceId(Guid id)
+    {
+        (var previous, _lastId) = (_lastId, id);
+        try
         {
-            client.Node.ReplaceSession(Guid.Empty);
+            var stored = IsStored ? client.Node.ReplaceSession(id) : Guid.Empty;
+            return previous == Guid.Empty ? stored : previous;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // Leases must work on a full disk. The next process then waits until this session has expired.
+            return previous;
         }
     }
 
