@@ -57,7 +57,9 @@ internal sealed class LeaseBenchNode(IHost host)
                 lease.Lost.Register(() => _ = Task.Run(() => lease.DisposeAsync().AsTask()));
                 return lease.Fence.ToString(CultureInfo.InvariantCulture);
             case "load":
-                return await new LeaseLoads(_leases, host.Services.GetRequiredService<IAgreedValues>()).RunAsync(words[1], int.Parse(words[2], null));
+                return await new LeaseLoads(_leases, host.Services.GetRequiredService<IAgreedValues>()).RunAsync(words[1], int.Parse(words[2], null), TimeSpan.Parse(words[3], null));
+            case "memory" when _voter.Status is not { Failure: null }:
+                return LeaseLoadBench.Failed;
             case "memory":
                 return (Process.GetCurrentProcess().PeakWorkingSet64 >> 20).ToString(CultureInfo.InvariantCulture);
             case "locks":

@@ -4,12 +4,15 @@ using Chirps.Benchmarks.Transport;
 namespace Chirps.Benchmarks.Leases;
 
 /// <summary>Measures loads near the limits of leases and values. Each gets three new voters with a heap of 256 MiB, and a fourth process that causes the load.</summary>
-internal static class LeaseLoadBench
+public static class LeaseLoadBench
 {
+    /// <summary>Stands for the memory of a voter that no longer works.</summary>
+    public const string Failed = "FAILED";
+
     private const string Voters = "n0,n1,n2";
 
     private static readonly string[] _heapLimit = ["env", "DOTNET_GCHeapHardLimit=0x10000000"];
-    private static readonly string[] _loads = ["writes-in-turn 100", "writes-at-once 100", "large-watches 100", "watches 17000", "handover 500", "handover 5000", "list 60000", "list-long-names 4300"];
+    private static readonly string[] _loads = ["writes-in-turn 100", "writes-at-once 100", "rewrites 10", "large-watches 100", "watches 17000", "handover 500", "handover 5000", "list 60000", "list-long-names 4300"];
 
     public static async Task<int> RunAsync(string[] names)
     {
@@ -18,13 +21,13 @@ internal static class LeaseLoadBench
         table.Section("Loads near the limits. Large values have 1 MiB");
         foreach (var load in _loads.Where(load => names.Length == 0 || names.Contains(load.Split(' ')[0])))
         {
-            table.Figure(load, await MeasureAsync(load));
+            table.Figure(load, await MeasureAsync(load, TimeSpan.FromSeconds(25)));
         }
 
         return 0;
     }
 
-    private static async Task<string> MeasureAsync(string load)
+    public static async Task<string> MeasureAsync(string load, TimeSpan timeout)
     {
         var root = Directory.CreateDirectory(Path.Combine(AppContext.BaseDirectory, $"leases-{Guid.NewGuid():N}")).FullName;
         var nodes = new List<ChildProcess>();
@@ -36,7 +39,7 @@ internal static class LeaseLoadBench
             }
 
             await Task.WhenAll(nodes.Select(static node => node.AskAsync("voting")));
-            var result = string.Join(' ', await nodes[3].AskAsync($"load {load}"));
+            var result = string.Join(' ', await nodes[3].AskAsync($"load {load} {timeout}"));
             var memory = await Task.WhenAll(nodes.Take(3).Select(PeakMemoryAsync));
             return $"{result}; peak memory of the voters {string.Join(", ", memory)} MiB";
         }
@@ -55,7 +58,7 @@ internal static class LeaseLoadBench
         }
         catch (Exception exception) when (exception is IOException or InvalidOperationException)
         {
-            return "CRASHED";
+            return Failed;
         }
     }
 }

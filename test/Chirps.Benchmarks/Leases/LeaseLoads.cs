@@ -7,17 +7,16 @@ internal sealed class LeaseLoads(ILeases leases, IAgreedValues values)
 {
     private const int LargeValueBytes = 1 << 20;
 
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(25);
-
     /// <summary>Runs a load while an unrelated lease is held.</summary>
-    public async Task<string> RunAsync(string load, int count)
+    public async Task<string> RunAsync(string load, int count, TimeSpan timeout)
     {
-        using var stop = new CancellationTokenSource(_timeout);
+        using var stop = new CancellationTokenSource(timeout);
         await using var unrelated = await leases.AcquireAsync("unrelated");
         var result = load switch
         {
             "writes-in-turn" => await WriteAsync(count, atATime: 1, stop.Token),
             "writes-at-once" => await WriteAsync(count, atATime: count, stop.Token),
+            "rewrites" => await RewriteAsync(count, stop.Token),
             "large-watches" => await WatchLargeAsync(count, stop.Token),
             "watches" => await WatchManyAsync(count, stop.Token),
             "handover" => await HandOverAsync(count, stop.Token),
@@ -52,6 +51,19 @@ internal sealed class LeaseLoads(ILeases leases, IAgreedValues values)
             finally
             {
                 turn.Release();
+            }
+        }));
+    }
+
+    /// <summary>Writes as many large values at once as the voters hold by default, several times.</summary>
+    private async Task<string> RewriteAsync(int rounds, CancellationToken stop)
+    {
+        var value = new byte[LargeValueBytes];
+        return await SummarizeAsync(Enumerable.Range(0, 31).Select(async number =>
+        {
+            for (var (round, version) = (0, 0L); round < rounds; round++)
+            {
+                version = (await values.WriteAsync($"large-{number}", value, version, stop)).Version;
             }
         }));
     }
