@@ -17,6 +17,9 @@ public sealed class Worker(IConfiguration settings, JournalWriter journal, IHost
     /// <summary>Canceled when the workloads must start no more work. Their handlers continue.</summary>
     public CancellationToken LoadEnded => _loadEnded.Token;
 
+    /// <summary>Whether <see cref="Commands.StopSlowly"/> has arrived.</summary>
+    public bool StopsSlowly { get; private set; }
+
     public void Record(Entry entry) => journal.Write(entry);
 
     /// <summary>Reads commands from standard input. The process ends with the input, so it cannot outlive the suite.</summary>
@@ -38,6 +41,10 @@ public sealed class Worker(IConfiguration settings, JournalWriter journal, IHost
         if (command == Commands.EndLoad)
         {
             _loadEnded.Cancel();
+        }
+        else if (command == Commands.StopSlowly)
+        {
+            StopsSlowly = true;
         }
         else if (command == Commands.Measure)
         {

@@ -44,6 +44,7 @@ internal static class NamedCases
         new("kill-all", Events.KillAllAsync),
         new("no-udp", WithoutUdpAsync) { Missing = _namespaces },
         new("proxy", static deployment => deployment.RestartAsync(deployment.Nodes[^1])) { PrepareAsync = UseProxiesAsync, Missing = _namespaces ?? _socat },
+        .. LeaseCases.All,
     ];
 
     /// <summary>The first node is the first seed. It founds the voters, hosts the durable server and signs certificates. The last one has no special role.</summary>

@@ -22,6 +22,9 @@ public enum FaultKind
 
     /// <summary>Something happens to a durable server outside of the mesh.</summary>
     Store,
+
+    /// <summary>An operator revokes a lease.</summary>
+    LeaseRevoked,
 }
 
 /// <summary>Something that the suite did to the deployment.</summary>
@@ -33,7 +36,7 @@ internal sealed record Fault(FaultKind Kind, string? Node, double From) : IDispo
     public double Until { get; set; } = double.PositiveInfinity;
 
     /// <summary>Whether this is a planned operation, which must lose and repeat nothing.</summary>
-    public bool IsGraceful => Kind is FaultKind.Join or FaultKind.Stop or FaultKind.Revocation;
+    public bool IsGraceful => Kind is FaultKind.Join or FaultKind.Stop or FaultKind.Revocation or FaultKind.LeaseRevoked;
 
     /// <summary>Ends the fault.</summary>
     public void Dispose() => Until = Clock.Now;

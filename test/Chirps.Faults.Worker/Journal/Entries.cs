@@ -17,6 +17,9 @@ public static class Commands
 {
     public const string EndLoad = "end-load";
     public const string Measure = "measure";
+
+    /// <summary>From now on, the leader works for a while after it was told to stop. Only for cases in which no lease expires.</summary>
+    public const string StopSlowly = "stop-slowly";
 }
 
 /// <summary>One line of a journal: the name of the type, a space, and the properties as JSON.</summary>

@@ -6,6 +6,7 @@ namespace Chirps.Faults.Workloads;
 public sealed class LeaseWorkload(Worker worker, IMesh mesh, ILeases leases, IAgreedValues values) : Workload(worker, mesh)
 {
     private static readonly TimeSpan _checkPeriod = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _stopTime = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _valueTimeout = TimeSpan.FromSeconds(5);
 
     private long _writes;
@@ -40,7 +41,17 @@ public sealed class LeaseWorkload(Worker worker, IMesh mesh, ILeases leases, IAg
         var began = Clock.Now;
         while (RecordIfHeld(lease, began))
         {
-            await Task.Delay(_checkPeriod, lost);
+            await Task.Delay(_checkPeriod, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (lost.IsCancellationRequested)
+            {
+                break;
+            }
+        }
+
+        if (Worker.StopsSlowly)
+        {
+            await Task.Delay(_stopTime, CancellationToken.None);
+            Worker.Record(new Held(lease.Name, lease.Fence, began));
         }
     }
 
