@@ -144,6 +144,36 @@ public sealed class LaneInterleavingTests : IDisposable
     }
 
     [Fact]
+    public async Task A_lane_continues_when_the_old_connection_acknowledges_while_the_new_one_opens()
+    {
+        var old = new FakeConnection();
+        Admit(old, 1);
+        var inFlight = _link.Send(default, "t", _settings, CancellationToken.None).AsTask();
+        var oldStream = (OutStream)old.Frames.Last().Stream.State!;
+        var written = new TaskCompletionSource<ulong>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var replacement = new FakeConnection
+        {
+            Written = (kind, sequence, _) =>
+            {
+                if (kind == FrameKind.Open)
+                {
+                    Assert.True(oldStream.Receive(FrameCodec.WriteAcknowledge(new byte[FrameCodec.AcknowledgeBytesMax], 1, default), out var _));
+                }
+                else if (kind == FrameKind.Message)
+                {
+                    written.SetResult(sequence);
+                }
+            },
+        };
+        Admit(replacement, 1);
+        await inFlight.WaitAsync(Expect.Patience);
+
+        _ = _link.Send(default, "t", _settings, CancellationToken.None).AsTask();
+
+        Assert.Equal(2UL, await written.Task.WaitAsync(Expect.Patience));
+    }
+
+    [Fact]
     public async Task An_acknowledgment_does_not_wait_for_a_concurrent_cancellation()
     {
         _limits.ControlWindow = 16;

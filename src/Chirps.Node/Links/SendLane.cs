@@ -278,8 +278,12 @@ internal sealed partial class SendLane : IThreadPoolWorkItem
             OpenStream(_session);
         }
 
-        // Earlier messages may still be waiting for room on the stream. Then this one follows them, see WriteUnwritten.
-        if (_written + 1 == sequence && WriteMessage(sequence, id, topic, payload, repeatable, trace, broadcast))
+        if (_written + 1 != sequence)
+        {
+            // Earlier messages are not on this stream. They wait for room, or the previous connection has settled them, and then nothing else would write this one.
+            WriteUnwritten();
+        }
+        else if (WriteMessage(sequence, id, topic, payload, repeatable, trace, broadcast))
         {
             _written = sequence;
             _everWritten = sequence;
