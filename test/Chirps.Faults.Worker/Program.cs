@@ -49,4 +49,12 @@ app.Map("/bytes", static bytes => bytes.Run(StreamWorkload.AnswerHttpAsync)); //
 app.UseRouting();
 app.MapChirps();
 app.Services.GetRequiredService<Worker>().ReadCommands();
-await app.RunAsync();
+var stopping = app.Lifetime.ApplicationStopping;
+try
+{
+    await app.RunAsync();
+}
+catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+{
+    // Every host throws this if it gets SIGTERM while it starts.
+}

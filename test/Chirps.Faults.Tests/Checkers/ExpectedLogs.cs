@@ -10,12 +10,19 @@ internal static partial class ExpectedLogs
     /// <summary>Whether the event describes the machine rather than Chirps.</summary>
     public static bool IsAboutMachine(Logged entry) => entry.EventId
         is 2704 // a request waited for a thread, while several processes started
+        or 101215 // a grain's turn took long, for the same reason
         or 100405 // Orleans advises the garbage collector for servers
         or 100150; // Orleans' watchdog, whose first check counts from the boot of the machine
 
     /// <summary>A planned operation explains only the listed events. A failure explains every warning, and the listed errors.</summary>
     public static bool Explains(Fault fault, Logged entry)
     {
+        if (entry.Category == "Microsoft.Extensions.Hosting.Internal.Host")
+        {
+            // SIGTERM while a host starts.
+            return fault.Kind == FaultKind.Stop && entry.Text.Contains("canceled", StringComparison.Ordinal);
+        }
+
         if (!entry.Category.StartsWith("Chirps", StringComparison.Ordinal))
         {
             // Orleans reports each message that a stopping or lost silo did not answer.
