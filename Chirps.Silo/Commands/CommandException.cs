@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace Chirps.Silo.Commands;
 
 /// <summary>Ends a command with a one-line message that says what happened and what to do.</summary>
@@ -7,4 +9,7 @@ internal sealed class CommandException(int exitCode, string message) : Exception
 {
     /// <summary>The exit code of the process.</summary>
     public int ExitCode => exitCode;
+
+    /// <summary>The status with which the node has refused a request.</summary>
+    public HttpStatusCode? Status { get; set; }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
+using Chirps.Consensus.Http;
 using Chirps.Node;
 using Chirps.Silo.Commands.Certs;
 using Chirps.Silo.Commands.Client;
@@ -89,7 +90,7 @@ internal static class CommandTree
     private static async Task<int> InvokeAsync(ParseResult parsed, InvocationConfiguration configuration, CancellationToken cancellationToken)
     {
         configuration.EnableDefaultExceptionHandler = false;
-        configuration.ProcessTerminationTimeout = ShutdownTimeout;
+        configuration.ProcessTerminationTimeout = parsed.CommandResult.Command.Name == LockCommand.Name ? ShutdownTimeout + HoldRequest.GraceMax : ShutdownTimeout;
         try
         {
             return await parsed.InvokeAsync(configuration, cancellationToken);

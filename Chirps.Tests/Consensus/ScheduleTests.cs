@@ -81,7 +81,8 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
         mesh.Kill(1);
 
         Assert.Equal(_firstNight, await repeated.Task.WaitAsync(MeshFixture.Patience));
-        await _stop.CancelAsync();
+        await mesh.DisposeAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _schedules[1].WaitAsync(MeshFixture.Patience)); // a schedule ends with its host
 
         Task StartAsync(ScheduledRun run, CancellationToken lost)
         {

@@ -80,7 +80,7 @@ public sealed class NodeClientTests : IAsyncLifetime
     public async Task A_node_that_accepts_connections_but_never_responds_is_reported_as_unreachable()
     {
         _answer = static context => Task.Delay(Timeout.Infinite, context.RequestAborted);
-        using var client = new NodeClient(new Uri(_address), null, null) { CheckAfter = TimeSpan.FromMilliseconds(50), Patience = TimeSpan.FromMilliseconds(50) };
+        using var client = new NodeClient(new Uri(_address), null, null) { CheckAfter = TimeSpan.FromMilliseconds(50), CheckTimeout = TimeSpan.FromMilliseconds(50) };
 
         var given = await Assert.ThrowsAsync<CommandException>(() => client.GetAsync<object>("/api/members", CancellationToken.None));
 
@@ -104,7 +104,7 @@ public sealed class NodeClientTests : IAsyncLifetime
             await asked.Task;
             await context.Response.WriteAsync("7");
         };
-        using var client = new NodeClient(new Uri(_address), null, null) { CheckAfter = TimeSpan.FromMilliseconds(50), Patience = MeshFixture.Patience };
+        using var client = new NodeClient(new Uri(_address), null, null) { CheckAfter = TimeSpan.FromMilliseconds(50), CheckTimeout = MeshFixture.Patience };
 
         Assert.Equal(7, await client.GetAsync<int>("/api/members", CancellationToken.None));
     }

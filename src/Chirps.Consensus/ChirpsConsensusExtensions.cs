@@ -50,6 +50,7 @@ public static class ChirpsConsensusExtensions
         services.AddSingleton<HeldLeases>();
         services.AddSingleton<IMeshEndpoints, LeaseEndpoints>();
         services.AddHostedService<ConsensusHostedService>();
+        services.AddHostedService<HeldLeasesLifecycle>();
         return services;
     }
 

@@ -52,7 +52,7 @@ internal sealed class NodeClient : IDisposable
     public TimeSpan CheckAfter { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a health check may take.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan CheckTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The duration of the last request, as measured by the node if it reports that, else by this client.</summary>
     public TimeSpan Took { get; private set; }
@@ -64,7 +64,7 @@ internal sealed class NodeClient : IDisposable
 
     /// <summary>Sends a POST request.</summary>
     public Task<T> PostAsync<T>(string path, object? body, CancellationToken cancellationToken)
-        => AskAsync<T>(new HttpRequestMessage(HttpMethod.Post, Below(path)) { Content = body is null ? null : JsonContent.Create(body, body.GetType(), options: Json) }, cancellationToken);
+        => AskAsync<T>(new HttpRequestMessage(HttpMethod.Post, Below(path)) { Content = ContentOf(body) }, cancellationToken);
 
     /// <summary>Sends a DELETE request.</summary>
     public Task<T> DeleteAsync<T>(string path, CancellationToken cancellationToken) => AskAsync<T>(new HttpRequestMessage(HttpMethod.Delete, Below(path)), cancellationToken);
@@ -87,9 +87,14 @@ internal sealed class NodeClient : IDisposable
 
     /// <summary>Reads server-sent events until the node closes the stream.</summary>
     /// <exception cref="CommandException">The node cannot be reached, refuses, or the connection breaks.</exception>
-    public async IAsyncEnumerable<(string Type, JsonElement Data)> EventsAsync(string path, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public IAsyncEnumerable<(string Type, JsonElement Data)> EventsAsync(string path, CancellationToken cancellationToken) => EventsAsync(path, null, cancellationToken);
+
+    /// <summary>Reads server-sent events until the node closes the stream. With a body, the request is a POST.</summary>
+    /// <exception cref="CommandException">The node cannot be reached, refuses, or the connection breaks.</exception>
+    public async IAsyncEnumerable<(string Type, JsonElement Data)> EventsAsync(string path, object? body, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, Below(path)) { Headers = { Accept = { new MediaTypeWithQualityHeaderValue("text/event-stream") } } };
+        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, Below(path)) { Content = ContentOf(body) };
+        request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("text/event-stream"));
         using var response = await Guard(() => SendAsync(request, cancellationToken));
         await using var stream = await Guard(() => response.Content.ReadAsStreamAsync(cancellationToken));
         await using var events = SseParser.Create(stream, static (_, data) => JsonSerializer.Deserialize<JsonElement>(data, Json)).EnumerateAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
@@ -101,6 +106,8 @@ internal sealed class NodeClient : IDisposable
 
     /// <summary>Makes a path relative to the node's address: an ASP.NET Core application serves the mesh below a prefix.</summary>
     private static string Below(string path) => path.TrimStart('/');
+
+    private static JsonContent? ContentOf(object? body) => body is null ? null : JsonContent.Create(body, body.GetType(), options: Json);
 
     private async Task<T> AskAsync<T>(HttpRequestMessage message, CancellationToken cancellationToken)
     {
@@ -123,7 +130,9 @@ internal sealed class NodeClient : IDisposable
 
         using (response)
         {
-            throw await RefusedAsync(response, cancellationToken);
+            var refusal = await RefusedAsync(response, cancellationToken);
+            refusal.Status = response.StatusCode;
+            throw refusal;
         }
     }
 
@@ -147,11 +156,11 @@ internal sealed class NodeClient : IDisposable
 
     private async Task<bool> IsAnsweringAsync(CancellationToken cancellationToken)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(Patience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(CheckTimeout);
         try
         {
-            using var response = await _http.GetAsync(new Uri(Below("/healthz"), UriKind.Relative), patience.Token);
+            using var response = await _http.GetAsync(new Uri(Below("/healthz"), UriKind.Relative), timeout.Token);
             return true;
         }
         catch (Exception exception) when (exception is HttpRequestException || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested))
@@ -185,6 +194,7 @@ internal sealed class NodeClient : IDisposable
                     ? $"{_http.BaseAddress} requires a token: use --token-file or {NodeAccess.TokenVariable}"
                     : $"{_http.BaseAddress} refuses the token{(why.Length > 0 ? $": {why}" : "")}"),
             HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge => new CommandException(ExitCode.Usage, why.Length > 0 ? why : $"the node rejects the request as invalid ({(int)response.StatusCode})"),
+            HttpStatusCode.RequestUriTooLong => new CommandException(ExitCode.Usage, "a name is too long for the node"),
             HttpStatusCode.Conflict when why.Length > 0 => new CommandException(ExitCode.Failed, why),
             HttpStatusCode.NotFound when why.Length > 0 => new CommandException(ExitCode.Negative, why),
             HttpStatusCode.NotFound => new CommandException(ExitCode.Failed, $"{_http.BaseAddress} has no {response.RequestMessage?.RequestUri?.AbsolutePath}: it is another program or another version. Your own ASP.NET Core application may serve the mesh below a path: {_http.BaseAddress}chirps"),

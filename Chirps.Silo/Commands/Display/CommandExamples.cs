@@ -37,7 +37,7 @@ internal static class CommandExamples
         ["chirps replay"] = ["chirps replay orders", "chirps replay orders --from 2026-01-31T12:00:00Z --follow", "chirps replay orders --from 17 --partition 0 --count 10 --json"],
         ["chirps channels"] = ["chirps channels", "chirps channels orders --json", "chirps channels orders.dead --resend"],
         ["chirps lag"] = ["chirps lag orders", "chirps lag orders --max 1000 --json"],
-        ["chirps lock"] = ["chirps lock nightly -- ./backup.sh", "chirps lock nightly --wait 0s -- ./backup.sh"],
+        ["chirps lock"] = ["chirps lock nightly -- ./backup.sh", "chirps lock nightly --wait 0s -- ./backup.sh", "chirps lock nightly --once-per 20h --grace 30s -- ./backup.sh"],
         ["chirps leases"] = ["chirps leases", "chirps leases --json | jq '.leases[].holder'"],
         ["chirps leases revoke"] = ["chirps leases revoke nightly"],
         ["chirps leases found"] = ["chirps leases found --node http://10.0.0.7:8080"],

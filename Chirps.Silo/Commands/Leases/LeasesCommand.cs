@@ -10,12 +10,16 @@ namespace Chirps.Silo.Commands.Leases;
 /// <summary>Shows leases with their holders and waiters, revokes a lease, and recovers or founds the group of voters.</summary>
 internal static class LeasesCommand
 {
+    private const int QueryLengthMax = 8000;
+
     public static Command Make(NodeAccess access)
     {
         var name = new Argument<string>("name") { Description = "The lease" };
         var revoke = access.Serve(new Command("revoke", "Revoke a lease from its holder; the next waiter gets it") { name }, async (call, cancellationToken) =>
         {
-            await call.Node.PostAsync<JsonElement>($"/api/leases/revoke?name={Uri.EscapeDataString(call.Get(name))}", null, cancellationToken);
+            // Nodes of 0.3.0 read only the query, which web servers limit to about 8 KiB.
+            var query = $"?name={Uri.EscapeDataString(call.Get(name))}";
+            await call.Node.PostAsync<JsonElement>($"/api/leases/revoke{(query.Length < QueryLengthMax ? query : "")}", new RevokeRequest(call.Get(name)), cancellationToken);
             Confirm(call, new { revoked = call.Get(name) }, $"The holder releases '{Plain.Line(call.Get(name))}' within the lease time.");
             return ExitCode.Ok;
         });

@@ -1,79 +1,144 @@
 using System.CommandLine;
-using System.Text.Json;
+using System.Runtime.InteropServices;
+using Chirps.Consensus;
 using Chirps.Consensus.Http;
 using Chirps.Node;
 using Chirps.Silo.Commands.Client;
+using Chirps.Silo.Commands.Display;
+using Chirps.Silo.Commands.Leases.Guard;
 
 namespace Chirps.Silo.Commands.Leases;
 
 /// <summary>Runs a program while the node holds a lease.</summary>
-internal static class LockCommand
+internal sealed class LockCommand
 {
+    /// <summary>The name of the command.</summary>
+    public const string Name = "lock";
+
+    /// <summary>Without <c>--grace</c>: the time between SIGTERM and SIGKILL that the lease must allow.</summary>
+    private static readonly TimeSpan _shortestGrace = TimeSpan.FromSeconds(1);
+
+    /// <summary>Without <c>--grace</c>: the time between SIGTERM and SIGKILL while the lease is held.</summary>
+    private static readonly TimeSpan _longestGrace = TimeSpan.FromMinutes(1);
+
+    private readonly Argument<string> _name = new("name") { Description = "The lease" };
+    private readonly Argument<string[]> _program = new("program") { Description = "The program with its arguments, after --", Arity = new ArgumentArity(1, 10_000) };
+    private readonly Option<TimeSpan?> _wait = Time("--wait", "How long to wait for the lease: 0s, 5s, 1m (default: no limit)", "such as 0s or 5m", TimeSpan.Zero, TimeSpan.MaxValue);
+    private readonly Option<TimeSpan?> _oncePer = Time("--once-per", "Skip the program if a successful run began less than this long ago, on any node: 20h", "from 1s to 3650d", HoldRequest.PeriodMin, HoldRequest.PeriodMax);
+    private readonly Option<TimeSpan?> _grace = Time("--grace", "Time between SIGTERM and SIGKILL (default: 1m, and at least 1s when the lease is lost)", "from 0s to 5m", TimeSpan.Zero, HoldRequest.GraceMax);
+    private readonly Option<int?> _takenCode = new("--taken-code") { Description = "Exit code if the lease is taken (default: 1) or the program is skipped (default: 0)", HelpName = "n" };
+
+    private LockCommand() => _takenCode.Validators.Add(static result =>
+    {
+        if (result.Tokens is [var token] && int.TryParse(token.Value, out var code) && code is < 0 or > byte.MaxValue)
+        {
+            result.AddError($"--taken-code takes a number from 0 to {byte.MaxValue}, not '{token.Value}'.");
+        }
+    });
+
     public static Command Make(NodeAccess access)
     {
-        var name = new Argument<string>("name") { Description = "The lease" };
-        var program = new Argument<string[]>("program") { Description = "The program with its arguments, after --", Arity = new ArgumentArity(1, 10_000) };
-        var wait = new Option<TimeSpan?>("--wait")
+        var self = new LockCommand();
+        var command = new Command(Name, "Run a program on one node of the mesh at a time") { self._name, self._program, self._wait, self._oncePer, self._grace, self._takenCode };
+        return access.Serve(command, self.RunAsync);
+    }
+
+    private static Option<TimeSpan?> Time(string name, string description, string expected, TimeSpan least, TimeSpan most)
+    {
+        var option = new Option<TimeSpan?>(name)
         {
-            Description = "How long to wait for the lease: 0s, 5s, 1m (default: no limit)",
+            Description = description,
             HelpName = "time",
             CustomParser = result => Quantities.TryParseDuration(result.Tokens[0].Value, out var duration) ? duration : null,
         };
-        wait.Validators.Add(result =>
+        option.Validators.Add(result =>
         {
-            if (result.Tokens.Count > 0 && (!Quantities.TryParseDuration(result.Tokens[0].Value, out var duration) || duration < TimeSpan.Zero))
+            if (result.Tokens.Count > 0 && (!Quantities.TryParseDuration(result.Tokens[0].Value, out var duration) || duration < least || duration > most))
             {
-                result.AddError($"--wait takes a time such as 0s or 5m, not '{result.Tokens[0].Value}'.");
+                result.AddError($"{name} takes a time {expected}, not '{result.Tokens[0].Value}'.");
             }
         });
-        return access.Serve(new Command("lock", "Run a program on one node of the mesh at a time") { name, program, wait }, (call, cancellationToken)
-            => RunAsync(call, call.Get(name), call.Get(program), call.Get(wait), cancellationToken));
+        return option;
     }
 
-    private static async Task<int> RunAsync(NodeCall call, string name, string[] program, TimeSpan? wait, CancellationToken cancellationToken)
+    private static void Say(NodeCall call, string text) => call.Error.WriteLine(Plain.Line($"chirps: {text}"));
+
+    private async Task<int> RunAsync(NodeCall call, CancellationToken cancellationToken)
     {
-        var patience = wait is { } time ? $"&milliseconds={(long)time.TotalMilliseconds}" : "";
-        // Ctrl-C ends the wait for the lease. Once it is held, it is kept until the program has ended.
-        using var holding = new CancellationTokenSource();
-        await using var interrupt = cancellationToken.Register(holding.Cancel);
-        await using var events = call.Node.EventsAsync($"/api/leases/hold?name={Uri.EscapeDataString(name)}{patience}", holding.Token).GetAsyncEnumerator(holding.Token);
-        while (await events.MoveNextAsync())
+        var (name, program, grace) = (call.Get(_name), call.Get(_program), call.Get(_grace));
+        if (ConsensusLimits.NameProblem(name) is { } problem)
         {
-            if (events.Current.Type == "busy")
-            {
-                call.Error.WriteLine($"chirps: another process holds the lease '{name}'");
-                return ExitCode.Negative;
-            }
-
-            if (events.Current.Type == "unavailable")
-            {
-                call.Error.WriteLine($"chirps: no majority of the voters answers, so it is unknown who holds the lease '{name}'. See: chirps leases");
-                return ExitCode.Failed;
-            }
-
-            if (events.Current.Type != "held")
-            {
-                continue;
-            }
-
-            await interrupt.DisposeAsync();
-            cancellationToken.ThrowIfCancellationRequested();
-            var held = events.Current.Data.Deserialize<HeldEvent>(NodeClient.Json);
-            var watch = new LeaseWatch(call.Node, held.Id);
-            using var process = LockedProcess.Start(program, name, held.Fence);
-            var next = events.MoveNextAsync().AsTask();
-            var ended = await process.RunAsync(watch, cancellationToken);
-            await holding.CancelAsync(); // closing the connection releases the lease
-            await next.ContinueWith(static _ => { }, TaskScheduler.Default);
-            if (ended is not { } code)
-            {
-                call.Error.WriteLine($"chirps: the lease '{name}' was lost; {program[0]} was stopped");
-                return ExitCode.Failed;
-            }
-
-            return code;
+            throw new CommandException(ExitCode.Usage, $"name: {problem}");
         }
 
-        throw new CommandException(ExitCode.Unreachable, "the node closed the connection");
+        using var process = new LockedProcess(new LockedProgram(name, grace ?? _longestGrace, ProgramPath.Find(program[0], call.Error), program));
+        await using var lease = new RemoteLease(call.Node);
+        var request = new HoldRequest(name, call.Get(_wait)?.TotalMilliseconds, (grace ?? _shortestGrace).TotalMilliseconds, call.Get(_oncePer)?.TotalMilliseconds);
+        var (type, answer) = await lease.AcquireAsync(request, cancellationToken);
+        switch (type)
+        {
+            case HeldEvent.Held:
+                return await RunHeldAsync(call, lease, process, answer.Fence, cancellationToken);
+            case HeldEvent.Busy:
+                Say(call, $"another process holds the lease '{name}'");
+                return call.Get(_takenCode) ?? ExitCode.Negative;
+            case HeldEvent.Done:
+                Say(call, $"skipped: '{name}' ran on {answer.Node} at {answer.StartedAt?.UtcDateTime:u}");
+                return call.Get(_takenCode) ?? ExitCode.Ok;
+            case HeldEvent.Unavailable:
+                throw new CommandException(ExitCode.Failed, $"no majority of the voters answers, so it is unknown who holds the lease '{name}'. See: chirps leases");
+            default:
+                throw new CommandException(ExitCode.Failed, answer.Error ?? $"the lease '{name}' was lost; {program[0]} was not started");
+        }
+    }
+
+    private async Task<int> RunHeldAsync(NodeCall call, RemoteLease lease, LockedProcess process, long fence, CancellationToken cancellationToken)
+    {
+        var (name, program) = (call.Get(_name), call.Get(_program)[0]);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+        {
+            signal.Cancel = true;
+            stop.Cancel();
+        });
+        LockedProcess.Result? result;
+        try
+        {
+            await process.WaitUntilReadyAsync();
+            var times = await lease.ConfirmAsync(stop.Token) ?? throw new CommandException(ExitCode.Failed, $"the lease '{name}' was lost; {program} was not started");
+            if (lease.Grace < call.Get(_grace))
+            {
+                Say(call, $"warning: if the lease is lost, {program} may have only {Plain.Milliseconds(lease.Grace.TotalMilliseconds)} to stop. --grace needs version 0.4.0 or later on all nodes");
+            }
+
+            process.Set(times);
+            lease.Watch(times, process.Set);
+            result = await process.RunAsync(fence, stop.Token);
+        }
+        catch (Exception) when (!process.HasStarted)
+        {
+            await lease.ReleaseAsync(isCompleted: false);
+            throw;
+        }
+
+        // A program that exits with 0 after SIGTERM has not done its work.
+        var isCompleted = call.Get(_oncePer) is not null && result is { ExitCode: 0 } && !stop.IsCancellationRequested;
+        var failure = await lease.ReleaseAsync(isCompleted);
+        if (result is null)
+        {
+            throw new CommandException(ExitCode.Failed, $"the lease '{name}' was lost; {program} was stopped");
+        }
+
+        if (result.HadLeftovers && !stop.IsCancellationRequested)
+        {
+            Say(call, $"warning: {program} left processes running, which were stopped. Let it wait for them, or start a server with setsid");
+        }
+
+        if (isCompleted && failure is not null)
+        {
+            Say(call, $"warning: this run may not be stored, so another node may repeat it: {failure}");
+        }
+
+        return result.ExitCode;
     }
 }

@@ -1,71 +1,100 @@
+using System.ComponentModel;
 using System.Diagnostics;
-using System.Globalization;
-using Chirps.Consensus.Sessions;
+using System.IO.Pipes;
+using System.Reflection;
+using Chirps.Silo.Commands.Leases.Guard;
 
 namespace Chirps.Silo.Commands.Leases;
 
-/// <summary>A program that may run only while a lease is held.</summary>
+/// <summary>A program that may run only while a lease is held. A second process, the <see cref="LockGuard"/>, starts and stops it.</summary>
 internal sealed class LockedProcess : IDisposable
 {
-    private const string FenceVariable = "CHIRPS_FENCE";
-    private const string LeaseVariable = "CHIRPS_LEASE";
+    private readonly AnonymousPipeServerStream _commands = new(PipeDirection.Out, HandleInheritability.Inheritable);
+    private readonly AnonymousPipeServerStream _reports = new(PipeDirection.In, HandleInheritability.Inheritable);
+    private readonly string _name;
+    private readonly Process _guard;
 
-    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(100);
-
-    private readonly Process _process;
-    private readonly ProcessTree _tree;
-
-    private LockedProcess(Process process) => (_process, _tree) = (process, new ProcessTree(process));
-
-    /// <exception cref="CommandException">The program cannot be started.</exception>
-    public static LockedProcess Start(string[] program, string name, long fence)
+    /// <summary>Starts the guard, but not yet the program. So the start of the guard takes nothing from the time of the lease.</summary>
+    public LockedProcess(LockedProgram program)
     {
-        var start = new ProcessStartInfo(program[0], program[1..]) { UseShellExecute = false };
-        start.Environment[FenceVariable] = fence.ToString(CultureInfo.InvariantCulture);
-        start.Environment[LeaseVariable] = name;
-        try
+        _name = program.Command[0];
+        string[] command = [.. ThisProgram(), LockGuard.Name, _commands.GetClientHandleAsString(), _reports.GetClientHandleAsString(), .. program.ToArguments()];
+        _guard = Process.Start(command[0], command[1..]);
+        _commands.DisposeLocalCopyOfClientHandle();
+        _reports.DisposeLocalCopyOfClientHandle();
+    }
+
+    /// <summary>Whether the program may have been started.</summary>
+    public bool HasStarted { get; private set; }
+
+    /// <summary>Waits until the guard has started.</summary>
+    /// <exception cref="CommandException">The guard has ended.</exception>
+    public async Task WaitUntilReadyAsync()
+    {
+        if (await ReadAsync() is null)
         {
-            return new LockedProcess(Process.Start(start)!);
-        }
-        catch (System.ComponentModel.Win32Exception exception)
-        {
-            throw new CommandException(ExitCode.Usage, $"{program[0]}: {exception.Message}");
+            throw new CommandException(ExitCode.Failed, $"the process that guards {_name} has ended; {_name} was not started");
         }
     }
 
-    /// <summary>Waits for the program to exit. It is asked to terminate when the lease is about to be lost, and killed before another process can get the lease. Both include the processes that it has started.</summary>
-    /// <param name="watch">Tracks how long the lease is held.</param>
+    /// <summary>Tells the guard when to stop the program, unless later times follow.</summary>
+    public void Set(StopTimes times) => new GuardMessage(GuardMessageKind.Deadlines, times.TerminateAt.Nanoseconds, times.KillAt.Nanoseconds).Write(_commands);
+
+    /// <summary>Runs the program, and waits until all its processes have ended.</summary>
+    /// <param name="fence">The fence of the lease.</param>
     /// <param name="cancellationToken">Canceled by the user: the program is asked to terminate.</param>
-    /// <returns>The program's exit code; <see langword="null"/> when the lease was lost.</returns>
-    public async Task<int?> RunAsync(LeaseWatch watch, CancellationToken cancellationToken)
+    /// <returns>The result; <see langword="null"/> if the program was stopped because the lease was lost.</returns>
+    /// <exception cref="CommandException">The program cannot be started, or the guard has ended.</exception>
+    public async Task<Result?> RunAsync(long fence, CancellationToken cancellationToken)
     {
-        using var done = new CancellationTokenSource();
-        var watching = watch.RunAsync(done.Token);
-        var (isAsked, isLost) = (false, false);
-        while (isAsked ? _tree.IsRunning : !_process.HasExited)
+        new GuardMessage(GuardMessageKind.Start, fence).Write(_commands);
+        var report = await ReadAsync();
+        HasStarted = report is not { Kind: GuardMessageKind.StartFailed };
+        if (report is { Kind: GuardMessageKind.Started, First: var id })
         {
-            var now = SteadyClock.Now();
-            isLost |= now >= watch.WarnAt;
-            if ((isLost || cancellationToken.IsCancellationRequested) && !isAsked)
+            await using var stop = cancellationToken.Register(() => new GuardMessage(GuardMessageKind.Stop).Write(_commands));
+            report = await ReadAsync();
+            if (report is null && !OperatingSystem.IsWindows())
             {
-                isAsked = true;
-                _tree.AskToEnd();
+                UnixProcessGroup.KillOrphaned((int)id);
             }
-
-            if (now >= watch.Until)
-            {
-                isLost = true;
-                _tree.End();
-            }
-
-            using var pause = new CancellationTokenSource(_pollInterval);
-            await (_process.HasExited ? Task.Delay(Timeout.Infinite, pause.Token) : _process.WaitForExitAsync(pause.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await done.CancelAsync();
-        await watching;
-        return isLost ? null : _process.ExitCode;
+        return report switch
+        {
+            { Kind: GuardMessageKind.Exited } exited => new Result((int)exited.First, exited.Second != 0),
+            { Kind: GuardMessageKind.Lost } => null,
+            { Kind: GuardMessageKind.StartFailed } failed => throw new CommandException(ExitCode.Usage, $"{_name}: {new Win32Exception((int)failed.First).Message}"),
+            _ => throw new CommandException(ExitCode.Failed, $"the process that guards {_name} has ended; {_name} was killed"),
+        };
     }
 
-    public void Dispose() => _process.Dispose();
+    /// <summary>Closes the pipes, which ends the guard.</summary>
+    public void Dispose()
+    {
+        _commands.Dispose();
+        _reports.Dispose();
+        _guard.Dispose();
+    }
+
+    /// <summary>Returns the command that starts this program again.</summary>
+    private static string[] ThisProgram()
+    {
+        var assembly = typeof(LockGuard).Assembly;
+        var host = Environment.ProcessPath!;
+        if (Path.GetFileNameWithoutExtension(host) == "dotnet")
+        {
+            return [host, assembly.Location];
+        }
+
+        return Assembly.GetEntryAssembly() == assembly ? [host] : ["dotnet", assembly.Location];
+    }
+
+    /// <summary>Reads on a thread of its own, because an anonymous pipe of Windows would block one of the thread pool while the program runs.</summary>
+    private Task<GuardMessage?> ReadAsync() => Task.Factory.StartNew(() => GuardMessage.Read(_reports), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    /// <summary>How a program has ended.</summary>
+    /// <param name="ExitCode">Its exit code.</param>
+    /// <param name="HadLeftovers">Whether it left processes behind, which were stopped.</param>
+    internal sealed record Result(int ExitCode, bool HadLeftovers);
 }

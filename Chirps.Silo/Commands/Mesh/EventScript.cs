@@ -16,15 +16,17 @@ internal sealed class EventScript : IAsyncDisposable
     private static readonly TimeSpan _burst = TimeSpan.FromMilliseconds(200);
 
     private readonly string _program;
+    private readonly string _path;
     private readonly TextWriter _error;
     private readonly Channel<string> _events = Channel.CreateBounded<string>(EventsMax);
     private readonly Task _running;
 
     /// <param name="program">The program, started without a shell and without arguments.</param>
     /// <param name="error">Receives error messages.</param>
+    /// <exception cref="CommandException">There is no such program.</exception>
     public EventScript(string program, TextWriter error)
     {
-        (_program, _error) = (program, error);
+        (_program, _path, _error) = (program, ProgramPath.Find(program, error), error);
         _running = RunAsync();
     }
 
@@ -62,7 +64,7 @@ internal sealed class EventScript : IAsyncDisposable
 
     private async Task RunAsync(List<string> batch)
     {
-        var start = new ProcessStartInfo(_program) { RedirectStandardInput = true, UseShellExecute = false };
+        var start = new ProcessStartInfo(Path.GetFullPath(_path)) { RedirectStandardInput = true, UseShellExecute = false };
         start.Environment[CountVariable] = batch.Count.ToString(CultureInfo.InvariantCulture);
         using var process = Process.Start(start)!;
         try

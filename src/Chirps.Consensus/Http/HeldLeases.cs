@@ -1,50 +1,142 @@
 using System.Collections.Concurrent;
 using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
+using Chirps.Consensus.Leases;
+using Chirps.Consensus.Schedules;
+using Chirps.Consensus.Sessions;
+using Chirps.Consensus.Wire;
+using Microsoft.Extensions.Hosting;
 
 namespace Chirps.Consensus.Http;
 
-/// <summary>Leases that this node holds for clients of its HTTP API. Each lease is released when the client's connection closes.</summary>
-internal sealed class HeldLeases(ILeases leases)
+/// <summary>Leases that this node holds for clients of its HTTP API. Each one is released only when its client has stopped using it, or the promised time is over.</summary>
+internal sealed class HeldLeases(LeaseService leases, ConsensusClient client, ConsensusOptions options, RunStore runs, IMesh mesh, TimeProvider time, IHostApplicationLifetime lifetime)
 {
-    private static readonly TimeSpan _answerPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _majorityTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly ConcurrentDictionary<Guid, Lease> _held = new();
+    /// <summary><c>chirps lock</c> of 0.3.0 kills its program up to 100 ms after the promised time.</summary>
+    private static readonly TimeSpan _lateKill = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Returns how long the lease is certainly held; <see langword="null"/> if it is lost.</summary>
-    public TimeSpan? LeftOf(Guid id) => _held.TryGetValue(id, out var lease) && lease.Left is var left && left > TimeSpan.Zero ? left : null;
+    private readonly ConcurrentDictionary<Guid, RemoteHold> _held = new();
 
-    /// <summary>Acquires a lease and holds it until the client disconnects.</summary>
-    /// <param name="name">The lease.</param>
-    /// <param name="patience">How long to wait for the lease; <see langword="null"/> for no limit.</param>
-    /// <param name="cancellationToken">Canceled when the client disconnects.</param>
-    /// <returns>The events <c>waiting</c>, <c>held</c> and <c>lost</c>, or <c>busy</c> if the lease did not become free in time, or <c>unavailable</c> if no majority of the voters answers.</returns>
-    public async IAsyncEnumerable<SseItem<HeldEvent>> HoldAsync(string name, TimeSpan? patience, [EnumeratorCancellation] CancellationToken cancellationToken)
+    /// <summary>Returns a lease that is not released yet.</summary>
+    public RemoteHold? Find(Guid id) => _held.GetValueOrDefault(id);
+
+    /// <summary>Acquires a lease and holds it for a client.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="isConfirming">See <see cref="RemoteHold.IsConfirming"/>.</param>
+    /// <param name="cancellationToken">Canceled when the client disconnects or the host stops.</param>
+    /// <returns>The events; see <see cref="HeldEvent"/>.</returns>
+    public async IAsyncEnumerable<SseItem<HeldEvent>> HoldAsync(HoldRequest request, bool isConfirming, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        yield return new SseItem<HeldEvent>(default, "waiting");
-        var lease = patience is { } time ? await leases.TryAcquireAsync(name, time, cancellationToken).ConfigureAwait(false) : await leases.AcquireAsync(name, cancellationToken).ConfigureAwait(false);
+        yield return new SseItem<HeldEvent>(default, HeldEvent.Waiting);
+        var margin = isConfirming ? TimeSpan.Zero : Min(_lateKill, options.LeaseTime / 4);
+        var leaseTime = options.LeaseTime + margin + TimeSpan.FromMilliseconds(request.GraceMilliseconds ?? 0);
+        var (lease, refusal) = await AcquireAsync(request, Min(leaseTime, ConsensusLimits.LeaseTimeMax), cancellationToken).ConfigureAwait(false);
         if (lease is null)
         {
-            // Without a majority, nothing is known about the holder.
-            var isKnown = await MajorityAnswer.WithinAsync(_answerPatience, leases.ListAsync, cancellationToken).ConfigureAwait(false) is not null;
-            yield return new SseItem<HeldEvent>(default, isKnown ? "busy" : "unavailable");
+            yield return refusal;
             yield break;
         }
 
         var id = Guid.NewGuid();
-        _held[id] = lease;
+        var hold = new RemoteHold(lease, margin) { IsConfirming = isConfirming };
+        _held[id] = hold;
+        var mayBeInUse = false;
         try
         {
-            yield return new SseItem<HeldEvent>(new HeldEvent(id, lease.Fence), "held");
+            if (await FindRunAsync(request, hold, cancellationToken).ConfigureAwait(false) is { } skipped)
+            {
+                await lease.DisposeAsync().ConfigureAwait(false);
+                yield return skipped;
+                yield break;
+            }
+
+            mayBeInUse = true;
+            bool? hasGrace = request.GraceMilliseconds > 0 ? lease.Time > options.LeaseTime : null;
+            yield return new SseItem<HeldEvent>(new HeldEvent(id, lease.Fence) { HasGrace = hasGrace }, HeldEvent.Held);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
-            await Task.Delay(Timeout.Infinite, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var ending = isConfirming ? hold.WaitForExpiryAsync(either.Token) : Task.Delay(Timeout.Infinite, either.Token);
+            await ending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+            // A client that does not confirm releases its lease by closing the connection. One that does may have been killed while its work runs.
+            var hasClosed = !isConfirming && !lease.Lost.IsCancellationRequested && !lifetime.ApplicationStopping.IsCancellationRequested;
+            mayBeInUse = !hasClosed && !ending.IsCompletedSuccessfully;
             cancellationToken.ThrowIfCancellationRequested();
-            yield return new SseItem<HeldEvent>(new HeldEvent(id, lease.Fence), "lost");
+            yield return new SseItem<HeldEvent>(new HeldEvent(id, lease.Fence), HeldEvent.Lost);
         }
         finally
         {
-            _held.TryRemove(id, out _);
-            await lease.DisposeAsync().ConfigureAwait(false);
+            _ = EndAsync(id, mayBeInUse ? hold.AbandonAsync() : lease.DisposeAsync().AsTask());
         }
+    }
+
+    /// <summary>Tells the clients that their leases are lost, and waits for those that confirm it.</summary>
+    public Task StopAsync() => Task.WhenAll(_held.Values.Where(static hold => hold.IsConfirming).Select(static hold => hold.AbandonAsync()));
+
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    /// <returns>The lease, or the event that says why there is none.</returns>
+    private async Task<(Lease? Lease, SseItem<HeldEvent> Refusal)> AcquireAsync(HoldRequest request, TimeSpan leaseTime, CancellationToken cancellationToken)
+    {
+        var remote = leases.ForRemoteHolder(leaseTime);
+        try
+        {
+            if (request.Milliseconds is not { } milliseconds)
+            {
+                return (await remote.AcquireAsync(request.Name, cancellationToken).ConfigureAwait(false), default);
+            }
+
+            if (await remote.TryAcquireAsync(request.Name, TimeSpan.FromMilliseconds(milliseconds), cancellationToken).ConfigureAwait(false) is { } lease)
+            {
+                return (lease, default);
+            }
+
+            if (await MajorityAnswer.WithinAsync(_majorityTimeout, token => client.AskLeaderAsync(ReadRequest.Probe, token), cancellationToken).ConfigureAwait(false) is null)
+            {
+                return (null, new SseItem<HeldEvent>(default, HeldEvent.Unavailable));
+            }
+
+            // The first attempt may have failed only because the voters were founding their group or electing a leader.
+            return (await remote.TryAcquireAsync(request.Name, TimeSpan.Zero, cancellationToken).ConfigureAwait(false), new SseItem<HeldEvent>(default, HeldEvent.Busy));
+        }
+        catch (ConsensusLimitException limit)
+        {
+            return (null, new SseItem<HeldEvent>(new HeldEvent { Error = limit.Message }, HeldEvent.Refused));
+        }
+    }
+
+    /// <summary>Looks for a completed run within the period of the request.</summary>
+    /// <returns>The last event of the stream; <see langword="null"/> if the client may run.</returns>
+    private async Task<SseItem<HeldEvent>?> FindRunAsync(HoldRequest request, RemoteHold hold, CancellationToken cancellationToken)
+    {
+        if (request.OncePerMilliseconds is not { } period)
+        {
+            return null;
+        }
+
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, hold.Lease.Lost);
+        try
+        {
+            var last = await runs.ReadLastRunAsync(request.Name, either.Token).ConfigureAwait(false);
+            var now = time.GetUtcNow();
+            if (last is not null && last.IsWithin(TimeSpan.FromMilliseconds(period), now))
+            {
+                return new SseItem<HeldEvent>(new HeldEvent { StartedAt = last.StartedAt, Node = last.Node }, HeldEvent.Done);
+            }
+
+            hold.Run = new LastRun(now, mesh.Self.Id.Value);
+            return null;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return new SseItem<HeldEvent>(default, HeldEvent.Lost);
+        }
+    }
+
+    private async Task EndAsync(Guid id, Task release)
+    {
+        await release.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _held.TryRemove(id, out _);
     }
 }

@@ -22,11 +22,7 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
         group.MapPost("/found", static async (VoterNode node, CancellationToken cancellationToken) => await node.FoundAsync(cancellationToken) is { } problem
             ? Results.Conflict(new { error = problem })
             : Results.Ok(new { founded = true }));
-        group.MapGet("/hold", static IResult (string name, HeldLeases held, CancellationToken cancellationToken, double? milliseconds = null)
-            => name.Length is 0 or > ConsensusLimits.NameLengthMax ? Results.BadRequest(new { error = $"name: must have 1 to {ConsensusLimits.NameLengthMax} characters" })
-                : milliseconds is < 0 or > int.MaxValue ? Results.BadRequest(new { error = $"milliseconds: must be between 0 and {int.MaxValue}" })
-                : TypedResults.ServerSentEvents(held.HoldAsync(name, milliseconds is { } patience ? TimeSpan.FromMilliseconds(patience) : null, cancellationToken))).AsStream();
-        group.MapGet("/held", static (Guid id, HeldLeases held) => held.LeftOf(id) is { } left ? Results.Ok(new HeldReply(left.TotalMilliseconds)) : Results.NotFound(new { error = "this lease is no longer held" }));
+        HoldEndpoints.Map(group);
     }
 
     private static async Task<IResult> ListAsync(ILeases leases, VoterNode node, CancellationToken cancellationToken)
@@ -43,10 +39,21 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
             : NoMajority(node);
     }
 
-    private static async Task<IResult> RevokeAsync(string name, ILeases leases, VoterNode node, CancellationToken cancellationToken)
-        => await MajorityAnswer.WithinAsync<bool?>(_patience, async token => await leases.RevokeAsync(name, token), cancellationToken) is { } isHeld
-            ? isHeld ? Results.Ok(new { revoked = true }) : Results.NotFound(new { error = $"the lease '{name}' is free" })
-            : NoMajority(node);
+    private static async Task<IResult> RevokeAsync(ILeases leases, VoterNode node, CancellationToken cancellationToken, string? name = null, RevokeRequest? request = null)
+    {
+        name ??= request?.Name ?? "";
+        if (RevokeRequest.NameProblem(name) is { } problem)
+        {
+            return Results.BadRequest(new { error = problem });
+        }
+
+        return await MajorityAnswer.WithinAsync<bool?>(_patience, async token => await leases.RevokeAsync(name, token), cancellationToken) switch
+        {
+            true => Results.Ok(new { revoked = true }),
+            false => Results.NotFound(new { error = $"the lease '{name}' is free" }),
+            null => NoMajority(node),
+        };
+    }
 
     private static IResult NoMajority(VoterNode node) => Results.Json(new { error = node.ExplainTimeout() }, statusCode: StatusCodes.Status503ServiceUnavailable);
 }

@@ -10,10 +10,5 @@ internal sealed record LeasesReply(IReadOnlyList<string> Voters, string? Leader,
 /// <summary>A lease.</summary>
 internal sealed record LeaseReply(string Name, string Holder, long Fence, IReadOnlyList<string> Waiting);
 
-/// <summary>A lease that the node holds for a client.</summary>
-/// <param name="Id">Identifies the lease in requests to <c>/api/leases/held</c>.</param>
-/// <param name="Fence">The fence of the lease.</param>
-internal readonly record struct HeldEvent(Guid Id, long Fence);
-
 /// <summary>How long the lease is held at least, counted from when the client sent its request.</summary>
 internal sealed record HeldReply(double Milliseconds);

@@ -86,7 +86,8 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     public async Task ScheduleAsync(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options, CancellationToken cancellationToken)
     {
         client.CheckName(name);
-        await scheduler.RunAsync(this, name, schedule, work, options, cancellationToken).ConfigureAwait(false);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
+        await scheduler.RunAsync(this, name, schedule, work, options, stop.Token).ConfigureAwait(false);
     }
 
     public async IAsyncEnumerable<LeaseHolder?> WatchAsync(string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)

@@ -18,7 +18,7 @@ internal sealed partial class RunStore(IAgreedValues values)
 
     /// <summary>Stores the progress of a schedule, unless another node has changed it since it was read.</summary>
     public Task ReplaceProgressAsync(string name, ScheduleProgress progress, long version, CancellationToken cancellationToken)
-        => values.WriteAsync(KeyOf(Schedules, name), JsonSerializer.SerializeToUtf8Bytes(progress, RunJson.Default.ScheduleProgress), version, cancellationToken);
+        => TryWriteAsync(KeyOf(Schedules, name), JsonSerializer.SerializeToUtf8Bytes(progress, RunJson.Default.ScheduleProgress), version, cancellationToken);
 
     /// <summary>Stores the progress of a schedule, unless it is further already.</summary>
     public Task AdvanceAsync(string name, ScheduleProgress progress, CancellationToken cancellationToken)
@@ -54,11 +54,23 @@ internal sealed partial class RunStore(IAgreedValues values)
                 return;
             }
 
-            var write = await values.WriteAsync(key, JsonSerializer.SerializeToUtf8Bytes(value, type), version, cancellationToken).ConfigureAwait(false);
-            if (write.IsWritten)
+            if (await TryWriteAsync(key, JsonSerializer.SerializeToUtf8Bytes(value, type), version, cancellationToken).ConfigureAwait(false))
             {
                 return;
             }
+        }
+    }
+
+    /// <returns>Whether the value was certainly written. Otherwise, the next read shows what is stored.</returns>
+    private async Task<bool> TryWriteAsync(string key, byte[] value, long version, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await values.WriteAsync(key, value, version, cancellationToken).ConfigureAwait(false)).IsWritten;
+        }
+        catch (WriteOutcomeUnknownException)
+        {
+            return false;
         }
     }
 

@@ -1,0 +1,49 @@
+using Chirps.Silo.Commands.Display;
+
+namespace Chirps.Silo.Commands;
+
+/// <summary>Finds the file of a program that the user has named. <c>Process.Start</c> would prefer a file in the working directory, which another user may have put there.</summary>
+internal static class ProgramPath
+{
+    private const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+
+    /// <summary>Searches <c>PATH</c>, then the working directory. A name with a directory is not searched.</summary>
+    /// <param name="program">The name or the path.</param>
+    /// <param name="error">Receives a warning if the program is only in the working directory.</param>
+    /// <exception cref="CommandException">There is no such program.</exception>
+    public static string Find(string program, TextWriter error)
+    {
+        if (Path.GetFileName(program) != program)
+        {
+            return Path.Combine(".", program);
+        }
+
+        var directories = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
+        if (directories.SelectMany(directory => FilesIn(directory, program)).FirstOrDefault(IsProgram) is { } found)
+        {
+            return found;
+        }
+
+        var local = FilesIn(".", program).FirstOrDefault(IsProgram) ?? throw new CommandException(ExitCode.Usage, $"{program}: no such program in PATH or in the working directory");
+        error.WriteLine(Plain.Line($"chirps: warning: {program} is not in PATH, so {local} is used"));
+        return local;
+    }
+
+    private static string[] FilesIn(string directory, string program)
+    {
+        var path = Path.Combine(directory, program);
+        return OperatingSystem.IsWindows() ? [$"{path}.exe", path] : [path];
+    }
+
+    private static bool IsProgram(string path)
+    {
+        try
+        {
+            return File.Exists(path) && (OperatingSystem.IsWindows() || (File.GetUnixFileMode(path) & Executable) != 0);
+        }
+        catch (Exception exception) when (FileFault.Is(exception))
+        {
+            return false; // a symbolic link to nothing
+        }
+    }
+}
