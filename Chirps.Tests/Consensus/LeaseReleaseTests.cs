@@ -39,6 +39,18 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_callback_that_throws_does_not_prevent_the_release()
+    {
+        var leases = LongLeases(await _mesh.StartAsync("a"));
+        var lease = await leases.AcquireAsync("job");
+        lease.Lost.Register(static () => throw new InvalidOperationException("a fault of the user"));
+
+        await lease.DisposeAsync();
+
+        await MeshFixture.Eventually("the lease is free", async () => (await leases.ListAsync()).Count == 0);
+    }
+
+    [Fact]
     public async Task Revoked_work_runs_again_only_after_it_has_returned()
     {
         var leases = LongLeases(await _mesh.StartAsync("a"));

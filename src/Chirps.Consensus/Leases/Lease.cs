@@ -69,17 +69,10 @@ public sealed class Lease : IAsyncDisposable
             return;
         }
 
-        var notifying = Revoke();
-        try
-        {
-            // After a revocation, this call can come from a callback of Lost, which must not wait for itself.
-            await (notifying ?? Task.CompletedTask).ConfigureAwait(false);
-        }
-        finally
-        {
-            await _release(this).ConfigureAwait(false);
-            _ = _notifying!.ContinueWith(static (_, source) => ((IDisposable)source!).Dispose(), _lost, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        }
+        // After a revocation, this call can come from a callback of Lost, which must not wait for itself. A callback that throws must not prevent the release.
+        await (Revoke() ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _release(this).ConfigureAwait(false);
+        _ = _notifying!.ContinueWith(static (_, source) => ((IDisposable)source!).Dispose(), _lost, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
     /// <summary>Tells the user to stop, and releases the lease when the promised time is over, unless the user disposes it earlier.</summary>

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Chirps.Consensus.Schedules;
 using Chirps.Consensus.Sessions;
@@ -10,7 +9,7 @@ namespace Chirps.Consensus.Leases;
 /// <summary>Implements <see cref="ILeases"/> with the sessions of this process.</summary>
 internal sealed class LeaseService(ConsensusClient client, SessionHolder holder, IMesh mesh, Scheduler scheduler) : ILeases
 {
-    private readonly ConcurrentDictionary<string, SemaphoreSlim> _sharing = new(StringComparer.Ordinal);
+    private readonly NamedTurns _sharing = new();
     private readonly SharedWatches<HolderReply> _watches = new(client, static name => new ReadHolderRequest(name), static (name, known) => new WatchLeaseRequest(name, known), static reply => reply.Fence);
     private SessionKind _kind = new(client.Node.Options.LeaseTime);
 
@@ -71,16 +70,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         ArgumentOutOfRangeException.ThrowIfGreaterThan(shards, ConsensusLimits.LeasesMax);
         ArgumentNullException.ThrowIfNull(work);
         // One call at a time: a former one withdraws this node when it ends, which may take as long as its work.
-        var turn = _sharing.GetOrAdd(name, static _ => new SemaphoreSlim(1));
-        await turn.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            await new SharedWork(this, mesh, name, shards, work).RunAsync(cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            turn.Release();
-        }
+        await _sharing.RunAsync(name, () => new SharedWork(this, mesh, name, shards, work).RunAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
     }
 
     public async Task ScheduleAsync(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options, CancellationToken cancellationToken)

@@ -48,7 +48,7 @@ internal sealed class SharedWork(ILeases leases, IMesh mesh, string name, int sh
             await mesh.DeleteStateAsync(Key, CancellationToken.None).ConfigureAwait(false);
             foreach (var (stop, _) in _running.Values)
             {
-                await stop.CancelAsync().ConfigureAwait(false);
+                await stop.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             await Task.WhenAll(_running.Values.Select(static one => one.Task).Concat(_leaving)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -68,7 +68,7 @@ internal sealed class SharedWork(ILeases leases, IMesh mesh, string name, int sh
             else if (!isHere && _running.Remove(shard, out var former))
             {
                 // The next owner waits for the shard's lease until the work here has returned.
-                await former.Stop.CancelAsync().ConfigureAwait(false);
+                await former.Stop.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 _leaving.RemoveAll(static task => task.IsCompleted);
                 _leaving.Add(former.Task);
             }

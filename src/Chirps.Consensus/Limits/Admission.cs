@@ -1,5 +1,4 @@
 using Chirps.Consensus.Raft;
-using Chirps.Consensus.Replication;
 using Chirps.Consensus.State;
 using Chirps.Consensus.Wire;
 
