@@ -5,7 +5,7 @@ using Xunit.Sdk;
 namespace Chirps.Tests;
 
 /// <summary>Applies <see cref="TestGroups"/> and each <see cref="RequirementAttribute"/> when xunit discovers the tests.</summary>
-public sealed class TestSelection(IMessageSink messages) : XunitTestFramework(messages)
+public sealed partial class TestSelection(IMessageSink messages) : XunitTestFramework(messages)
 {
     protected override ITestFrameworkDiscoverer CreateDiscoverer(IAssemblyInfo assemblyInfo) => new Discoverer(assemblyInfo, SourceInformationProvider, DiagnosticMessageSink);
 

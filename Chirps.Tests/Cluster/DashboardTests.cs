@@ -76,6 +76,7 @@ public sealed class DashboardTests(DashboardTests.Application application) : ICl
         {
             var builder = WebApplication.CreateSlimBuilder(["--urls=http://127.0.0.1:0", "--hostBuilder:reloadConfigOnChange=false"]);
             builder.Logging.ClearProviders();
+            Mesh.Warnings.Watch(builder.Services);
             builder.UseOrleans(silo => silo.UseLocalhostClustering(FreePort.Take(), gatewayPort: 0).AddChirps(Mesh.Options("shop")).AddChirpsDashboard());
             _app = builder.Build();
             _app.MapGet("/", static () => "shop");
@@ -85,6 +86,7 @@ public sealed class DashboardTests(DashboardTests.Application application) : ICl
 
         public async Task DisposeAsync()
         {
+            Mesh.Warnings.BeginTeardown();
             Http.Dispose();
             await _app.StopAsync();
             await _app.DisposeAsync();

@@ -20,9 +20,10 @@ internal sealed class DurableCluster : IAsyncDisposable
 
     private const string ServerKey = "ChirpsTest:Server";
     private const string TriesKey = "ChirpsTest:TriesMax";
-    private static readonly ConcurrentDictionary<string, SwitchedServer> _servers = new();
+    private static readonly ConcurrentDictionary<string, DurableCluster> _clusters = new();
 
     private readonly string _id = Guid.NewGuid().ToString();
+    private readonly WarningWatch _warnings = new();
     private readonly int _partitions;
     private readonly int _triesMax;
     private TestCluster _cluster = null!;
@@ -32,7 +33,7 @@ internal sealed class DurableCluster : IAsyncDisposable
         _triesMax = triesMax;
         Kit = kit;
         _partitions = partitions;
-        _servers[_id] = Server;
+        _clusters[_id] = this;
     }
 
     public ServerKit Kit { get; }
@@ -107,8 +108,9 @@ internal sealed class DurableCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _warnings.BeginTeardown();
         await StopSiloAsync();
-        _ = _servers.TryRemove(_id, out _);
+        _ = _clusters.TryRemove(_id, out _);
         await Kit.DisposeAsync();
     }
 
@@ -119,7 +121,7 @@ internal sealed class DurableCluster : IAsyncDisposable
 
     private static DurableStreamOptions Options(IConfiguration configuration) => new()
     {
-        Server = _servers[configuration[ServerKey]!],
+        Server = _clusters[configuration[ServerKey]!].Server,
         Node = static () => MemberId.Parse("a"),
         TriesMax = configuration.GetValue<int>(TriesKey),
     };
@@ -129,6 +131,7 @@ internal sealed class DurableCluster : IAsyncDisposable
         public void Configure(ISiloBuilder siloBuilder)
         {
             var options = Options(siloBuilder.Configuration);
+            _clusters[siloBuilder.Configuration[ServerKey]!]._warnings.Watch(siloBuilder.Services);
             siloBuilder.AddMemoryGrainStorage("PubSubStore");
             siloBuilder.AddChirpsDurableStreams(_ => options);
         }

@@ -14,6 +14,7 @@ public sealed class DurableFaultTests
     private const int Small = 4096;
 
     [Fact]
+    [Expects(4100, "Orleans.Streams")]
     public async Task A_message_that_one_subscriber_rejects_becomes_a_dead_letter_and_all_others_reach_both()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -32,6 +33,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
+    [Expects("Orleans.Streams")]
     public async Task A_handler_that_fails_occasionally_gets_each_message_once()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -46,6 +48,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
+    [Expects(4100, "Orleans.Streams")]
     public async Task A_batch_subscriber_misses_only_the_message_that_it_rejects()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -63,6 +66,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
+    [Expects("Orleans.Streams")]
     public async Task A_message_is_not_given_up_while_deliveries_to_a_client_time_out()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -79,6 +83,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
+    [Expects("Orleans")]
     public async Task A_reader_in_a_client_misses_nothing_when_it_unsubscribes_during_deliveries()
     {
         await using var cluster = await DurableCluster.StartAsync(triesMax: int.MaxValue);
@@ -96,6 +101,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
+    [Expects(4100, "Orleans.Streams")]
     public async Task A_dead_letter_says_where_it_comes_from_and_why()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -114,6 +120,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
+    [Expects(4100, "Orleans.Streams")]
     public async Task Each_subscription_that_rejects_a_message_gets_its_own_dead_letter()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -189,6 +196,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
+    [Expects("Orleans.Streams")]
     public async Task Rewinding_gives_no_gap_in_a_partition_whose_old_messages_were_gone_before_the_reader_began()
     {
         await using var cluster = await DurableCluster.StartAsync(partitions: 2, server: options => options with { SegmentBytes = Small });

@@ -108,6 +108,7 @@ public sealed class DurableStreamTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("Orleans")]
     public async Task A_named_reader_resumes_after_a_restart_of_the_silo()
     {
         await _cluster.PublishAsync(0, 10);
@@ -125,6 +126,7 @@ public sealed class DurableStreamTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("Orleans")]
     public async Task A_named_reader_resumes_at_its_stored_progress_after_a_crash_of_the_silo()
     {
         await _cluster.PublishAsync(0, 10);
@@ -142,6 +144,7 @@ public sealed class DurableStreamTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("Orleans")]
     public async Task A_stopped_silo_no_longer_reads()
     {
         await _cluster.PublishAsync(0, 3);

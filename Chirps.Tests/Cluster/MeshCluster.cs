@@ -46,6 +46,7 @@ public sealed class MeshCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        SiloServices.GetRequiredService<WarningWatch>().BeginTeardown();
         await _cluster.StopAllSilosAsync();
         await _cluster.DisposeAsync();
     }
@@ -66,6 +67,8 @@ public sealed class MeshCluster : IAsyncDisposable
             MeshFixture.BePatient(options);
             siloBuilder.AddChirps(options);
             siloBuilder.AddActivityPropagation();
+            var warnings = new WarningWatch();
+            warnings.Watch(siloBuilder.Services.AddSingleton(warnings));
         }
     }
 

@@ -24,6 +24,7 @@ public sealed class NodeGrainTests(SharedSilos shared)
     }
 
     [Fact]
+    [Expects("Orleans")]
     public async Task Each_member_has_an_active_grain_on_another_silo_while_silos_start_and_stop()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 1, options: SiloCluster.WithoutDeaths);

@@ -1,6 +1,3 @@
-using Chirps.Iggy.Backend;
-using Microsoft.Extensions.Logging.Abstractions;
-
 namespace Chirps.Tests.Cluster;
 
 /// <summary>A cluster of three silos for tests that neither stop a silo nor change the members.</summary>
@@ -10,7 +7,7 @@ public sealed class SharedSilos : IAsyncLifetime
 
     internal SiloCluster Cluster { get; private set; } = null!;
 
-    public async Task InitializeAsync() => Cluster = await SiloCluster.StartAsync(options: SiloCluster.WithoutDeaths, storing: new IggyBackendFactory(NullLoggerFactory.Instance, TimeProvider.System));
+    public async Task InitializeAsync() => Cluster = await SiloCluster.StartAsync(options: SiloCluster.WithoutDeaths, isDurable: true);
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 }

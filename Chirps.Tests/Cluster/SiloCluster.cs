@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Chirps.Engine.Membership;
 using Chirps.Grains;
 using Chirps.Grains.Cluster;
+using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
@@ -26,6 +27,7 @@ internal sealed class SiloCluster : IAsyncDisposable
         _after = after;
         builder.ConfigureSilo((silo, orleans) =>
         {
+            _mesh.Warnings.Watch(orleans.Services);
             if (_nextBare is not null)
             {
                 _nextBare(orleans);
@@ -54,12 +56,13 @@ internal sealed class SiloCluster : IAsyncDisposable
     /// <param name="before">Configures each silo before <c>AddChirps</c>.</param>
     /// <param name="after">Configures each silo after it.</param>
     /// <param name="options">Changes the options of all nodes.</param>
-    /// <param name="storing">The durable backend of the outside node, which hosts the server of the mesh if it has one.</param>
-    public static async Task<SiloCluster> StartAsync(int silos = 3, Action<ISiloBuilder>? before = null, Action<ISiloBuilder>? after = null, Action<MeshOptions>? options = null, IBackendFactory? storing = null)
+    /// <param name="isDurable">Whether the outside node hosts the server of durable messages.</param>
+    public static async Task<SiloCluster> StartAsync(int silos = 3, Action<ISiloBuilder>? before = null, Action<ISiloBuilder>? after = null, Action<MeshOptions>? options = null, bool isDurable = false)
     {
         var cluster = new SiloCluster(silos, before, after, options);
         var outside = cluster._mesh.Options("outside");
         options?.Invoke(outside);
+        var storing = isDurable ? new IggyBackendFactory(cluster._mesh.Loggers, TimeProvider.System) : null;
         cluster.Outside = await cluster._mesh.StartAsync(outside, storing);
         cluster._seed = cluster.Outside.Membership.Self.Address.ToString();
         await cluster._cluster.DeployAsync();
@@ -137,6 +140,7 @@ internal sealed class SiloCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _mesh.Warnings.BeginTeardown();
         await _cluster.StopAllSilosAsync();
         await _cluster.DisposeAsync();
         await _mesh.DisposeAsync();

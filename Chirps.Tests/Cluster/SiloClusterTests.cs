@@ -76,6 +76,7 @@ public sealed class SiloClusterTests
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task Every_node_accepts_a_topic_exactly_while_it_has_a_subscription()
     {
         await using var cluster = await SiloCluster.StartAsync();
@@ -92,6 +93,7 @@ public sealed class SiloClusterTests
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task A_topic_accepted_for_an_unresponsive_silo_is_refused_once_that_silo_is_forgotten()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 1);
@@ -107,6 +109,7 @@ public sealed class SiloClusterTests
     }
 
     [Fact]
+    [Expects("Orleans")]
     public async Task Subscriptions_survive_joining_and_leaving_silos()
     {
         await using var cluster = await SiloCluster.StartAsync();
@@ -187,6 +190,7 @@ public sealed class SiloClusterTests
     }
 
     [Fact]
+    [Expects(4010)]
     public async Task A_hanging_handler_only_delays_itself()
     {
         await using var cluster = await SiloCluster.StartAsync();

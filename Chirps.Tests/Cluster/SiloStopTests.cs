@@ -19,6 +19,7 @@ public sealed class SiloStopTests
     private static readonly StreamId _orders = ChirpsStreams.Messages("orders");
 
     [Fact]
+    [Expects("Orleans", "message_drops:no_subscriber")]
     public async Task The_slowest_subscription_has_every_message_before_the_node_leaves()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 2);
@@ -40,6 +41,7 @@ public sealed class SiloStopTests
     }
 
     [Fact]
+    [Expects(4012, "Orleans")]
     public async Task Undelivered_messages_are_logged_after_the_timeout()
     {
         var (log, hanging) = (new RecordingLogger(), new TaskCompletionSource());

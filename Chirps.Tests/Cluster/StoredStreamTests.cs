@@ -39,6 +39,7 @@ public sealed class StoredStreamTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(4011)]
     public async Task Unfinished_messages_are_redelivered_after_a_restart()
     {
         await SubscribeAsync(static text => text == "two" ? throw new InvalidOperationException("Not now.") : Task.CompletedTask);

@@ -39,6 +39,7 @@ public sealed class SubscriptionStorageTests
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task The_first_message_of_a_topic_waits_for_the_stored_subscriptions()
     {
         await using var cluster = await StartAsync(registeredBefore: true);
@@ -54,6 +55,7 @@ public sealed class SubscriptionStorageTests
 
     /// <summary>On a busy machine, the answer of Orleans can arrive before the thread that has asked continues.</summary>
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task A_topic_without_subscriptions_is_refused_also_if_that_is_known_at_once()
     {
         await using var cluster = await SiloCluster.StartAsync(1, before: AddStorage, after: static silo => silo.Services.AddSingleton<IStreamSubscriptionManagerAdmin, NoSubscriptions>());
@@ -95,6 +97,7 @@ public sealed class SubscriptionStorageTests
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task A_storage_that_does_not_answer_leaves_the_result_unknown()
     {
         var ready = new TaskCompletionSource();

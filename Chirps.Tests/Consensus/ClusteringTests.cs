@@ -12,6 +12,7 @@ public sealed class ClusteringTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
+    [Expects("Orleans")]
     public async Task Silos_that_start_together_form_a_cluster_and_the_last_one_can_restart_alone()
     {
         await _mesh.StartAsync("abc");
@@ -27,6 +28,7 @@ public sealed class ClusteringTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("Orleans")]
     public async Task Silos_that_stop_at_once_all_record_their_end()
     {
         await _mesh.StartAsync("abc");
@@ -41,6 +43,7 @@ public sealed class ClusteringTests : IAsyncLifetime
 
     /// <summary>Orleans alone would try for two minutes, which is longer than the fixture waits.</summary>
     [Fact]
+    [Expects(4161, 4163, "Orleans")]
     public async Task A_silo_stops_without_a_majority_of_the_voters()
     {
         _mesh.NamedVoters = "abc";
@@ -55,6 +58,7 @@ public sealed class ClusteringTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(4161, 4162, 4163, 6002, 6022, "Orleans")]
     public async Task A_silo_ends_before_new_silos_begin_with_an_empty_table()
     {
         _mesh.AreSilos = false;

@@ -12,6 +12,7 @@ public sealed class ConsensusMesh : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-leases-").FullName;
     private readonly Dictionary<string, IHost> _hosts = [];
+    private readonly WarningWatch _warnings = new();
 
     /// <summary>For tests in which a lease must stay held: the default ends it after a pause of two seconds.</summary>
     public static TimeSpan LongLease { get; } = TimeSpan.FromSeconds(10);
@@ -45,6 +46,7 @@ public sealed class ConsensusMesh : IAsyncDisposable
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddChirps(options).AddChirpsConsensus(consensus => (consensus.Voters, consensus.LeaseTime) = ([.. voters], LeaseTime));
         ConfigureServices?.Invoke(builder.Services);
+        _warnings.Watch(builder.Services);
         var host = builder.Build();
         await host.StartAsync();
         _hosts[name] = host;
@@ -65,6 +67,7 @@ public sealed class ConsensusMesh : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _warnings.BeginTeardown();
         foreach (var name in _hosts.Keys.Reverse().ToArray())
         {
             await StopAsync(name);

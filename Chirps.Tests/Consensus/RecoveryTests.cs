@@ -31,6 +31,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(6002, 6003)]
     public async Task After_a_recovery_on_a_voter_that_was_behind_fences_and_versions_are_higher_than_all_before()
     {
         await _mesh.StartAsync("abc");
@@ -54,6 +55,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(6002, 6003)]
     public async Task The_latest_former_voter_recovers_the_group_when_the_last_voter_is_lost()
     {
         await _mesh.StartAsync("abc");

@@ -107,6 +107,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     [Theory]
     [InlineData(typeof(IOException))]
     [InlineData(typeof(TaskCanceledException))] // a timeout of HttpClient
+    [Expects(6101)]
     public async Task Work_that_throws_is_counted_and_the_schedule_continues_with_the_next_occurrence(Type exception)
     {
         var host = nodes.Hosts[0];

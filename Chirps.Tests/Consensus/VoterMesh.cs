@@ -22,6 +22,7 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-voters-").FullName;
     private readonly ConcurrentDictionary<char, IHost> _hosts = [];
     private readonly ConcurrentDictionary<char, string> _addresses = [];
+    private readonly WarningWatch _watch = new();
 
     public string Seeds { get; set; } = "abc";
 
@@ -98,6 +99,7 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
 
     public async ValueTask DisposeAsync()
     {
+        _watch.BeginTeardown();
         await StopAsync(string.Concat(_hosts.Keys));
         Directory.Delete(_directory, recursive: true);
     }
@@ -126,6 +128,7 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
         MeshFixture.BePatient(options);
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(this);
+        _watch.Watch(builder.Services);
         if (AreSilos)
         {
             builder.UseOrleans(silo =>

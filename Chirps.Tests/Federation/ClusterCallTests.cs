@@ -5,6 +5,7 @@ using Orleans.Streams;
 namespace Chirps.Tests.Federation;
 
 /// <summary>Calls between two Orleans clusters behave like calls within one.</summary>
+[Expects("Orleans.Runtime.CallbackData")] // the call that hangs times out during a later test
 public sealed class ClusterCallTests(ClusterPair clusters) : IClassFixture<ClusterPair>
 {
     /// <summary>Enough keys that both silos host some of the grains.</summary>

@@ -12,6 +12,7 @@ public sealed class ClusterNameTests
     private readonly RecordingLogger _log = new();
 
     [Fact]
+    [Expects("Orleans")]
     public async Task A_second_cluster_never_gets_the_calls_of_the_first()
     {
         await using var clusters = new ClusterPair { Configure = silo => silo.Services.AddSingleton<ILogger<ClusterAnnouncer>>(new Recorded(_log)) };

@@ -75,9 +75,11 @@ public sealed class ClusterPair : IAsyncLifetime, IAsyncDisposable
                 configure?.Invoke(clusters);
             });
             orleans.Configure<SiloMessagingOptions>(static messages => messages.MaxMessageBodySize = MessageBytesMax);
+            _mesh.Warnings.Watch(orleans.Services);
             Configure?.Invoke(orleans);
         });
         builder.ConfigureClientHost(host => host.Services.AddChirps(Options(_clusters.ContainsKey(key) ? $"{key}-client-{_started.Count}" : $"{key}-client")));
+        builder.ConfigureClientHost(host => _mesh.Warnings.Watch(host.Services));
         builder.ConfigureClient(static client => client.AddChirpsClusters());
         var cluster = builder.Build();
         _started.Add(cluster);
@@ -98,6 +100,7 @@ public sealed class ClusterPair : IAsyncLifetime, IAsyncDisposable
 
     public async Task DisposeAsync()
     {
+        _mesh.Warnings.BeginTeardown();
         foreach (var cluster in _started)
         {
             await cluster.StopAllSilosAsync();

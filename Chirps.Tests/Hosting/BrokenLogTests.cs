@@ -22,6 +22,7 @@ public sealed class BrokenLogTests : IAsyncLifetime
     [InlineData(MessageProfile.Control, false)]
     [InlineData(MessageProfile.Durable, true)]
     [InlineData(MessageProfile.Durable, false)]
+    [Expects(2700, 2701, 2703)]
     public async Task A_subscriber_gets_the_next_message(MessageProfile profile, bool isLogBroken)
     {
         var mesh = await StartAsync(isLogBroken);
@@ -36,6 +37,7 @@ public sealed class BrokenLogTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Expects(3270, 3271)]
     public async Task A_consumer_gets_the_next_message(bool isLogBroken)
     {
         var mesh = await StartAsync(isLogBroken);
@@ -50,6 +52,7 @@ public sealed class BrokenLogTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Expects(2700)]
     public async Task A_caller_learns_of_the_failure_and_the_next_request_is_answered(bool isLogBroken)
     {
         var mesh = await StartAsync(isLogBroken);

@@ -93,6 +93,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3270)]
     public async Task While_a_message_is_retried_others_continue_and_a_restart_neither_repeats_them_nor_resets_the_count()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];
@@ -132,6 +133,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3270, 3271)]
     public async Task A_dead_letter_has_the_sender_of_the_message_and_the_reason()
     {
         var host = await _hosts.StartHostAsync("a");
@@ -155,6 +157,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2700, 2701, 2703, 3270, 3271)]
     public async Task A_dead_letter_is_resent_once_and_only_to_the_consumer_that_failed()
     {
         var host = await _hosts.StartHostAsync("a");
@@ -220,6 +223,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3273)]
     public async Task Members_without_a_partition_are_named_in_a_warning()
     {
         await _hosts.StartHostAsync("a", configure: static options => options.Backends.Iggy.Partitions = 1);
@@ -232,6 +236,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2706)]
     public async Task A_channel_has_typed_values_and_can_be_read_again()
     {
         var meshes = await _hosts.StartAsync("a", "b");

@@ -20,6 +20,7 @@ public sealed class FirstDurableMessageTests : IAsyncLifetime
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
+    [Expects("message_drops:no_subscriber")]
     public async Task The_first_durable_message_of_any_node_starts_the_server_and_reaches_subscribers_from_before(int sender)
     {
         var nodes = new[] { await StartAsync("a"), await StartAsync("b") };

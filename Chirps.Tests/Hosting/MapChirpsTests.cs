@@ -19,6 +19,7 @@ namespace Chirps.Tests.Hosting;
 public sealed class MapChirpsTests : IAsyncLifetime
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-map-").FullName;
+    private readonly WarningWatch _warnings = new();
     private WebApplication _app = null!;
     private string _address = "";
 
@@ -26,6 +27,7 @@ public sealed class MapChirpsTests : IAsyncLifetime
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
+        _warnings.Watch(builder.Services);
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         var options = new MeshOptions();
         (options.Mesh.NodeId, options.Mesh.ListenAddress, options.Mesh.DataDirectory) = ("shop", "127.0.0.1:0", _directory);
@@ -44,6 +46,7 @@ public sealed class MapChirpsTests : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
+        _warnings.BeginTeardown();
         await _app.StopAsync();
         await _app.DisposeAsync();
         Directory.Delete(_directory, recursive: true);
@@ -117,6 +120,7 @@ public sealed class MapChirpsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("Microsoft.Extensions.Diagnostics.HealthChecks.DefaultHealthCheckService")]
     public async Task The_health_check_says_why_the_node_is_not_ready()
     {
         var checks = _app.Services.GetRequiredService<HealthCheckService>();

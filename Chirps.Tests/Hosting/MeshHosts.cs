@@ -12,6 +12,7 @@ public sealed class MeshHosts : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-mesh-").FullName;
     private readonly List<IHost> _hosts = [];
+    private readonly WarningWatch _warnings = new();
 
     /// <summary>The data directory of all nodes.</summary>
     public string DataDirectory => _directory;
@@ -45,6 +46,7 @@ public sealed class MeshHosts : IAsyncDisposable
             MeshFixture.BePatient(options);
             configure?.Invoke(options);
         });
+        _warnings.Watch(builder.Services);
         services?.Invoke(builder.Services);
         var host = builder.Build();
         _hosts.Add(host);
@@ -58,6 +60,7 @@ public sealed class MeshHosts : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _warnings.BeginTeardown();
         foreach (var host in _hosts)
         {
             await ((IAsyncDisposable)host).DisposeAsync();

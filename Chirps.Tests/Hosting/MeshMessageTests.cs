@@ -157,6 +157,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2700, 2702)]
     public async Task Failed_and_unreadable_messages_are_reported_and_the_next_one_is_delivered()
     {
         var meshes = await _hosts.StartAsync("a", "b");
@@ -184,6 +185,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2700)]
     public async Task A_handler_that_hangs_is_canceled_after_its_limit_and_the_next_message_is_handled()
     {
         var meshes = await _hosts.StartAsync("a", "b");
@@ -200,6 +202,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2702)]
     public async Task A_message_loop_skips_unreadable_messages()
     {
         var meshes = await _hosts.StartAsync("a", "b");
@@ -214,6 +217,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task A_disposed_subscription_first_handles_its_queued_messages()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];
@@ -252,6 +256,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2700, 2701, 2703)]
     public async Task A_failed_durable_message_is_retried_and_then_becomes_a_dead_letter()
     {
         var host = await _hosts.StartHostAsync("a");
@@ -308,6 +313,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task One_id_can_be_used_for_messages_to_several_topics()
     {
         var meshes = await _hosts.StartAsync("a", "b");
@@ -335,6 +341,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task A_subscription_with_invalid_options_receives_nothing()
     {
         var meshes = await _hosts.StartAsync("a", "b");

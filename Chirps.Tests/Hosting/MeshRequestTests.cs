@@ -33,6 +33,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2700)]
     public async Task All_members_that_answer_are_asked_at_once_and_each_has_its_own_outcome()
     {
         var meshes = await _hosts.StartAsync("a", "b", "c", "d");
@@ -107,6 +108,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2700, 2702)]
     public async Task The_exception_says_what_happened_and_whether_the_request_may_have_been_handled()
     {
         var meshes = await _hosts.StartAsync("a", "b");
@@ -266,6 +268,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2019)]
     public async Task A_topic_that_cannot_be_announced_is_logged()
     {
         var log = new RecordingLogger();
@@ -282,6 +285,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:subscriber_full")]
     public async Task RequestAny_retries_another_member_if_the_first_certainly_did_not_handle_the_request()
     {
         var meshes = await _hosts.StartAsync("a", "b", "c");
@@ -348,6 +352,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2702)]
     public async Task A_request_with_a_timeout_beyond_the_timer_limit_is_answered()
     {
         using var host = await _hosts.StartHostAsync("a");

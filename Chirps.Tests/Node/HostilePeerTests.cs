@@ -43,6 +43,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(BadStreams))]
+    [Expects(2104, "message_drops:malformed", "message_drops:no_subscriber", "message_drops:too_large")]
     public async Task An_invalid_stream_closes_its_connection(string what, byte[] bytes)
     {
         var connection = await _peer.ConnectAsync(_node);
@@ -55,6 +56,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2104, "message_drops:malformed")]
     public async Task A_lane_on_a_second_stream_is_refused()
     {
         var connection = await _peer.ConnectAsync(_node);
@@ -66,6 +68,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:too_large")]
     public async Task Only_a_lane_may_announce_a_long_frame()
     {
         var connection = await _peer.ConnectAsync(_node);
@@ -93,6 +96,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:malformed")]
     public async Task Invalid_datagrams_are_dropped_and_the_connection_stays_open()
     {
         var connection = await _peer.ConnectAsync(_node);

@@ -4,7 +4,6 @@ using Chirps.Node;
 using DemoTools;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Tests.Node;
 
@@ -14,10 +13,15 @@ public sealed class MeshFixture : IAsyncDisposable
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
     private readonly List<MeshNode> _nodes = [];
 
+    /// <param name="log">Also receives the logs of the nodes.</param>
+    public MeshFixture(ILogger? log = null) => Loggers = Warnings.CreateLoggers(log);
+
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("chirps-tests-").FullName;
 
-    /// <summary>Receives the logs of the nodes.</summary>
-    public ILoggerFactory Loggers { get; init; } = NullLoggerFactory.Instance;
+    public WarningWatch Warnings { get; } = new();
+
+    /// <summary>The loggers of the nodes.</summary>
+    public ILoggerFactory Loggers { get; }
 
     public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(60);
 
@@ -53,6 +57,7 @@ public sealed class MeshFixture : IAsyncDisposable
     {
         var node = await MeshNode.StartAsync(options, _services.GetRequiredService<IMeterFactory>(), Loggers, clock ?? TimeProvider.System, cancellationToken, storing);
         _nodes.Add(node);
+        Warnings.Watch(node);
         return node;
     }
 
@@ -97,6 +102,7 @@ public sealed class MeshFixture : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        Warnings.BeginTeardown();
         foreach (var node in _nodes)
         {
             await node.DisposeAsync();

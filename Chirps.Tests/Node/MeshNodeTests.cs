@@ -131,6 +131,7 @@ public sealed class MeshNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task The_sender_learns_that_there_is_no_subscriber()
     {
         var nodes = await _mesh.StartAsync("a", "b");
@@ -141,6 +142,7 @@ public sealed class MeshNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:subscriber_full")]
     public async Task A_slow_subscriber_only_loses_its_own_messages()
     {
         var nodes = await _mesh.StartAsync("a", "b");
@@ -158,6 +160,7 @@ public sealed class MeshNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:subscriber_full")]
     public async Task The_sender_learns_which_messages_were_lost_when_all_queues_of_the_topic_are_full()
     {
         var nodes = await _mesh.StartAsync("a", "b");
@@ -285,6 +288,7 @@ public sealed class MeshNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task An_invalid_topic_is_an_argument_error()
     {
         var node = await _mesh.StartAsync(_mesh.Options("a"));

@@ -14,7 +14,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     private readonly MeshFixture _mesh;
     private readonly MeshFixture _stranger;
 
-    public PeerRefusalTests() => (_mesh, _stranger) = (Heard(_log), Heard(_strangersLog));
+    public PeerRefusalTests() => (_mesh, _stranger) = (new MeshFixture(_log), new MeshFixture(_strangersLog));
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -25,6 +25,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2102, 2503, 2572)]
     public async Task A_node_of_another_authority_is_refused()
     {
         var member = await _mesh.StartAsync(_mesh.Options("a"));
@@ -38,6 +39,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2102, 2503, 2572)]
     public async Task A_node_of_another_cluster_is_refused()
     {
         var member = await _mesh.StartAsync(_mesh.Options("a"));
@@ -54,6 +56,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
 
     [Fact]
     [NeedsQuic]
+    [Expects(2102, 2503, 2572)]
     public async Task A_refusal_is_logged_as_one_warning_by_the_refusing_node()
     {
         var member = await _mesh.StartAsync(_mesh.Options("a"));
@@ -67,6 +70,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2107)]
     public async Task Two_nodes_with_the_same_name_both_report_it()
     {
         var issued = AuthorityStore.At(Path.Combine(_mesh.Directory, "authority")).IssueFiles("chirps", "a");
@@ -84,6 +88,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
 
     /// <summary>The process itself sees no fault, so the other members must tell it.</summary>
     [Fact]
+    [Expects(2006, 2007, 2008)]
     public async Task A_process_whose_name_was_taken_by_a_later_one_reports_it_and_is_not_ready()
     {
         var authority = AuthorityStore.At(Path.Combine(_mesh.Directory, "authority"));
@@ -110,6 +115,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2112)]
     public async Task A_member_with_a_different_clock_is_reported()
     {
         var member = await _mesh.StartAsync(_mesh.Options("a"));
@@ -117,8 +123,6 @@ public sealed class PeerRefusalTests : IAsyncLifetime
 
         await MeshFixture.Eventually("both say so", () => Told(LogLevel.Warning, "The clock of b is 4 minutes behind this machine's") && Told(LogLevel.Warning, "The clock of a is 4 minutes ahead of this machine's"));
     }
-
-    private static MeshFixture Heard(RecordingLogger log) => new() { Loggers = LoggerFactory.Create(logging => logging.SetMinimumLevel(LogLevel.Debug).AddProvider(new SingleLoggerProvider(log))) };
 
     private bool Told(LogLevel level, string text) => _log.At(level).Concat(_strangersLog.At(level)).Any(line => line.Contains(text, StringComparison.Ordinal));
 

@@ -80,6 +80,7 @@ public sealed class ReconnectTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:subscriber_full")]
     public async Task A_refusal_survives_a_lost_connection()
     {
         var nodes = await _mesh.StartAsync(Options("a"), Options("b"));
@@ -130,6 +131,7 @@ public sealed class ReconnectTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task A_message_resent_with_the_same_id_is_delivered_once()
     {
         var nodes = await _mesh.StartAsync(Options("a"), Options("b"));

@@ -139,6 +139,7 @@ public sealed class SendLaneTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task An_unknown_lane_is_an_argument_error()
     {
         var node = await _mesh.StartAsync(_mesh.Options("a"));

@@ -58,6 +58,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:not_connected")]
     public async Task The_first_best_effort_message_waits_for_its_connection_and_those_for_nobody_are_counted()
     {
         var nodes = await _mesh.StartAsync(Options("a"), Options("b"), Options("c"));
@@ -143,6 +144,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2411)]
     public async Task An_invalid_key_file_changes_nothing_and_is_counted()
     {
         var node = await _mesh.StartAsync(Options("a"));
@@ -172,6 +174,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("udp_packets_dropped:oversized", "udp_packets_dropped:truncated")]
     public async Task Garbage_on_the_port_is_counted_and_harmless()
     {
         var nodes = await _mesh.StartAsync(Options("a"), Options("b"));

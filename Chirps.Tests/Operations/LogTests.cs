@@ -41,6 +41,7 @@ public sealed class LogTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task Messages_are_not_logged_even_at_the_Trace_level()
     {
         await _silos.StartAsync("a", _lines, "--Logging:LogLevel:Chirps=Trace");
@@ -60,6 +61,7 @@ public sealed class LogTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3002, 3003)]
     public async Task No_secret_of_the_configuration_is_ever_logged()
     {
         await _silos.StartAsync(

@@ -13,8 +13,13 @@ namespace Chirps.Tests.Page;
 internal sealed class PageHost : IAsyncDisposable
 {
     private readonly WebApplication _app;
+    private readonly WarningWatch _warnings = new();
 
-    private PageHost(WebApplication app) => _app = app;
+    private PageHost(WebApplication app)
+    {
+        _app = app;
+        app.Services.GetRequiredService<ILoggerFactory>().AddProvider(_warnings);
+    }
 
     public Uri Address => new(_app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First());
 
@@ -43,6 +48,7 @@ internal sealed class PageHost : IAsyncDisposable
     /// <summary>Ends the host as a crash does: open pages lose their connection.</summary>
     public async ValueTask DisposeAsync()
     {
+        _warnings.BeginTeardown();
         await _app.StopAsync();
         await _app.DisposeAsync();
     }

@@ -94,6 +94,7 @@ public sealed class RaftTransportTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("raft_message_drops:group_full")]
     public async Task An_unread_group_only_loses_its_own_messages()
     {
         var from = Open(0);
@@ -115,6 +116,7 @@ public sealed class RaftTransportTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("raft_message_drops:peer_full")]
     public async Task The_queue_for_an_absent_peer_is_bounded()
     {
         var from = Open(0, new RaftOptions { BatchBytes = 1024, PeerQueueBytes = 4096, WritesUnderWay = 1 });
@@ -175,6 +177,7 @@ public sealed class RaftTransportTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("raft_message_drops:malformed")]
     public async Task Invalid_frames_are_counted_and_harmless()
     {
         var to = Open(1);

@@ -34,6 +34,7 @@ public sealed class ReleasedNodeTests : IDisposable
     [Theory]
     [InlineData("0.1", "0.2")]
     [InlineData("0.3", "0.3")]
+    [Expects(3002, 3003, "Orleans")]
     public async Task A_mesh_works_while_it_is_upgraded_node_by_node(string hostVersion, string lastVersion)
     {
         // An old node hosts the durable messages; a new one joins.
@@ -80,6 +81,7 @@ public sealed class ReleasedNodeTests : IDisposable
 
     [Theory]
     [InlineData("0.1")]
+    [Expects("Orleans")]
     public async Task A_new_node_gets_the_signed_key_values_of_a_dead_node_from_an_old_one(string version)
     {
         var program = ReleasedVersion.Of(version).Program;
@@ -162,6 +164,7 @@ public sealed class ReleasedNodeTests : IDisposable
 
     [Theory]
     [InlineData("0.3")]
+    [Expects("Orleans")]
     public async Task Voters_keep_their_group_while_they_are_upgraded_one_by_one(string version)
     {
         string[] names = ["v1", "v2", "v3"];
@@ -185,6 +188,7 @@ public sealed class ReleasedNodeTests : IDisposable
 
     [Theory]
     [InlineData("0.3")]
+    [Expects("Orleans")]
     public async Task A_seat_moves_to_a_released_node_and_the_group_continues_when_that_node_is_upgraded(string version)
     {
         var first = await StartAsync("new", MeshFixture.ReservedAddress(), null);

@@ -79,6 +79,7 @@ public sealed class ReleasedStateTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2102, 2503, 2572)]
     public async Task An_invited_node_joins_with_its_stored_certificate_and_a_revoked_one_stays_refused()
     {
         var signing = Options("c1");

@@ -37,6 +37,7 @@ public sealed class ConfigurationReloadTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(5101, 5102)]
     public async Task Options_that_need_a_restart_are_reported_and_an_invalid_file_changes_nothing()
     {
         var logger = new RecordingLogger();

@@ -15,6 +15,7 @@ public sealed class LeaseCommandTests : IAsyncLifetime
     public Task DisposeAsync() => _silo.DisposeAsync().AsTask();
 
     [Fact]
+    [Expects(6022)]
     public async Task A_node_names_the_voters_that_it_waits_for_and_an_operator_can_override_that()
     {
         await using var silo = new RunningSilo();

@@ -26,11 +26,13 @@ public sealed class MeshHttpTests : IAsyncLifetime
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-http-").FullName;
     private readonly List<WebApplication> _apps = [];
+    private readonly WarningWatch _warnings = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
+        _warnings.BeginTeardown();
         foreach (var app in _apps)
         {
             await app.DisposeAsync();
@@ -128,6 +130,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2721)]
     public async Task A_node_whose_name_is_invalid_in_a_URI_reports_it()
     {
         var log = new RecordingLogger();
@@ -221,6 +224,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
+        _warnings.Watch(builder.Services);
         if (log is not null)
         {
             builder.Logging.AddProvider(new SingleLoggerProvider(log));

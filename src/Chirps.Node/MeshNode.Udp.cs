@@ -138,7 +138,7 @@ public sealed partial class MeshNode : IDatagramEvents
     {
         if (!_loop.TryPost(from, address, datagram))
         {
-            _metrics.MessageDropped(LossReason.InboxFull);
+            CountInboxFull();
         }
     }
 

@@ -315,6 +315,15 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         // With membership over UDP, answers go to the member's UDP address, not to the connection's.
         if (!_loop.TryPost(from, _udp is null ? address : default, transfer, isTransfer: true))
         {
+            CountInboxFull();
+        }
+    }
+
+    /// <summary>Counts a packet that the loop did not take. The loop of a node that stops takes none, which is no loss.</summary>
+    private void CountInboxFull()
+    {
+        if (!_leaving)
+        {
             _metrics.MessageDropped(LossReason.InboxFull);
         }
     }

@@ -43,6 +43,7 @@ public sealed class InvitationTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2311, 2317)]
     public async Task The_name_of_a_live_member_is_refused()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -65,6 +66,7 @@ public sealed class InvitationTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(2317)]
     public async Task A_member_that_cannot_sign_never_receives_the_secret()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -83,7 +85,7 @@ public sealed class InvitationTests : IAsyncLifetime
         await secured.AuthenticateAsServerAsync(StreamTls.ForNewcomers(member));
 
         Assert.Equal(0, await ReadAsync(secured));
-        await MeshFixture.Eventually("the node says why it waits", () => _mesh.Log.At(LogLevel.Warning).Any(static text => text.Contains("does not prove that it may sign", StringComparison.Ordinal)));
+        await MeshFixture.Eventually("the node says why it waits", () => _mesh.Log.At(LogLevel.Information).Any(static text => text.Contains("does not prove that it may sign", StringComparison.Ordinal)));
 
         // A waiting start can be canceled.
         await stopping.CancelAsync();

@@ -3,7 +3,6 @@ using Chirps.Node.Credentials;
 using Chirps.Quic;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Node;
-using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests.Credentials.Invitations;
 
@@ -16,7 +15,7 @@ internal sealed class InvitedMesh : IAsyncDisposable
 
     public InvitedMesh()
     {
-        Mesh = new MeshFixture { Loggers = LoggerFactory.Create(builder => builder.SetMinimumLevel(LogLevel.Debug).AddProvider(new SingleLoggerProvider(Log))) };
+        Mesh = new MeshFixture(Log);
         _authority = Path.Combine(Mesh.Directory, "authority");
 
         // Older than the backdated certificates that tests create.
@@ -60,9 +59,5 @@ internal sealed class InvitedMesh : IAsyncDisposable
         return options;
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await Mesh.DisposeAsync();
-        Mesh.Loggers.Dispose();
-    }
+    public ValueTask DisposeAsync() => Mesh.DisposeAsync();
 }

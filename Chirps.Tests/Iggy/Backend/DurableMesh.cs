@@ -24,7 +24,7 @@ internal sealed class DurableMesh : IAsyncDisposable
     {
         // A node that has an outbox looks for a server when it starts, not with its first message.
         System.IO.Directory.CreateDirectory(Path.Combine(options.Mesh.DataDirectory, "outbox", options.Mesh.NodeId));
-        var factory = new IggyBackendFactory(Warnings, TimeProvider.System);
+        var factory = new IggyBackendFactory(_mesh.Warnings.CreateLoggers(Warnings), TimeProvider.System);
         var node = await _mesh.StartAsync(options, factory);
         _backends[node] = factory;
         return node;

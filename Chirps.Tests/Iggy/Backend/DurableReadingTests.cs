@@ -105,6 +105,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3257)]
     public async Task A_subscriber_that_never_disposes_its_messages_still_gets_new_ones()
     {
         var node = await StartAsync(_mesh.Options("a"));
@@ -141,6 +142,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3253)]
     public async Task A_damaged_message_is_skipped_and_reported_to_the_subscriber()
     {
         var node = await StartAsync(_mesh.Options("a"));
@@ -160,6 +162,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3002, 3003, 3255)]
     public async Task An_unreadable_partition_is_reported_and_does_not_affect_others()
     {
         await using var server = await ServerKit.StartAsync();
@@ -183,6 +186,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3002, 3003, 3252)]
     public async Task New_messages_are_delivered_after_the_server_has_lost_its_newest_ones()
     {
         await using var server = await ServerKit.StartAsync();
@@ -210,6 +214,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3002, 3003, 3252)]
     public async Task A_node_that_was_down_while_the_server_lost_messages_gets_the_new_ones()
     {
         await using var server = await ServerKit.StartAsync();
@@ -237,6 +242,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3252)]
     public async Task An_inbox_that_another_client_has_deleted_is_created_again_and_read()
     {
         var node = await StartAsync(_mesh.Options("a"));
@@ -253,6 +259,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3002, 3003)]
     public async Task Messages_of_other_programs_arrive_without_waiting_for_the_poll_interval()
     {
         await using var server = await ServerKit.StartAsync();

@@ -48,6 +48,7 @@ public sealed class IggyBackendTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task Receivers_read_new_messages_immediately_even_with_a_long_poll_interval()
     {
         var host = await _mesh.StartAsync(Options("a"));

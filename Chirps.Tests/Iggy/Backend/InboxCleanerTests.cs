@@ -42,6 +42,7 @@ public sealed class InboxCleanerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3261)]
     public async Task Unread_messages_are_deleted_only_after_the_configured_time_and_that_is_logged()
     {
         var (host, cleaner) = await StartAsync(TimeSpan.FromMilliseconds(1));

@@ -25,6 +25,7 @@ public sealed class RealServerTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
+    [Expects(3002, 3003, 3253, 3255)]
     public async Task Messages_that_a_server_counts_but_does_not_return_are_reported_as_a_gap()
     {
         await using var server = new AnsweringServer(ClassicDialect.Instance, static request => (IggyStatus.Ok, request.Head.Command switch
@@ -51,6 +52,7 @@ public sealed class RealServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(3002, 3003)]
     public async Task A_user_with_rights_only_on_the_stream_can_create_channels_and_refusals_are_reported()
     {
         var isRefused = true;
@@ -113,6 +115,7 @@ public sealed class RealServerTests : IAsyncLifetime
 
     /// <summary>A new version does not read the old files, and deletes them when the stream is created again.</summary>
     [Fact]
+    [Expects(3002, 3003, 3204)]
     public async Task On_a_server_of_another_version_the_stream_is_created_only_after_an_operator_confirms_it()
     {
         var streams = 0;
@@ -136,6 +139,7 @@ public sealed class RealServerTests : IAsyncLifetime
 
     /// <summary>A server that shuts down refuses all requests until it has ended, which does not mean that a partition has failed.</summary>
     [Fact]
+    [Expects(3002, 3003)]
     public async Task A_server_that_stops_causes_no_warning_about_partitions()
     {
         var polls = 0;

@@ -6,7 +6,6 @@ using Chirps.Iggy.Client;
 using Chirps.Iggy.Embedded;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Tests.Iggy.Embedded;
 
@@ -17,6 +16,7 @@ internal sealed class ServerKit : IAsyncDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-iggy-").FullName;
     private readonly List<IggyClient> _clients = [];
+    private readonly WarningWatch _warnings = new();
     private readonly TimeProvider _time;
     private readonly IServerDisk? _disk;
     private EmbeddedIggyServer? _server;
@@ -99,6 +99,7 @@ internal sealed class ServerKit : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _warnings.BeginTeardown();
         await CloseClientsAsync();
         await Server.DisposeAsync();
         Directory.Delete(_directory, recursive: true);
@@ -115,7 +116,7 @@ internal sealed class ServerKit : IAsyncDisposable
         return [.. numbers];
     }
 
-    private async Task StartServerAsync() => _server = await EmbeddedIggyServer.StartAsync(Options, null, _time, NullLoggerFactory.Instance, _disk);
+    private async Task StartServerAsync() => _server = await EmbeddedIggyServer.StartAsync(Options, null, _time, _warnings.CreateLoggers(), _disk);
 
     private async Task CloseClientsAsync()
     {

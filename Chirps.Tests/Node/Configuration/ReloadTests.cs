@@ -36,6 +36,7 @@ public sealed class ReloadTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task Messages_of_a_profile_are_rejected_while_its_route_is_removed()
     {
         var node = await _mesh.StartAsync(_mesh.Options("a"));

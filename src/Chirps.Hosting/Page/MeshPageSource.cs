@@ -2,6 +2,7 @@ using Chirps.Engine.Membership;
 using Chirps.Hosting.Http;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
+using Chirps.Node.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Hosting.Page;
@@ -27,11 +28,18 @@ internal sealed class MeshPageSource(IServiceProvider services, TimeProvider clo
     public PageSample Sample()
     {
         var text = new CounterText(Node.Metrics.ToPrometheusText());
+        var losses = Enum.GetNames<LossReason>().Select(MetricTable.Label)
+            .Select(reason => new PageLoss(reason, (long)(text.Sum("chirps_message_drops_total", $"reason=\"{reason}\"") ?? 0)))
+            .Where(static loss => loss.Count > 0)
+            .ToArray();
         return new PageSample(
             clock.GetUtcNow(),
             [.. Enum.GetValues<MessageProfile>().Select(profile => Traffic(text, profile))],
-            (long)(text.Sum("chirps_message_drops_total") ?? 0),
-            (long)(text.Sum("chirps_retransmits_total") ?? 0));
+            losses.Sum(static loss => loss.Count),
+            (long)(text.Sum("chirps_retransmits_total") ?? 0))
+        {
+            Losses = losses,
+        };
     }
 
     /// <remarks>Not for concurrent calls: earlier measurements are kept for comparison.</remarks>

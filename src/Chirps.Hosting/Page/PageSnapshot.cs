@@ -115,7 +115,16 @@ internal sealed record PageEvent(ulong Version, DateTimeOffset At, string Kind, 
 /// <param name="Traffic">Messages and bytes of each profile.</param>
 /// <param name="Drops">Messages and datagrams lost on this node.</param>
 /// <param name="Retransmits">Control messages resent on another connection.</param>
-internal sealed record PageSample(DateTimeOffset At, IReadOnlyList<PageTraffic> Traffic, long Drops, long Retransmits);
+internal sealed record PageSample(DateTimeOffset At, IReadOnlyList<PageTraffic> Traffic, long Drops, long Retransmits)
+{
+    /// <summary>The parts of <see cref="Drops"/>, without the reasons that have not occurred.</summary>
+    public IReadOnlyList<PageLoss> Losses { get; init; } = [];
+}
+
+/// <summary>The messages lost for one reason.</summary>
+/// <param name="Reason">The label <c>reason</c> of <c>chirps_message_drops_total</c>.</param>
+/// <param name="Count">Their number.</param>
+internal sealed record PageLoss(string Reason, long Count);
 
 /// <summary>The counters of one profile.</summary>
 /// <param name="Profile">The profile.</param>

@@ -471,10 +471,15 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             : "this node has not reached any of its seeds yet";
     }
 
-    /// <summary>Logs a warning if there is no server after the time in which a mesh normally starts.</summary>
+    /// <summary>Logs a warning if there is no server after the time in which a mesh normally starts. A node that has not used durable messages has none that wait.</summary>
     private async Task WarnAsync()
     {
-        await Task.Delay(HostPatience, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        do
+        {
+            await Task.Delay(HostPatience, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (!IsUsed && _server is null && !_stopping.IsCancellationRequested);
+
         if (!_stopping.IsCancellationRequested && _server is null)
         {
             LogNoHost(_log, ExplainNone());

@@ -1,10 +1,12 @@
+using System.Text;
 using Chirps.Engine.Membership;
+using Chirps.Engine.Messaging;
 using Chirps.Quic;
 
 namespace Chirps.Node.Links;
 
 /// <summary>A handshake in progress, and the few datagrams that wait for it. A full queue drops the oldest.</summary>
-internal sealed class Dial(MemberAddress address, PeerLink? link)
+internal sealed class Dial(MemberAddress address, PeerLink? link, MeshMetrics metrics)
 {
     /// <summary>The longest datagram that may wait: every connection can carry it.</summary>
     public const int DatagramBytesMax = 1100;
@@ -23,7 +25,7 @@ internal sealed class Dial(MemberAddress address, PeerLink? link)
     public ITransportConnection? Connection { get; set; }
 
     /// <summary>Sends a datagram with the first flight if possible, otherwise queues it until the handshake completes.</summary>
-    /// <returns>Whether no datagram was lost.</returns>
+    /// <returns><see langword="false"/> if the dial has ended.</returns>
     public bool TrySend(ReadOnlySpan<byte> datagram, bool urgent)
         => Connection?.TrySendDatagram(datagram, default, urgent ? DatagramClass.Probe : DatagramClass.Data) == true || Add(datagram, urgent);
 
@@ -37,8 +39,33 @@ internal sealed class Dial(MemberAddress address, PeerLink? link)
             }
 
             _datagrams.Enqueue((datagram.ToArray(), urgent));
-            // A full queue drops its oldest datagram and reports the loss to the caller.
-            return _datagrams.Count <= DatagramsMax || !_datagrams.TryDequeue(out _);
+            if (_datagrams.Count > DatagramsMax)
+            {
+                CountUnsent(_datagrams.Dequeue().Bytes);
+            }
+
+            return true;
+        }
+    }
+
+    private void CountUnsent(byte[] datagram)
+    {
+        if (PeerConnections.IsMembership(datagram))
+        {
+            metrics.MembershipPacketUnsent();
+        }
+        else if (FrameCodec.TryReadDatagram(datagram, out var frame, out _))
+        {
+            metrics.EphemeralUnsent(Encoding.UTF8.GetString(frame.Topic));
+        }
+    }
+
+    /// <summary>Closes the queue after a failed handshake, and counts what it held.</summary>
+    public void Fail()
+    {
+        foreach (var (bytes, _) in Take())
+        {
+            CountUnsent(bytes);
         }
     }
 

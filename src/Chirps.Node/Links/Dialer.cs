@@ -54,7 +54,7 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
     }
 
     /// <summary>Dials an address, and sends a best-effort datagram as soon as the connection is up.</summary>
-    /// <returns>Whether the datagram was sent or queued, and no other one was dropped for it. <see langword="false"/> also if the handshake has just completed.</returns>
+    /// <returns>Whether the datagram was sent or queued. <see langword="false"/> also if the handshake has just completed.</returns>
     public bool TrySend(MemberAddress address, PeerLink? link, ReadOnlySpan<byte> datagram, bool urgent)
     {
         if (link is null && _deadSeeds.Contains(address))
@@ -90,11 +90,7 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
             return;
         }
 
-        foreach (var _ in dial.Take())
-        {
-            metrics.MessageDropped(LossReason.NotConnected);
-        }
-
+        dial.Fail();
         if (dial.Link is { } link)
         {
             Delay(link);
@@ -138,7 +134,7 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
             return null;
         }
 
-        var dial = new Dial(address, link);
+        var dial = new Dial(address, link, metrics);
         if (!_dials.TryAdd(address, dial))
         {
             return _dials.TryGetValue(address, out known) ? known : null;

@@ -81,6 +81,9 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     /// <inheritdoc cref="Dialer.SeedRefusal" />
     public string? SeedRefusal => _dialer.SeedRefusal;
 
+    /// <summary>Returns whether a datagram belongs to the membership protocol. The others are Ephemeral messages.</summary>
+    public static bool IsMembership(ReadOnlySpan<byte> datagram) => datagram.IsEmpty || datagram[0] < 0x80;
+
     /// <summary>Returns how the last attempt to connect to a member ended, if a certificate was the reason.</summary>
     public (CloseKind Kind, PeerRefusal Refusal)? RefusalOf(MemberId peer) => _links.TryGetValue(peer, out var link) ? link.DialRefusal : null;
 
@@ -160,7 +163,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         // The handshake may have completed since the first look. Then nothing waits for it, and the connection is ready.
         if (!_dialer.TrySend(address, link, datagram, urgent) && !TrySendNow(link is null ? ConnectionTo(address) : link.Connection, datagram, urgent))
         {
-            _metrics.MessageDropped(LossReason.NotConnected);
+            _metrics.MembershipPacketUnsent();
         }
     }
 
@@ -186,7 +189,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         if (link.Session is not { Connection.IsOpen: true } session)
         {
             _dialer.Connect(link);
-            _metrics.MessageDropped(LossReason.NotConnected);
+            _metrics.MembershipPacketUnsent();
             return;
         }
 
@@ -227,7 +230,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     }
 
     /// <summary>Dials a peer, and sends a best-effort datagram as soon as the connection is up.</summary>
-    /// <returns>Whether the datagram was sent or queued, and no other one was dropped for it.</returns>
+    /// <returns>Whether the datagram was sent or queued.</returns>
     public bool TrySendWhenConnected(PeerLink link, ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
     {
         if (header.Length + payload.Length > Dial.DatagramBytesMax)
@@ -432,7 +435,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
             return;
         }
 
-        if (datagram.IsEmpty || datagram[0] < 0x80)
+        if (IsMembership(datagram))
         {
             _events.DatagramReceived(session.Peer, MemberAddress.FromIPEndPoint(connection.RemoteEndPoint), datagram);
         }

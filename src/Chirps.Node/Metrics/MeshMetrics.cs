@@ -43,6 +43,7 @@ internal sealed class MeshMetrics : IDisposable
     private readonly CounterFamily _bytesSent;
     private readonly CounterFamily _bytesReceived;
     private readonly CounterFamily _drops;
+    private readonly CounterFamily _unsent;
     private readonly CounterFamily _outcomes;
     private readonly CounterFamily _failures;
     private readonly CounterFamily _handlers;
@@ -83,6 +84,7 @@ internal sealed class MeshMetrics : IDisposable
         _bytesSent = Table.Counter("chirps.payload.sent", "By", "Payload bytes handed to a backend, by profile.", _profiles);
         _bytesReceived = Table.Counter("chirps.payload.received", "By", "Payload bytes put into a subscriber's queue, by profile.", _profiles);
         _drops = Table.Counter("chirps.message.drops", "{message}", "Messages and datagrams lost on this node, by reason.", MetricLabels.Of<LossReason>("reason"));
+        _unsent = Table.Counter("swim.packets.unsent", "{packet}", "Membership packets that were not sent, because their target was not connected. Normal while a member or a seed is away; the protocol repeats them.");
         _outcomes = Table.Counter("chirps.sends", "{message}", "Finished sends by profile and outcome.", _profiles.By(MetricLabels.Of<Outcome>("outcome")));
         _failures = Table.Counter("chirps.send.failures", "{message}", "Finished sends that are not certain to have arrived, by reason.", MetricLabels.Of<FailureReason>("reason", skipped: 1));
         _handlers = Table.Counter("chirps.handler.failures", "{message}", "Messages and requests whose handler threw, or that could not be read as the type that it expects.", MetricLabels.Of<HandlerTrouble>("reason"));
@@ -130,6 +132,18 @@ internal sealed class MeshMetrics : IDisposable
     }
 
     public void MessageDropped(LossReason reason) => _drops.Add((int)reason);
+
+    /// <summary>Counts an Ephemeral message without a connection. Those of internal topics are hints, without which nothing is lost.</summary>
+    public void EphemeralUnsent(string topic)
+    {
+        if (!Topics.IsInternal(topic))
+        {
+            MessageDropped(LossReason.NotConnected);
+        }
+    }
+
+    /// <summary>Counts a membership packet without a connection. That is no loss: probes of an absent member end this way.</summary>
+    public void MembershipPacketUnsent() => _unsent.Add();
 
     /// <summary>Counts a finished send.</summary>
     public void SendFinished(Profile profile, Outcome outcome, FailureReason reason)

@@ -39,7 +39,7 @@ internal sealed class MessageSender(PeerConnections connections, MeshMetrics met
         {
             if (!connections.TrySendWhenConnected(link, datagram, payload))
             {
-                metrics.MessageDropped(LossReason.NotConnected);
+                metrics.EphemeralUnsent(topic);
                 return SendResult.Dropped(FailureReason.NotConnected, id);
             }
         }
@@ -47,7 +47,7 @@ internal sealed class MessageSender(PeerConnections connections, MeshMetrics met
         {
             if (!connection.TrySendDatagram(datagram, payload, DatagramClass.Data))
             {
-                metrics.MessageDropped(LossReason.NotConnected);
+                metrics.EphemeralUnsent(topic);
                 return SendResult.Dropped(FailureReason.NotConnected, id);
             }
         }

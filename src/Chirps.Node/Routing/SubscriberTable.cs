@@ -61,8 +61,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         isWanted = null;
         if (_count == 0)
         {
-            metrics.MessageDropped(LossReason.NoSubscriber);
-            return RefusalReason.NoSubscriber;
+            return RefuseUnread(isLoss: !isBroadcast);
         }
 
         var name = Name(topic);
@@ -71,12 +70,12 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
             return HandToTaker(take, new Arrival(from, profile, id, name, trace), payload, frames);
         }
 
+        var isLoss = !isBroadcast && !Topics.IsInternal(name);
         var toAll = ToAll(name); // first: their filters may subscribe by name
         var named = Of(name);
         if (named.Length + toAll.Length == 0)
         {
-            metrics.MessageDropped(LossReason.NoSubscriber);
-            return RefusalReason.NoSubscriber;
+            return RefuseUnread(isLoss);
         }
 
         var body = MessageBody.Rent(payload, trace, frames);
@@ -111,8 +110,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         if (!taken)
         {
             // All subscriptions have ended since they were looked up.
-            metrics.MessageDropped(LossReason.NoSubscriber);
-            return RefusalReason.NoSubscriber;
+            return RefuseUnread(isLoss);
         }
 
         isWanted = toAll.Length == 0 && Array.TrueForAll(named, static one => one.IsWanted is not null) ? named[0].IsWanted : null;
@@ -181,6 +179,18 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         }
     }
 
+    /// <summary>Refuses a message without a subscriber.</summary>
+    /// <param name="isLoss">Not for broadcasts, which reach nodes that do not want their topic, and not for internal topics, with which nodes find out who answers.</param>
+    private RefusalReason RefuseUnread(bool isLoss)
+    {
+        if (isLoss)
+        {
+            metrics.MessageDropped(LossReason.NoSubscriber);
+        }
+
+        return RefusalReason.NoSubscriber;
+    }
+
     private RefusalReason? HandToTaker(Func<InboundMessage, RefusalReason?> take, in Arrival arrival, ReadOnlySpan<byte> payload, FrameAssembler? frames)
     {
         var body = MessageBody.Rent(payload, arrival.Trace, frames);
@@ -189,7 +199,11 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         body.Release();
         if (take(message) is { } refusal)
         {
-            metrics.MessageDropped(refusal == RefusalReason.NoSubscriber ? LossReason.NoSubscriber : LossReason.SubscriberFull);
+            if (refusal != RefusalReason.NoSubscriber)
+            {
+                metrics.MessageDropped(LossReason.SubscriberFull);
+            }
+
             return refusal;
         }
 

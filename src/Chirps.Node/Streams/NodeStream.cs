@@ -216,8 +216,8 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
         if (!_isComplete)
         {
             _isComplete = true;
+            Cancel(_lost); // first, so that a reader that gets the error finds the token canceled
             _arrived.Writer.Complete(_connection.ErrorOf(_stream, Service));
-            Cancel(_lost);
             Cancel(_ended);
         }
         else if (!_areWritesComplete)

@@ -23,12 +23,25 @@ export function ratesOf(samples, profile) {
   return points;
 }
 
+const reasons = {
+  no_subscriber: "no subscriber",
+  subscriber_full: "a subscriber's queue was full",
+  not_connected: "the target was not connected",
+  queue_full: "the send queue was full",
+  inbox_full: "the membership queue was full",
+  malformed: "invalid data",
+  wrong_carrier: "the sender does not use UDP for membership",
+  too_large: "too large",
+};
+
+const reasonsOf = (losses) => (losses.length ? ` (${losses.map((loss) => `${count(loss.count)}: ${reasons[loss.reason] ?? loss.reason}`).join("; ")})` : "");
+
 export function show({ samples, node }) {
   const last = samples.at(-1);
   if (!last) return;
   for (const { profile } of last.traffic) showChart(profile, ratesOf(samples, profile), last.traffic.find((one) => one.profile === profile));
   arrange(byId("rates"), [...[...charts.values()].map((chart) => chart.figure), totals]);
-  write(totals, `Since the start: ${count(last.drops)} lost on this node, ${count(last.retransmits)} resent on another connection.`);
+  write(totals, `Since the start: ${count(last.drops)} lost on this node${reasonsOf(last.losses)}, ${count(last.retransmits)} resent on another connection.`);
   showQueues(node.queues);
 }
 
