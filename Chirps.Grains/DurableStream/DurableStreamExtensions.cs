@@ -63,5 +63,5 @@ public static class DurableStreamExtensions
     }
 
     private static DurableAdapter Create(IServiceProvider services, string name) => new(
-        name, services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>(), new SilentClients(services, name), services.GetService<RepeatedWarnings>() ?? services.GetRequiredService<ILoggerFactory>());
+        name, services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>(), new SilentClients(services, name), services.GetService<RepeatedWarnings>() ?? services.GetRequiredService<ILoggerFactory>().Guarded());
 }

@@ -34,11 +34,11 @@ public sealed class DurableStreamMetrics
     /// <summary>The number of subscriptions with an active reader.</summary>
     public int Readers => Volatile.Read(ref _readers);
 
-    internal void Delivered(int messages) => _delivered.Add(messages);
+    internal void Delivered(int messages) => _delivered.AddGuarded(messages);
 
-    internal void Redelivered() => _redelivered.Add(1);
+    internal void Redelivered() => _redelivered.AddGuarded(1);
 
-    internal void GapMet() => _gaps.Add(1);
+    internal void GapMet() => _gaps.AddGuarded(1);
 
     internal void ReaderStarted() => Interlocked.Increment(ref _readers);
 
@@ -68,7 +68,7 @@ public sealed class DurableStreamMetrics
         }
     }
 
-    private void Count(DeadLetterReason reason, string outcome) => _deadLetters.Add(
+    private void Count(DeadLetterReason reason, string outcome) => _deadLetters.AddGuarded(
         1,
         new KeyValuePair<string, object?>("reason", NameOf(reason)),
         new KeyValuePair<string, object?>("outcome", outcome));

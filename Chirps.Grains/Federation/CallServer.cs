@@ -45,7 +45,7 @@ internal sealed class CallServer(IServiceProvider services) : ILifecycleParticip
     {
         if (frame.Kind == CallFrameKind.Cancel && _cancellable.TryGetValue((from, frame.Number), out var running))
         {
-            _ = running.CancelAsync();
+            running.CancelGuarded();
         }
         else if (frame.Kind == CallFrameKind.Call)
         {
@@ -57,7 +57,7 @@ internal sealed class CallServer(IServiceProvider services) : ILifecycleParticip
             }
             catch (Exception exception)
             {
-                Refuse(call, ClusterCallFailure.NotUnderstood, $"The arguments cannot be deserialized: {exception.Message}");
+                Refuse(call, ClusterCallFailure.NotUnderstood, $"The arguments cannot be deserialized: {exception.Readable().Message}");
             }
         }
     }

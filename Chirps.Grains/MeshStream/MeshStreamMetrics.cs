@@ -23,7 +23,7 @@ internal sealed partial class MeshStreamMetrics
     }
 
     /// <summary>Counts an event that was given up for one subscription.</summary>
-    public void Refused() => _refused.Add(1);
+    public void Refused() => _refused.AddGuarded(1);
 
     public void Lost(StreamId stream, int events)
     {
@@ -32,7 +32,7 @@ internal sealed partial class MeshStreamMetrics
             return;
         }
 
-        _lost.Add(events);
+        _lost.AddGuarded(events);
         var total = Interlocked.Add(ref _total, events);
         var (now, loggedAt) = (Environment.TickCount64, Interlocked.Read(ref _loggedAt));
         if (now - loggedAt >= _logPause.TotalMilliseconds && Interlocked.CompareExchange(ref _loggedAt, now, loggedAt) == loggedAt)

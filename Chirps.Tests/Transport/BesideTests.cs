@@ -1,6 +1,8 @@
 using System.Net.Sockets;
 using Chirps.Quic;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Quic;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests.Transport;
 
@@ -26,6 +28,24 @@ public sealed class BesideTests : IDisposable
     public static TheoryData<TransportProvider> Providers => [.. new[] { TransportProvider.Auto, TransportProvider.Ngtcp2, TransportProvider.Tcp }.Where(QuicTransport.IsProviderSupported)];
 
     public void Dispose() => _provider.Dispose();
+
+    [Theory]
+    [MemberData(nameof(Providers))]
+    public async Task An_endpoint_continues_although_its_logger_and_its_callback_for_the_second_one_throw(TransportProvider provider)
+    {
+        var log = new RecordingLogger();
+        var options = Pair.Options(TestPki.Server) with { Provider = provider, BesideWanted = static () => throw new FormatException() };
+        using var server = QuicTransport.Open(options, _server, new BrokenLogger(log));
+        using var client = Open(provider, TestPki.Client, _client);
+        using var secondClient = client.OpenBeside(Options(provider, TestPki.Client), _secondClient)!;
+
+        secondClient.Connect(server.LocalEndPoint, "server");
+        await _provider.Until(() => !_secondClient.Closes.IsEmpty, "the second protocol is refused");
+        client.Connect(server.LocalEndPoint, "server");
+
+        await _provider.Until(() => !_server.Connections.IsEmpty, "the first protocol connects");
+        Assert.StartsWith("The callback that opens the second endpoint", Assert.Single(log.At(LogLevel.Error).Distinct()), StringComparison.Ordinal);
+    }
 
     [Theory]
     [MemberData(nameof(Providers))]

@@ -37,7 +37,7 @@ public static class ChirpsConsensusExtensions
             provider.GetRequiredService<IRaftTransport>(),
             provider.GetRequiredService<ConsensusOptions>(),
             provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<RepeatedWarnings>().CreateLogger("Chirps.Consensus")));
+            provider.GetRequiredService<RepeatedWarnings>().CreateLogger("Chirps.Consensus").Guarded()));
         services.AddSingleton(new InitialKeyValue(MeshNode.VoterKey, Encoding.UTF8.GetBytes(VoterView.Starting)));
         services.AddSingleton<ConsensusClient>();
         services.AddSingleton(static provider => new SessionHolder(provider.GetRequiredService<ConsensusClient>()));

@@ -93,6 +93,10 @@ public static class ChirpsServiceCollectionExtensions
     internal static void CountWarnings<T>(this IServiceCollection services)
         => services.AddSingleton<ILogger<T>>(static provider => new Logger<T>(provider.GetRequiredService<RepeatedWarnings>()));
 
+    /// <summary>Keeps the failures of logging providers from a service that uses an <see cref="ILogger{T}"/> in a loop.</summary>
+    internal static void GuardLogger<T>(this IServiceCollection services)
+        => services.TryAddSingleton<ILogger<T>>(static provider => new Logger<T>(provider.GetRequiredService<ILoggerFactory>().Guarded()));
+
     /// <summary>Returns the serializers that are registered with a topic as the key.</summary>
     private static Dictionary<string, IMeshSerializer> SerializersByTopic(IServiceCollection services, IServiceProvider provider)
         => services.Where(static service => service.IsKeyedService && service.ServiceType == typeof(IMeshSerializer)).Select(static service => service.ServiceKey).OfType<string>().Distinct()

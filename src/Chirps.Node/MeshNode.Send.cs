@@ -73,7 +73,7 @@ public sealed partial class MeshNode
             return new BroadcastResult([], await StoreTraced(payload, topic, options, cancellationToken).ConfigureAwait(false));
         }
 
-        using var activity = Topics.IsInternal(topic) ? null : MeshTracing.Source.StartActivity("chirps.broadcast");
+        using var span = Topics.IsInternal(topic) ? default : TraceSpan.Start("chirps.broadcast", ActivityKind.Internal);
         options = options with { BroadcastId = options.MessageId ?? NextId() };
         var view = Membership;
         var sends = new List<(MemberId Member, Task<SendResult> Task)>(view.Members.Count);
@@ -97,15 +97,15 @@ public sealed partial class MeshNode
     /// <summary>Sends within a new activity, whose context the message carries to its receiver.</summary>
     private async ValueTask<SendResult> SendTraced(MemberId target, ReadOnlyMemory<byte> payload, Profile profile, string topic, SendSettings options, CancellationToken cancellationToken)
     {
-        using var activity = MeshTracing.StartSend(_claim.Self.ToString(), target.ToString(), profile, options.TracedTopic ?? topic);
+        using var span = MeshTracing.StartSend(_claim.Self.ToString(), target.ToString(), profile, options.TracedTopic ?? topic);
         // Not inline: ending an activity runs the code of its listeners, which must not block the transport's thread.
-        return MeshTracing.Finish(activity, await Route(target, payload, profile, topic, options with { Trace = MeshTracing.Current, ContinuesInline = false }, cancellationToken).ConfigureAwait(false));
+        return MeshTracing.Finish(span, await Route(target, payload, profile, topic, options with { Trace = MeshTracing.Current, ContinuesInline = false }, cancellationToken).ConfigureAwait(false));
     }
 
     private async ValueTask<SendResult> StoreTraced(ReadOnlyMemory<byte> payload, string topic, SendSettings options, CancellationToken cancellationToken)
     {
-        using var activity = MeshTracing.StartSend(_claim.Self.ToString(), target: null, Profile.Durable, topic);
-        return MeshTracing.Finish(activity, await Store(target: null, payload, topic, options with { Trace = MeshTracing.Current }, cancellationToken).ConfigureAwait(false));
+        using var span = MeshTracing.StartSend(_claim.Self.ToString(), target: null, Profile.Durable, topic);
+        return MeshTracing.Finish(span, await Store(target: null, payload, topic, options with { Trace = MeshTracing.Current }, cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Stores a message for one member, which may be offline or this node, or for all members if <paramref name="target"/> is <see langword="null"/>.</summary>

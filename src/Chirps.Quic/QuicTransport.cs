@@ -56,7 +56,12 @@ public static partial class QuicTransport
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(handler);
         options.Validate();
-        logger ??= NullLogger.Instance;
+        logger = new GuardedLogger(logger ?? NullLogger.Instance);
+        if (options.BesideWanted is { } wanted)
+        {
+            options = options with { BesideWanted = () => CallGuarded(wanted, logger) };
+        }
+
         if (options.Provider == TransportProvider.Tcp)
         {
             return OpenTcp(options, handler, logger);
@@ -82,6 +87,18 @@ public static partial class QuicTransport
 
         var provider = problem != null || isFormer ? TransportProvider.System : TransportProvider.Ngtcp2;
         return new DualEndpoint(options, handler, logger, (settled, side, counters) => OpenQuic(provider, settled, side, logger, counters));
+    }
+
+    private static void CallGuarded(Action besideWanted, ILogger logger)
+    {
+        try
+        {
+            besideWanted();
+        }
+        catch (Exception e)
+        {
+            LogBesideWantedFailed(logger, e);
+        }
     }
 
     private static TcpEndpoint OpenTcp(QuicEndpointOptions options, ITransportHandler handler, ILogger logger)
@@ -119,6 +136,9 @@ public static partial class QuicTransport
         LogLevel.Information,
         "This node uses System.Net.Quic, as version 0.2.0 did on this machine: on ngtcp2 it could not connect to the others. To change to ngtcp2, which has datagrams and early data, stop all nodes of the mesh and start them with Chirps:Backends:Quic:Provider=Ngtcp2")]
     private static partial void LogFormerProvider(ILogger logger);
+
+    [LoggerMessage(2547, LogLevel.Error, "The callback that opens the second endpoint of the port failed; the peer that asked for it is refused")]
+    private static partial void LogBesideWantedFailed(ILogger logger, Exception exception);
 
     [LoggerMessage(2548, LogLevel.Warning, "This node uses TCP, because QUIC is not available. It cannot connect to nodes of 0.1.0 and 0.2.0: {Problem}")]
     private static partial void LogNoQuic(ILogger logger, string problem);

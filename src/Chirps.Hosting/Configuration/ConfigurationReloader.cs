@@ -15,7 +15,7 @@ internal sealed partial class ConfigurationReloader(IReloadableSettings settings
     /// <summary>The released category, which configurations name.</summary>
     private const string Category = "Chirps.Silo.Configuration.ConfigurationReloader";
 
-    private readonly ILogger _logger = loggers.CreateLogger(Category);
+    private readonly ILogger _logger = loggers.CreateLogger(Category).Guarded();
     private IDisposable? _watch;
     private string _applied = ""; // the fingerprint of the settings in use, or of those rejected last
     private string _seen = ""; // the fingerprint at the last check

@@ -19,7 +19,7 @@ internal sealed class RequestEnd
         _stopping = lifetime.ApplicationStopping;
         var overdue = new CancellationTokenSource();
         _overdue = overdue.Token;
-        _stopping.Register(() => overdue.CancelAfter(_grace));
+        _stopping.Register(() => _ = Task.Delay(_grace).ContinueWith(_ => overdue.CancelGuarded(), TaskScheduler.Default));
     }
 
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)

@@ -14,7 +14,7 @@ internal static class HandlerLimit
     private static async ValueTask CallAsync<T>(Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MeshMessage<T> message, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limited.CancelAfter(limit);
+        using var timer = limited.CancelGuardedAfter(limit);
         try
         {
             await handler(message.Value, message, limited.Token).ConfigureAwait(false);

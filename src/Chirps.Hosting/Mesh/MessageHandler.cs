@@ -31,19 +31,19 @@ internal sealed class MessageHandler<T> : IMeshSubscription
     public void Dispose()
     {
         _subscription.Dispose();
-        _ending.Cancel();
+        _ending.CancelGuarded();
     }
 
     public async ValueTask DisposeAsync()
     {
         _subscription.Dispose();
         await _running.ConfigureAwait(false);
-        await _ending.CancelAsync().ConfigureAwait(false);
+        _ending.CancelGuarded();
     }
 
     private async ValueTask HandleAsync(InboundMessage message)
     {
-        using var activity = MeshTracing.Enter(message);
+        using var span = MeshTracing.Enter(message);
         MeshMessage<T> read;
         try
         {
@@ -57,7 +57,7 @@ internal sealed class MessageHandler<T> : IMeshSubscription
         }
 
         var begun = 0L; // when the first attempt failed
-        for (var attempt = 1; ; attempt++)
+        for (var attempt = 1; ; attempt = RetryRule.Next(attempt))
         {
             try
             {

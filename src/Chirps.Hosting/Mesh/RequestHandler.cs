@@ -94,7 +94,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IMeshSubscription
         }
 
         var message = request.Message;
-        using var activity = MeshTracing.Enter(message);
+        using var span = MeshTracing.Enter(message);
         MeshMessage<TRequest> read;
         try
         {

@@ -26,7 +26,7 @@ internal sealed partial class LiveFeed(IPageSource source, IOptions<JsonOptions>
     private static readonly TimeSpan _turn = TimeSpan.FromMilliseconds(200);
     private static readonly byte[] _heartbeat = ": alive\n\n"u8.ToArray();
 
-    private readonly ILogger _logger = loggers.CreateLogger(Category);
+    private readonly ILogger _logger = loggers.CreateLogger(Category).Guarded();
     private readonly JsonSerializerOptions _json = new(json.Value.SerializerOptions) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
     private readonly Lock _gate = new();
     private readonly List<LiveClient> _clients = [];

@@ -145,9 +145,9 @@ internal sealed class IggyBackend(MeshNode node, IggyLink link, OutboxFeeds feed
     /// <summary>Stores a message in a channel. The name and the settings must be valid.</summary>
     internal async ValueTask<SendResult> PublishAsync(string channel, ReadOnlyMemory<byte> payload, PublishSettings settings, CancellationToken cancellationToken)
     {
-        using var activity = MeshTracing.StartSend(node.Membership.Self.Id.ToString(), target: null, Profile.Durable, channel);
+        using var span = MeshTracing.StartSend(node.Membership.Self.Id.ToString(), target: null, Profile.Durable, channel);
         var sending = new SendSettings(settings.Deadline, MessageId: settings.MessageId, OrderingKey: settings.Key) { Trace = MeshTracing.Current };
-        return MeshTracing.Finish(activity, payload.Length > node.Options.Limits.PayloadBytesMax(Profile.Durable)
+        return MeshTracing.Finish(span, payload.Length > node.Options.Limits.PayloadBytesMax(Profile.Durable)
             ? SendResult.Rejected(FailureReason.TooLarge)
             : await PublishAsync(channel, default, payload, settings.Topic ?? channel, sending, cancellationToken).ConfigureAwait(false));
     }

@@ -22,7 +22,7 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     internal IggyBackend? Backend => _backend;
 
     /// <summary>The partitions that currently cannot be read.</summary>
-    internal PartitionTroubles Troubles { get; } = new(loggers.CreateLogger<ChannelReader>());
+    internal PartitionTroubles Troubles { get; } = new(loggers.CreateLogger<ChannelReader>().Guarded());
 
     /// <summary>The names of the readers on this node.</summary>
     internal ReaderNames ReaderNames { get; } = new();
@@ -34,8 +34,8 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     public IStoringBackend Create(MeshNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        Link = new IggyLink(node, time, loggers);
-        var backend = new IggyBackend(node, Link, _feeds, Troubles, ReaderNames, time, loggers);
+        Link = new IggyLink(node, time, loggers.Guarded());
+        var backend = new IggyBackend(node, Link, _feeds, Troubles, ReaderNames, time, loggers.Guarded());
         _backend = backend;
         return backend;
     }

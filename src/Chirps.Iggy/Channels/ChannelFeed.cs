@@ -27,7 +27,7 @@ public sealed partial class ChannelFeed : IAsyncDisposable
     /// <param name="channel">The channel, which need not exist yet.</param>
     /// <param name="start">The start position.</param>
     /// <param name="options">Limits and intervals.</param>
-    /// <param name="ready">Called on any thread when the feed is no longer empty.</param>
+    /// <param name="ready">Called on any thread when the feed is no longer empty. Its exceptions are ignored.</param>
     public ChannelFeed(IChannelServer server, string channel, ChannelStart start, ChannelFeedOptions options, Action? ready = null)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -177,8 +177,15 @@ public sealed partial class ChannelFeed : IAsyncDisposable
         _ = arrival?.TrySetResult();
         if (isFirst)
         {
-            // Called without the lock, because the callback may take messages immediately.
-            _ready?.Invoke();
+            try
+            {
+                // Called without the lock, because the callback may take messages immediately.
+                _ready?.Invoke();
+            }
+            catch (Exception)
+            {
+                // The messages are in the feed. To the reader, an exception would mean that they must be read again.
+            }
         }
     }
 }

@@ -80,7 +80,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     private static long Now => Environment.TickCount64;
 
     /// <summary>Cancels the running handlers.</summary>
-    public void Cancel() => _cancelled.Cancel();
+    public void Cancel() => _cancelled.CancelGuarded();
 
     /// <summary>Starts no more messages, waits for the running handlers, stores the progress, and leaves the group.</summary>
     public ValueTask DisposeAsync() => new(_ending.Value);
@@ -371,17 +371,17 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             return null; // a dead letter that was resent to another group
         }
 
-        using var activity = MeshTracing.StartHandling(_node.Membership.Self.Id.ToString(), _settings.Channel, header?.Trace ?? default);
-        activity?.SetTag("chirps.source", header?.Sender.ToString()).SetTag("messaging.message.id", header?.MessageId.ToString())
-            .SetTag("messaging.consumer.group.name", _settings.Group).SetTag("chirps.attempt", item.Attempts + 1);
+        using var span = MeshTracing.StartHandling(_node.Membership.Self.Id.ToString(), _settings.Channel, header?.Trace ?? default);
+        span.Activity?.SetTag("chirps.source", header?.Sender.ToString()).SetTag("messaging.message.id", header?.MessageId.ToString())
+            .SetTag("messaging.consumer.group.name", _settings.Group).SetTag("chirps.attempt", RetryRule.Next(item.Attempts));
         try
         {
-            await _settings.Handle(item.Message, item.Attempts + 1, _cancelled.Token).ConfigureAwait(false);
+            await _settings.Handle(item.Message, RetryRule.Next(item.Attempts), _cancelled.Token).ConfigureAwait(false);
             return null;
         }
         catch (Exception exception)
         {
-            activity?.SetStatus(ActivityStatusCode.Error, exception.Readable().Message);
+            span.Activity?.SetStatus(ActivityStatusCode.Error, exception.Readable().Message);
             return exception;
         }
     }

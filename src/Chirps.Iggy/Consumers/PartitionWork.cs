@@ -164,7 +164,7 @@ internal sealed class PartitionWork
     public static TimeSpan? Fail(WorkItem item, in RetryRule rule, long now, double chance)
     {
         item.FailingSince = item.Attempts == 0 ? now : item.FailingSince;
-        item.Attempts++;
+        item.Attempts = RetryRule.Next(item.Attempts);
         return rule.PauseAfter(item.Attempts, TimeSpan.FromMilliseconds(now - item.FailingSince), chance);
     }
 

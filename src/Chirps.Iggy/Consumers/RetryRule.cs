@@ -9,6 +9,9 @@ internal readonly record struct RetryRule(TimeSpan FirstPause, TimeSpan LongestP
 {
     private const int DoublingsMax = 30;
 
+    /// <summary>Counts an attempt. Without a limit and with short pauses, the number would overflow within weeks.</summary>
+    public static int Next(int attempts) => attempts == int.MaxValue ? attempts : attempts + 1;
+
     /// <summary>Returns the pause after a failed attempt.</summary>
     /// <param name="attempts">The number of failed attempts, including this one.</param>
     /// <param name="sinceFirst">The time since the first failure.</param>

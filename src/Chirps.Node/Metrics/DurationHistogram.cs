@@ -37,7 +37,14 @@ internal sealed class DurationHistogram
         var bucket = Array.BinarySearch(_bounds, seconds);
         Interlocked.Increment(ref _counts[index][bucket < 0 ? ~bucket : bucket]);
         Interlocked.Add(ref _sumMicroseconds[index], (long)duration.TotalMicroseconds);
-        _instrument.Record(seconds, _labels.Tags(index));
+        try
+        {
+            _instrument.Record(seconds, _labels.Tags(index));
+        }
+        catch (Exception)
+        {
+            // A meter listener is the user's code, and runs on this thread, such as the membership loop. Only its own measurement is lost.
+        }
     }
 
     public void Render(StringBuilder text, string name)

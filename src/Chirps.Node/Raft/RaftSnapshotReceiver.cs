@@ -17,8 +17,7 @@ internal sealed partial class RaftSnapshotReceiver : IDisposable
     private readonly IRaftSnapshotSink _sink;
     private readonly ILogger _log;
     private readonly Channel<RaftDelivery> _parts = Channel.CreateBounded<RaftDelivery>(new BoundedChannelOptions(PartsMax) { SingleReader = true });
-    private readonly CancellationTokenSource _closing = new();
-    private readonly CancellationToken _closed; // the token of _closing, which stays usable after the source is disposed
+    private readonly CancellationTokenSource _closing = new(); // never disposed, because that would drop the callbacks that have not run yet
     private RaftSnapshotOffer? _offer;
     private MemberId _from;
     private long _received; // bytes of the offer that were written to the sink
@@ -26,7 +25,7 @@ internal sealed partial class RaftSnapshotReceiver : IDisposable
 
     public RaftSnapshotReceiver(RaftGroup group, IRaftSnapshotSink sink, ILogger log)
     {
-        (_group, _sink, _log, _closed) = (group, sink, log, _closing.Token);
+        (_group, _sink, _log) = (group, sink, log);
         _ = Task.Run(RunAsync);
     }
 
@@ -45,9 +44,8 @@ internal sealed partial class RaftSnapshotReceiver : IDisposable
 
     public void Dispose()
     {
-        _closing.Cancel();
+        _closing.CancelGuarded();
         _parts.Writer.TryComplete();
-        _closing.Dispose();
     }
 
     private async Task RunAsync()
@@ -71,7 +69,7 @@ internal sealed partial class RaftSnapshotReceiver : IDisposable
             {
                 _offer = null;
                 _group.AnswerSnapshot(part, RaftSnapshotCodec.Refuse());
-                if (!_closed.IsCancellationRequested)
+                if (!_closing.IsCancellationRequested)
                 {
                     LogSinkFailed(_log, _group.Id, part.From, exception);
                 }
@@ -88,7 +86,7 @@ internal sealed partial class RaftSnapshotReceiver : IDisposable
         }
 
         (_offer, _from) = (new RaftSnapshotOffer(id, length, metadata), part.From);
-        var received = metadata.Length > RaftSnapshotCodec.MetadataBytesMax ? -1 : await _sink.BeginAsync(part.From, _offer, _closed).ConfigureAwait(false);
+        var received = metadata.Length > RaftSnapshotCodec.MetadataBytesMax ? -1 : await _sink.BeginAsync(part.From, _offer, _closing.Token).ConfigureAwait(false);
         _received = Math.Max(0, received);
         if (received < 0 || received > length)
         {
@@ -112,7 +110,7 @@ internal sealed partial class RaftSnapshotReceiver : IDisposable
             return RaftSnapshotStatus.Continue;
         }
 
-        await _sink.WriteAsync(bytes, _closed).ConfigureAwait(false);
+        await _sink.WriteAsync(bytes, _closing.Token).ConfigureAwait(false);
         _received += bytes.Length;
         return _received == _offer.Length ? await CompleteAsync(part).ConfigureAwait(false) : RaftSnapshotStatus.Continue;
     }
@@ -121,7 +119,7 @@ internal sealed partial class RaftSnapshotReceiver : IDisposable
     {
         var offer = _offer!;
         _offer = null;
-        return await _sink.CompleteAsync(part.From, offer, _closed).ConfigureAwait(false) ? RaftSnapshotStatus.Complete : RaftSnapshotStatus.Refused;
+        return await _sink.CompleteAsync(part.From, offer, _closing.Token).ConfigureAwait(false) ? RaftSnapshotStatus.Complete : RaftSnapshotStatus.Refused;
     }
 
     [LoggerMessage(2601, LogLevel.Warning, "Group {Group} could not store the snapshot from {From}")]

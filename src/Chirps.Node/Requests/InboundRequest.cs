@@ -1,49 +1,47 @@
 namespace Chirps.Node.Requests;
 
 /// <summary>A received request. Answer it or dispose of it.</summary>
-internal sealed class InboundRequest(NodeRequests requests, InboundMessage message, RequestFrame frame) : IDisposable
+internal sealed class InboundRequest : IDisposable
 {
-    private readonly CancellationTokenSource _ending = new(frame.Patience);
+    private readonly NodeRequests _requests;
+    private readonly RequestFrame _frame;
+    private readonly CancellationTokenSource _ending = new();
+    private readonly ITimer _deadline;
 
     // Set if this node canceled the handler, not the requester: the requester still waits, and is told what became of its request.
     private volatile bool _isEndedHere;
 
-    public InboundMessage Message => message;
+    public InboundRequest(NodeRequests requests, InboundMessage message, RequestFrame frame)
+    {
+        (_requests, Message, _frame) = (requests, message, frame);
+        _deadline = _ending.CancelGuardedAfter(frame.Patience);
+    }
+
+    public InboundMessage Message { get; }
 
     /// <summary>When it arrived, in milliseconds of <see cref="Environment.TickCount64"/>.</summary>
     public long ArrivedAt { get; } = Environment.TickCount64;
 
-    public string Topic => frame.Topic;
+    public string Topic => _frame.Topic;
 
     /// <summary>The body of the request, valid until the request is disposed of.</summary>
-    public ReadOnlyMemory<byte> Body => frame.Body;
+    public ReadOnlyMemory<byte> Body => _frame.Body;
 
     /// <summary>Canceled when the requester no longer waits, or this node stops answering.</summary>
     public CancellationToken Abandoned => _ending.Token;
 
-    internal (Engine.Membership.MemberId From, ulong Correlation) Key => (message.From, frame.Correlation);
+    internal (Engine.Membership.MemberId From, ulong Correlation) Key => (Message.From, _frame.Correlation);
 
     /// <summary>Sends the answer or a failure, and disposes of the request. Does not wait for delivery.</summary>
     /// <param name="kind">The kind of answer.</param>
     /// <param name="body">The body. It is copied before this returns.</param>
-    public void Answer(RequestKind kind, ReadOnlyMemory<byte> body) => requests.Answer(this, kind, body);
+    public void Answer(RequestKind kind, ReadOnlyMemory<byte> body) => _requests.Answer(this, kind, body);
 
     /// <summary>Whether the requester still waits for the answer.</summary>
     public bool IsAwaited => _isEndedHere || !_ending.IsCancellationRequested;
 
     /// <summary>Cancels the handler because the requester no longer waits. Returns before the handler is notified. Any thread.</summary>
-    public void Abandon()
-    {
-        try
-        {
-            // Cancellation callbacks run on the thread pool: they must neither block the transport nor end the process with an exception.
-            _ = _ending.CancelAsync();
-        }
-        catch (ObjectDisposedException)
-        {
-            // The handler has answered at this moment.
-        }
-    }
+    public void Abandon() => _ending.CancelGuarded();
 
     /// <summary>Cancels the handler because this node stops answering.</summary>
     public void End()
@@ -54,8 +52,9 @@ internal sealed class InboundRequest(NodeRequests requests, InboundMessage messa
 
     public void Dispose()
     {
-        requests.Forget(this);
-        message.Dispose();
+        _requests.Forget(this);
+        Message.Dispose();
+        _deadline.Dispose();
         _ending.Dispose();
     }
 }

@@ -186,7 +186,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
         {
             _isComplete = true;
             _arrived.Writer.Complete();
-            Cancel(_ended);
+            _ended.CancelGuarded();
         }
         else if (!_isReaderDue)
         {
@@ -216,13 +216,13 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
         if (!_isComplete)
         {
             _isComplete = true;
-            Cancel(_lost); // first, so that a reader that gets the error finds the token canceled
+            _lost.CancelGuarded(); // first, so that a reader that gets the error finds the token canceled
             _arrived.Writer.Complete(_connection.ErrorOf(_stream, Service));
-            Cancel(_ended);
+            _ended.CancelGuarded();
         }
         else if (!_areWritesComplete)
         {
-            Cancel(_lost); // the peer has ended its direction, and no longer takes an answer
+            _lost.CancelGuarded(); // the peer has ended its direction, and no longer takes an answer
         }
 
         BecameWritable();
@@ -242,9 +242,6 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
 
         base.Dispose(disposing);
     }
-
-    /// <summary>Cancels on another thread than the transport's, because a token runs the code of its listeners.</summary>
-    private static void Cancel(CancellationTokenSource source) => _ = source.CancelAsync();
 
     private async ValueTask WriteSlowAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {

@@ -20,8 +20,8 @@ internal static class AccusationTrace
             return;
         }
 
-        using var activity = MeshTracing.Source.StartActivity("chirps.accusation", ActivityKind.Internal, default(ActivityContext), startTime: Wall(accusation.At));
-        if (activity is null)
+        using var span = TraceSpan.Start("chirps.accusation", ActivityKind.Internal, startTime: Wall(accusation.At));
+        if (span.Activity is not { } activity)
         {
             return;
         }

@@ -44,15 +44,17 @@ internal static class MeshTracing
     public static TraceContext FromText(string text) => ActivityContext.TryParse(text, null, out var context) ? ToWire(context) : default;
 
     /// <summary>Starts the activity of a send.</summary>
-    public static Activity? StartSend(string node, string? target, Profile profile, string topic)
+    public static TraceSpan StartSend(string node, string? target, Profile profile, string topic)
     {
-        var activity = Source.StartActivity("chirps.send", ActivityKind.Producer);
-        return Describe(activity, node, profile, topic)?.SetTag("chirps.target", target);
+        var span = TraceSpan.Start("chirps.send", ActivityKind.Producer);
+        Describe(span.Activity, node, profile, topic)?.SetTag("chirps.target", target);
+        return span;
     }
 
     /// <summary>Records the result of a send in its activity.</summary>
-    public static SendResult Finish(Activity? activity, in SendResult result)
+    public static SendResult Finish(TraceSpan span, in SendResult result)
     {
+        var activity = span.Activity;
         activity?.SetTag("chirps.outcome", result.Outcome.ToString());
         if (result.MessageId != Guid.Empty)
         {
@@ -83,7 +85,7 @@ internal static class MeshTracing
         Activity.Current = null;
         try
         {
-            var activity = Source.StartActivity("chirps.receive", ActivityKind.Consumer, FromWire(trace));
+            var activity = TraceSpan.Start("chirps.receive", ActivityKind.Consumer, FromWire(trace)).Activity;
             return Describe(activity, node, message.Profile, topic)
                 ?.SetTag("chirps.source", message.From.ToString())
                 .SetTag("messaging.message.id", message.MessageId.ToString());
@@ -95,31 +97,46 @@ internal static class MeshTracing
     }
 
     /// <summary>Starts the activity in which a stored message is handled, and makes it the current one. Without a listener, still continues the sender's trace.</summary>
-    public static Activity? StartHandling(string node, string channel, in TraceContext trace)
+    public static TraceSpan StartHandling(string node, string channel, in TraceContext trace)
     {
         Activity.Current = null; // the activity in which the consumer was started has nothing to do with the message
-        return Source.HasListeners() && Source.StartActivity("chirps.receive", ActivityKind.Consumer, FromWire(trace)) is { } activity
-            ? Describe(activity, node, Profile.Durable, channel)
+        return Source.HasListeners() && TraceSpan.Start("chirps.receive", ActivityKind.Consumer, FromWire(trace)).Activity is { } activity
+            ? new TraceSpan(Describe(activity, node, Profile.Durable, channel))
             : Continue(FromWire(trace));
     }
 
     /// <summary>Makes the activity of a message the current one for its handler.</summary>
-    /// <returns>An activity to dispose of after the handler; <see langword="null"/> if the activity ends with the message, or there is no trace.</returns>
-    public static Activity? Enter(InboundMessage message)
+    /// <returns>A span to dispose of after the handler. It is empty if the activity ends with the message, or there is no trace.</returns>
+    public static TraceSpan Enter(InboundMessage message)
     {
         Activity.Current = message.Activity;
-        return message.Activity is null ? Continue(message.Trace) : null;
+        return message.Activity is null ? Continue(message.Trace) : default;
     }
 
     /// <summary>Continues a trace that others record, although there is no listener for Chirps.</summary>
-    private static Activity? Continue(in ActivityContext trace)
-        => trace == default ? null : new Activity("chirps.receive").SetParentId(trace.TraceId, trace.SpanId, trace.TraceFlags).Start();
+    private static TraceSpan Continue(in ActivityContext trace)
+        => trace == default ? default : Begin(new Activity("chirps.receive").SetParentId(trace.TraceId, trace.SpanId, trace.TraceFlags));
+
+    /// <summary>Starts an activity without a source. Listeners of all sources see it too.</summary>
+    private static TraceSpan Begin(Activity activity)
+    {
+        try
+        {
+            activity.Start();
+        }
+        catch (Exception)
+        {
+            // A listener threw; the activity has started all the same.
+        }
+
+        return new TraceSpan(activity);
+    }
 
     /// <summary>Stops an activity without changing the current activity of the thread.</summary>
     public static void Stop(Activity activity)
     {
         var current = Activity.Current;
-        activity.Stop();
+        new TraceSpan(activity).Dispose();
         Activity.Current = current;
     }
 

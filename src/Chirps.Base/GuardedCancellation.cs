@@ -1,0 +1,23 @@
+namespace Chirps.Base;
+
+/// <summary>
+/// Cancels tokens that a user's code has seen. Their callbacks can throw: with <see cref="CancellationTokenSource.Cancel()"/> into the code that cancels, and with
+/// <see cref="CancellationTokenSource.CancelAfter(TimeSpan)"/> on a timer's thread, which ends the process.
+/// </summary>
+internal static class GuardedCancellation
+{
+    /// <summary>Cancels the token, unless its source is disposed. Callbacks run on the thread pool; their exceptions reach <see cref="TaskScheduler.UnobservedTaskException"/>.</summary>
+    public static void CancelGuarded(this CancellationTokenSource source) => _ = source.CancelAsync();
+
+    /// <summary>Calls <see cref="CancelGuarded"/> after a delay.</summary>
+    /// <returns>The timer. Dispose it with the source.</returns>
+    public static ITimer CancelGuardedAfter(this CancellationTokenSource source, TimeSpan delay)
+    {
+        if (delay == TimeSpan.Zero)
+        {
+            source.CancelGuarded();
+        }
+
+        return TimeProvider.System.CreateTimer(static source => ((CancellationTokenSource)source!).CancelGuarded(), source, delay, Timeout.InfiniteTimeSpan);
+    }
+}
