@@ -10,11 +10,14 @@ namespace Chirps.Grains.Cluster;
 /// <remarks>The mesh decides which silos are alive: it detects a dead one within two seconds, while Orleans takes up to a minute.</remarks>
 internal sealed partial class ClusterView(ILocalSiloDetails silo, IClusterMembershipService silos, IMeshNode node, ILogger<ClusterView> log)
 {
+    /// <summary>The limit of <see cref="FormerNodes"/>, beyond the live ones. The progress of durable streams is stored once for each.</summary>
+    private const int FormerMax = 256;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<SiloAddress, SiloCard> _others = [];
     private readonly HashSet<SiloAddress> _silent = []; // greeted, but did not answer
     private readonly HashSet<SiloAddress> _bare = []; // greeted, and has no mesh node
-    private readonly HashSet<NodeId> _former = [];
+    private readonly List<NodeId> _former = []; // oldest first
     private SiloCard? _observer;
     private volatile uint _term;
     private volatile SiloCard[] _order = []; // replaced, never changed, because every broadcast reads it without the lock
@@ -38,7 +41,7 @@ internal sealed partial class ClusterView(ILocalSiloDetails silo, IClusterMember
         }
     }
 
-    /// <summary>The nodes of the other silos that have been in this Orleans cluster since this silo started.</summary>
+    /// <summary>The latest nodes of other silos that have been in this Orleans cluster since this silo started.</summary>
     public NodeId[] FormerNodes
     {
         get
@@ -124,9 +127,20 @@ internal sealed partial class ClusterView(ILocalSiloDetails silo, IClusterMember
             }
 
             _others[card.Silo] = card;
-            _ = _former.Add(card.Node);
+            Remember(card.Node);
             _ = _silent.Remove(card.Silo);
             _hasSilent = _silent.Count > 0;
+        }
+    }
+
+    private void Remember(NodeId name)
+    {
+        _ = _former.Remove(name);
+        _former.Add(name);
+        var gone = _former.Except(_others.Values.Select(static other => other.Node)).ToArray();
+        if (gone.Length > FormerMax)
+        {
+            _ = _former.Remove(gone[0]);
         }
     }
 

@@ -128,10 +128,18 @@ internal sealed class CallLinks : IDisposable
     }
 
     private (CallOutbox Calls, CallOutbox Results) Of(MemberId node)
-        => _peers.TryGetValue(node, out var peer) ? peer : _peers.GetOrAdd(node, static (id, self) => (
+    {
+        if (_peers.TryGetValue(node, out var peer))
+        {
+            return peer;
+        }
+
+        _peers.RemoveForgotten(Node.Membership);
+        return _peers.GetOrAdd(node, static (id, self) => (
             new CallOutbox(self, id, Topics.Calls, self.Node.Options.Limits.ControlDeadline),
             // A result cannot be sent to another node, so its delivery is retried until the caller has timed out.
             new CallOutbox(self, id, Topics.CallResults, self.ResponseTimeout)), this);
+    }
 
     private void SendLarge(MemberId node, string topic, CallFrameKind kind, ulong number, ReadOnlySpan<byte> body)
     {

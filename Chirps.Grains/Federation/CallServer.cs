@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Chirps.Engine.Membership;
+using Chirps.Node;
 using Chirps.Grains.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.ObjectPool;
@@ -158,7 +159,15 @@ internal sealed class CallServer(IServiceProvider services) : ILifecycleParticip
     }
 
     private Dictionary<string, object> CallerOf(string cluster, MemberId node)
-        => _callers.TryGetValue((cluster, node), out var known) ? known : _callers.GetOrAdd((cluster, node), static key => new() { [ClusterCaller.Key] = $"{key.Cluster}/{key.Node}" });
+    {
+        if (_callers.TryGetValue((cluster, node), out var known))
+        {
+            return known;
+        }
+
+        _callers.RemoveForgotten(_links.Node.Membership, static key => key.Node);
+        return _callers.GetOrAdd((cluster, node), static key => new() { [ClusterCaller.Key] = $"{key.Cluster}/{key.Node}" });
+    }
 
     private async Task TellPlaceAsync(MemberId caller, GrainReference target, byte[] grainType)
     {

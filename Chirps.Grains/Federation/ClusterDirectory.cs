@@ -121,7 +121,13 @@ internal sealed class ClusterDirectory(IServiceProvider services, IOptions<Chirp
     private long DistanceOf(MemberId id)
     {
         var now = Environment.TickCount64;
-        if (!_distances.TryGetValue(id, out var known) || now - known.At > _distanceTime.TotalMilliseconds)
+        var isNew = !_distances.TryGetValue(id, out var known);
+        if (isNew)
+        {
+            _distances.RemoveForgotten(Node.Membership);
+        }
+
+        if (isNew || now - known.At > _distanceTime.TotalMilliseconds)
         {
             _distances[id] = known = ((Node.Link(id)?.Transport.SmoothedRtt ?? TimeSpan.Zero).Ticks / _equallyNear.Ticks, now);
         }

@@ -11,7 +11,7 @@ internal sealed partial class StatePublisher(IMeshNode node, ClusterView view, C
     /// <summary>Parts of a key that have a separate stream; deeper ones are on the streams above.</summary>
     private const int PartsMax = 8;
 
-    /// <summary>The prefixes under which the keys of each owner were published: a reset of the owner concerns them all.</summary>
+    /// <summary>The published keys of each owner: a reset of the owner concerns the streams of them all.</summary>
     private readonly Dictionary<NodeId, HashSet<string>> _published = [];
 
     public async Task RunAsync(CancellationToken stopping)
@@ -42,18 +42,7 @@ internal sealed partial class StatePublisher(IMeshNode node, ClusterView view, C
 
     private async Task PublishAsync(StateEvent change)
     {
-        if (!_published.TryGetValue(change.Owner, out var known))
-        {
-            known = [ChirpsStreams.AllKeys];
-            _published.Add(change.Owner, known);
-        }
-
-        if (change.Kind != StateEventKind.Reset)
-        {
-            known.UnionWith(Prefixes(change.Key));
-        }
-
-        var targets = change.Kind == StateEventKind.Reset ? [.. known] : Prefixes(change.Key).ToArray();
+        var targets = Track(change);
         try
         {
             foreach (var stream in targets.Select(ChirpsStreams.State))
@@ -67,6 +56,35 @@ internal sealed partial class StatePublisher(IMeshNode node, ClusterView view, C
         catch (Exception exception) when (!SiloEnd.Explains(exception))
         {
             LogLost(logger, change.Owner, change.Key, exception);
+        }
+    }
+
+    /// <summary>Records a change in <see cref="_published"/>.</summary>
+    /// <returns>The prefixes of the streams that it concerns.</returns>
+    private string[] Track(StateEvent change)
+    {
+        if (!_published.TryGetValue(change.Owner, out var keys))
+        {
+            RemoveForgottenOwners();
+            _published[change.Owner] = keys = [];
+        }
+
+        if (change.Kind == StateEventKind.Reset)
+        {
+            _ = _published.Remove(change.Owner);
+            return [.. keys.SelectMany(Prefixes).Append(ChirpsStreams.AllKeys).Distinct()];
+        }
+
+        _ = change.Kind == StateEventKind.Deleted ? keys.Remove(change.Key) : keys.Add(change.Key);
+        return [.. Prefixes(change.Key)];
+    }
+
+    private void RemoveForgottenOwners()
+    {
+        var known = node.ClusterState.Select(static state => state.Owner).Concat(node.Membership.Members.Select(static member => member.Id));
+        foreach (var owner in _published.Keys.Except(known.Select(static member => member.ToNodeId())).ToArray())
+        {
+            _ = _published.Remove(owner);
         }
     }
 

@@ -1,6 +1,7 @@
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
 using Chirps.Node.Udp;
+using Chirps.Tests.Fakes;
 
 namespace Chirps.Tests.Node;
 
@@ -20,6 +21,16 @@ public sealed class FallbackPeersTests
         Assert.True(_fallbackPeers.IsOpen(_now + (FallbackPeers.Lifetime / 2), _member));
         Assert.False(_fallbackPeers.IsOpen(_now, MemberId.Parse("b")));
         Assert.False(_fallbackPeers.IsOpen(_now + FallbackPeers.Lifetime, _member));
+    }
+
+    [Fact]
+    public void A_member_that_is_never_looked_up_again_is_forgotten()
+    {
+        _fallbackPeers.Open(_now, _member);
+
+        _fallbackPeers.Open(_now + FallbackPeers.Lifetime, MemberId.Parse("b"));
+
+        Assert.Equal(1, PrivateField.CountOf(_fallbackPeers, "_until"));
     }
 
     [Fact]

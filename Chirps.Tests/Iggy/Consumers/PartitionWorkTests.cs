@@ -23,6 +23,18 @@ public sealed class PartitionWorkTests
     }
 
     [Fact]
+    public void The_pause_stays_the_longest_one_after_two_billion_attempts()
+    {
+        var rule = new RetryRule(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(1), TimeSpan.MaxValue);
+        var item = Begun((0, "a")).TryStart(0)!;
+        item.Attempts = int.MaxValue;
+
+        var pause = PartitionWork.Fail(item, rule, now: 0, chance: 0.5);
+
+        Assert.Equal((rule.LongestPause, int.MaxValue), (pause, item.Attempts));
+    }
+
+    [Fact]
     public void The_next_member_repeats_no_finished_message_and_keeps_the_number_of_attempts()
     {
         var work = Begun((0, "a"), (1, "b"), (2, "a"), (3, "c"));

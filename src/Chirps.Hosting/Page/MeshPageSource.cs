@@ -117,7 +117,7 @@ internal sealed class MeshPageSource(IServiceProvider services, TimeProvider clo
             }
         }
 
-        foreach (var id in _evidence.Keys.Where(id => !view.TryGet(id, out var member) || !member.IsPresent).ToList())
+        foreach (var id in _evidence.Keys.Union(_links.Keys).Where(id => !view.TryGet(id, out var member) || !member.IsPresent).ToList())
         {
             _evidence.Remove(id);
             _links.Remove(id);

@@ -39,6 +39,11 @@ internal sealed class StoreNotifications : IAsyncDisposable
             return;
         }
 
+        if (!_notices.ContainsKey(channel))
+        {
+            _notices.RemoveForgotten(_node.Membership, known => DurableChannels.NodeOf(known) ?? _node.Membership.Self.Id);
+        }
+
         var notice = _notices.GetOrAdd(channel, static _ => new Notice());
         lock (notice)
         {

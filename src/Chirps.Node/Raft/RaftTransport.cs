@@ -95,15 +95,24 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 
     /// <summary>Adds a frame to the outbox of a peer.</summary>
     internal RaftSend Send(MemberId to, RaftMessageClass messageClass, RaftFrameKind kind, ulong group, ulong correlation, ReadOnlySpan<byte> message)
-        => _closed ? RaftSend.Closed
-            : _outboxes.GetOrAdd((to, messageClass), static (key, self) => new RaftOutbox(self._node, key.Peer, key.Class, self.Options, self._messageBytesMax, self.Metrics, self.Requests), this)
-                .Add(kind, group, correlation, message);
+        => _closed ? RaftSend.Closed : OutboxOf(to, messageClass).Add(kind, group, correlation, message);
 
     /// <summary>Returns the bytes in the outbox of a peer.</summary>
     internal int QueuedBytes(MemberId peer, RaftMessageClass messageClass) => _outboxes.TryGetValue((peer, messageClass), out var outbox) ? outbox.QueuedBytes : 0;
 
     /// <summary>Removes a closed group.</summary>
     internal void Remove(RaftGroup group) => _groups.TryRemove(new KeyValuePair<ulong, RaftGroup>(group.Id, group));
+
+    private RaftOutbox OutboxOf(MemberId peer, RaftMessageClass messageClass)
+    {
+        if (_outboxes.TryGetValue((peer, messageClass), out var known))
+        {
+            return known;
+        }
+
+        _outboxes.RemoveForgotten(_node.Membership, static key => key.Peer);
+        return _outboxes.GetOrAdd((peer, messageClass), new RaftOutbox(_node, peer, messageClass, Options, _messageBytesMax, Metrics, Requests));
+    }
 
     private async Task PumpAsync(MeshSubscription subscription, RaftMessageClass messageClass)
     {

@@ -34,6 +34,7 @@ internal sealed partial class NodeStreams : ITransportHandler
         }
 
         PeerOf(id).Connected(made);
+        RemoveForgottenPeers();
         lock (_opening)
         {
             SetTicking(true);

@@ -202,8 +202,7 @@ internal sealed partial class NodeStreams : IDisposable
     /// <param name="mayAsk">Whether the node may be asked to dial.</param>
     private Task<StreamConnection> ConnectAsync(MemberId target, bool mayAsk)
     {
-        var peer = PeerOf(target);
-        if (peer.Current(_wallClock.GetUtcNow()) is { } known)
+        if (_peers.GetValueOrDefault(target)?.Current(_wallClock.GetUtcNow()) is { } known)
         {
             return Task.FromResult(known);
         }
@@ -218,6 +217,7 @@ internal sealed partial class NodeStreams : IDisposable
             return Task.FromException<StreamConnection>(Error(StreamFailure.NodeGone, $"{target} is dead or has left."));
         }
 
+        var peer = PeerOf(target);
         return Start() is { } endpoint
             ? peer.NextAsync(next => _ = DialAsync(endpoint, peer, address, next, mayAsk))
             : Task.FromException<StreamConnection>(Error(StreamFailure.NotSupported, "The transport of this node has no byte streams."));
@@ -272,6 +272,16 @@ internal sealed partial class NodeStreams : IDisposable
         : Error(StreamFailure.Unreachable, $"{peer} cannot be reached ({info.Kind}: {info.Reason}).");
 
     private StreamPeer PeerOf(MemberId id) => _peers.GetOrAdd(id, static (id, self) => new StreamPeer(id, self), _self);
+
+    /// <summary>Removes the nodes that membership has forgotten, unless they are connected. On the transport's thread, which alone adds connections.</summary>
+    private void RemoveForgottenPeers()
+    {
+        var view = _node.Membership;
+        foreach (var entry in _peers.Where(entry => !view.TryGet(entry.Key, out _) && entry.Value.Connections.Length == 0))
+        {
+            _peers.TryRemove(entry);
+        }
+    }
 
     private bool IsPresent(MemberId id) => _node.Membership.TryGet(id, out var member) && member.IsPresent;
 

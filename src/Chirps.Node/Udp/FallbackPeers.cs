@@ -13,7 +13,19 @@ internal sealed class FallbackPeers
     private readonly ConcurrentDictionary<MemberId, MeshInstant> _until = new();
 
     /// <summary>Starts the fallback for a member, for a limited time.</summary>
-    public void Open(MeshInstant now, MemberId member) => _until[member] = now + Lifetime;
+    public void Open(MeshInstant now, MemberId member)
+    {
+        if (!_until.ContainsKey(member))
+        {
+            // A member that is gone is not looked up again.
+            foreach (var expired in _until.Where(entry => entry.Value <= now))
+            {
+                _until.TryRemove(expired);
+            }
+        }
+
+        _until[member] = now + Lifetime;
+    }
 
     /// <summary>Returns whether the fallback is used for a member.</summary>
     public bool IsOpen(MeshInstant now, MemberId member)
