@@ -180,11 +180,10 @@ public sealed class MeshGrainTests : IAsyncLifetime
         await a.Mesh.SendTo(new NodeId("b"), default, MessageProfile.Control, "t");
         var peer = a.Peer("b");
 
-        var info = await peer.Info();
+        await MeshFixture.Eventually("the grain reports b alive", async () => (await peer.Info())?.State == MemberState.Alive);
         var history = await peer.History();
         var link = await peer.Link();
 
-        Assert.True(info?.State is MemberState.Alive or MemberState.Suspect, $"{info}");
         Assert.Same(history[0], Assert.Single(history.OfType<MemberJoined>()));
         Assert.True(link is { Connected: true, PacketsSent: > 0 } && link.SmoothedRtt > TimeSpan.Zero, $"{link}");
         Assert.Null(await a.Peer("nobody").Info());

@@ -1,12 +1,9 @@
-using System.Collections.Concurrent;
-using System.Diagnostics.Metrics;
 using System.Net;
 using System.Net.Sockets;
 using Chirps.Grains;
 using Chirps.Grains.Failover;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Node;
-using Failover;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -17,45 +14,6 @@ namespace Chirps.Tests.Cluster;
 public sealed class SiloFailoverTests
 {
     private readonly RecordingLogger _log = new();
-
-    /// <summary>Uses real processes, because a killed silo of the test host reports its own death.</summary>
-    [Fact]
-    public async Task A_killed_silo_is_dead_in_Orleans_because_the_mesh_says_so()
-    {
-        var directory = Directory.CreateTempSubdirectory("chirps-failover-");
-        await using (var cluster = new DemoCluster(directory.FullName, ["--Demo:UseChirps=true"]))
-        {
-            await cluster.StartAsync(CancellationToken.None);
-            var deaths = new ConcurrentQueue<string>();
-            using var listener = Listen(cluster.Services.GetRequiredService<IMeterFactory>(), deaths);
-
-            _ = await cluster.KillAsync(CancellationToken.None);
-
-            // Usually the silo in this process reports the death. Another one does if this process was paused.
-            await MeshFixture.Eventually("the death is counted or logged", () => !deaths.IsEmpty
-                || directory.EnumerateFiles("*.log").Any(static log => File.ReadAllText(log.FullName).Contains("the evidence is its Refusal", StringComparison.Ordinal)));
-            Assert.True(deaths.ToArray() is [] or ["refusal"], string.Join(", ", deaths));
-        }
-
-        directory.Delete(recursive: true);
-    }
-
-    /// <summary>Its port cannot prove the death. The grains answer again when the call returns.</summary>
-    [Fact]
-    public async Task The_grains_of_a_killed_silo_without_a_port_move_to_others()
-    {
-        var directory = Directory.CreateTempSubdirectory("chirps-failover-");
-        await using (var cluster = new DemoCluster(directory.FullName, ["--Demo:UseChirps=true", "--Demo:CloseSiloPort=true"]))
-        {
-            await cluster.StartAsync(CancellationToken.None);
-
-            var loss = await cluster.KillAsync(CancellationToken.None);
-
-            Assert.True(loss.Known > TimeSpan.Zero);
-        }
-
-        directory.Delete(recursive: true);
-    }
 
     [Fact]
     public async Task A_silo_that_is_only_unreachable_over_the_mesh_stays_alive()
@@ -103,23 +61,6 @@ public sealed class SiloFailoverTests
         silo.UseChirpsFailover(static options => options.Patience = MeshFixture.Patience);
         silo.Services.AddSingleton<ILogger<SiloFailover>>(new Recorded(_log));
     });
-
-    private static MeterListener Listen(IMeterFactory meters, ConcurrentQueue<string> deaths)
-    {
-        var listener = new MeterListener
-        {
-            InstrumentPublished = (published, self) =>
-            {
-                if (published.Name == "chirps.failover.deaths" && published.Meter.Scope == meters)
-                {
-                    self.EnableMeasurementEvents(published);
-                }
-            },
-        };
-        listener.SetMeasurementEventCallback<long>((_, _, tags, _) => deaths.Enqueue($"{tags[0].Value}"));
-        listener.Start();
-        return listener;
-    }
 
     private static SiloStatus StatusOf(Orleans.TestingHost.InProcessSiloHandle silo, SiloAddress other) => silo.ServiceProvider.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.GetSiloStatus(other);
 

@@ -17,27 +17,6 @@ public sealed class SubscriptionStorageTests
     private readonly ConcurrentDictionary<string, (byte[] State, string Tag)> _records = new();
     private readonly string _topic = $"orders-{Guid.NewGuid()}";
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Subscriptions_in_the_users_storage_survive_a_stop_of_the_whole_cluster(bool registeredBefore)
-    {
-        await using (var first = await StartAsync(registeredBefore))
-        {
-            await first.Client.GetGrain<IOrdersListener>(_topic).Listen();
-            Assert.Equal(Outcome.Delivered, (await SendAsync(first)).Outcome);
-            await MeshFixture.Eventually("the grain has heard it", () => OrdersListener.Heard(_topic).Count == 1);
-        }
-
-        Assert.Contains(_records.Keys, key => key.Contains(_topic, StringComparison.Ordinal));
-        await using var second = await StartAsync(registeredBefore);
-
-        // Unknown if Orleans needs long to read the subscriptions.
-        Assert.Contains((await SendAsync(second)).Outcome, new[] { Outcome.Delivered, Outcome.Unknown });
-
-        await MeshFixture.Eventually("the grain has heard of both", () => OrdersListener.Heard(_topic).Count == 2);
-    }
-
     [Fact]
     [Expects("message_drops:no_subscriber")]
     public async Task The_first_message_of_a_topic_waits_for_the_stored_subscriptions()
@@ -132,5 +111,31 @@ public sealed class SubscriptionStorageTests
         public Task<StreamSubscription> AddSubscription(string streamProviderName, StreamId streamId, GrainReference grainRef) => throw new NotSupportedException();
 
         public Task RemoveSubscription(string streamProviderName, StreamId streamId, Guid subscriptionId) => throw new NotSupportedException();
+    }
+
+    /// <summary>The outcome is <see cref="Outcome.Unknown"/> if Orleans needs long to read the subscriptions.</summary>
+    [Collection(TimingGroup.Name)]
+    public sealed class AfterARestart
+    {
+        private readonly SubscriptionStorageTests _storage = new();
+
+        [Theory]
+        [InlineData(true)]
+        [InlineData(false)]
+        public async Task Subscriptions_in_the_users_storage_survive_a_stop_of_the_whole_cluster(bool registeredBefore)
+        {
+            await using (var first = await _storage.StartAsync(registeredBefore))
+            {
+                await first.Client.GetGrain<IOrdersListener>(_storage._topic).Listen();
+                Assert.Equal(Outcome.Delivered, (await _storage.SendAsync(first)).Outcome);
+                await MeshFixture.Eventually("the grain has heard it", () => OrdersListener.Heard(_storage._topic).Count == 1);
+            }
+
+            Assert.Contains(_storage._records.Keys, key => key.Contains(_storage._topic, StringComparison.Ordinal));
+            await using var second = await _storage.StartAsync(registeredBefore);
+
+            Assert.Equal(Outcome.Delivered, (await _storage.SendAsync(second)).Outcome);
+            await MeshFixture.Eventually("the grain has heard of both", () => OrdersListener.Heard(_storage._topic).Count == 2);
+        }
     }
 }

@@ -6,7 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests.Federation;
 
-/// <summary>Two Orleans clusters with the same name.</summary>
+/// <summary>Two Orleans clusters with the same name. Which one keeps it depends on the times that their nodes wait for each other.</summary>
+[Collection(TimingGroup.Name)]
 public sealed class ClusterNameTests
 {
     private readonly RecordingLogger _log = new();

@@ -237,11 +237,13 @@ public sealed class MeshNodeTests : IAsyncLifetime
         using var subscription = nodes[1].Subscribe("t");
         Assert.Equal(Outcome.Delivered, (await nodes[0].SendAsync(MemberId.Parse("b"), default, Profile.Control, "t")).Outcome);
 
-        await nodes[1].DisposeAsync();
-        var result = await nodes[0].SendAsync(MemberId.Parse("b"), default, Profile.Control, "t", new SendSettings(TimeSpan.FromMilliseconds(300)));
+        nodes[1].Connections.Link(MemberId.Parse("a")).Session!.Connection.State = null; // from now on, received messages are not acknowledged
+        var sending = nodes[0].SendAsync(MemberId.Parse("b"), default, Profile.Control, "t").AsTask();
 
-        Assert.Contains(result.Outcome, new[] { Outcome.Unknown, Outcome.Rejected });
-        Assert.NotEqual(FailureReason.UnknownNode, result.Reason);
+        await nodes[1].DisposeAsync();
+
+        var result = await sending;
+        Assert.Equal((Outcome.Unknown, FailureReason.NodeDead), (result.Outcome, result.Reason));
     }
 
     [Fact]

@@ -5,8 +5,6 @@ namespace Chirps.Benchmarks.Network;
 /// <summary>How long two nodes cannot exchange messages when the path between them changes or one of them fails.</summary>
 internal static class NetworkBench
 {
-    private const double GoalSeconds = 3;
-
     private static readonly TimeSpan _watch = TimeSpan.FromSeconds(15);
 
     private static readonly (NetworkFault Fault, string Name)[] _faults =
@@ -50,7 +48,7 @@ internal static class NetworkBench
         foreach (var (fault, name) in _faults.Where(known => faults.Length == 0 || faults.Contains(known.Fault.ToString(), StringComparer.OrdinalIgnoreCase)))
         {
             var (first, second) = await NetworkTrial.RunAsync(fault, _watch);
-            table.AtMost(name, Math.Max(first.Longest.TotalSeconds, second.Longest.TotalSeconds), GoalSeconds, "s");
+            table.AtMost(name, Math.Max(first.Longest.TotalSeconds, second.Longest.TotalSeconds), NetworkTrial.Goal.TotalSeconds, "s");
             table.Figure("  first node: sent, received", $"{first.Sent.TotalSeconds,9:F2} s {first.Received.TotalSeconds:F2} s");
             table.Figure("  second node: sent, received", $"{second.Sent.TotalSeconds,9:F2} s {second.Received.TotalSeconds:F2} s");
         }

@@ -9,6 +9,12 @@ public static class NetworkTrial
     private static readonly TimeSpan _withoutUdp = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan _freeze = TimeSpan.FromSeconds(10);
 
+    /// <summary>Long enough for both nodes to know the path's MTU.</summary>
+    private static readonly TimeSpan _discovery = TimeSpan.FromSeconds(2);
+
+    /// <summary>The longest time for which messages may pause once path and process work again.</summary>
+    public static TimeSpan Goal { get; } = TimeSpan.FromSeconds(3);
+
     /// <summary>Runs one fault.</summary>
     /// <param name="fault">The fault.</param>
     /// <param name="watch">How long to measure after it.</param>
@@ -27,17 +33,20 @@ public static class NetworkTrial
 
     /// <summary>Runs faults one after the other between the same nodes, each once messages flow again.</summary>
     /// <param name="faults">The faults.</param>
-    /// <returns>For each fault, the reports of the two nodes once messages flow again, and a new address of the first one is known.</returns>
+    /// <returns>For each fault, the longest pause of the messages, and the reports of the two nodes once all members and a new address of the first one are known.</returns>
     /// <exception cref="InvalidOperationException">Messages do not flow again. The message names the fault.</exception>
-    public static async Task<IReadOnlyList<(TalkReport First, TalkReport Second)>> RunAllAsync(params NetworkFault[] faults)
+    public static async Task<IReadOnlyList<(TimeSpan Pause, TalkReport First, TalkReport Second)>> RunAllAsync(params NetworkFault[] faults)
     {
         ArgumentNullException.ThrowIfNull(faults);
-        var reports = new List<(TalkReport, TalkReport)>();
+        var reports = new List<(TimeSpan, TalkReport, TalkReport)>();
         await WithNodesAsync(faults, async (first, second) =>
         {
             var fault = faults[reports.Count];
             var address = fault == NetworkFault.FirstAddress ? $"{NetworkLab.Address(Host.One, 3)}:{TalkingNode.Port}" : null;
-            reports.Add(await TalkAsync($"after {fault}", first, second, address));
+            await Task.Delay(Goal + TimeSpan.FromSeconds(0.5)); // long enough for a pause to exceed the goal
+            var pause = (await Task.WhenAll(first.ReportAsync(), second.ReportAsync())).Max(static report => report.Longest);
+            var (one, other) = await TalkAsync($"after {fault}", first, second, address);
+            reports.Add((pause, one, other));
         });
         return reports;
     }
@@ -53,6 +62,7 @@ public static class NetworkTrial
         {
             using var second = await TalkingNode.StartAsync(lab, Host.Two, directory, carrier);
             await TalkAsync("before any fault", first, second);
+            await Task.Delay(_discovery);
             foreach (var fault in faults)
             {
                 await Task.WhenAll(first.MarkAsync(), second.MarkAsync());
@@ -137,7 +147,7 @@ public static class NetworkTrial
         lab.Block(other, one, "udp");
     }
 
-    /// <summary>Waits until messages flow in both directions and both nodes see all three alive, and long enough for both nodes to know the path's MTU.</summary>
+    /// <summary>Waits until messages flow in both directions and both nodes see all three alive.</summary>
     /// <param name="when">For the message of the exception.</param>
     /// <param name="first">One node.</param>
     /// <param name="second">The other one.</param>
@@ -150,7 +160,7 @@ public static class NetworkTrial
             await Task.WhenAll(nodes.Select(node => node.MarkAsync()));
             await Task.Delay(1000);
             var reports = await Task.WhenAll(nodes.Select(node => node.ReportAsync()));
-            if (reports.All(report => report.Longest < TimeSpan.FromMilliseconds(700) && report.Alive == 3) && attempt >= 2 && (address is null || reports[1].PeerAddress == address))
+            if (reports.All(report => report.Longest < TimeSpan.FromMilliseconds(700) && report.Alive == 3) && (address is null || reports[1].PeerAddress == address))
             {
                 return (reports[0], reports[1]);
             }

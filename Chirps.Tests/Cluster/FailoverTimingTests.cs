@@ -1,0 +1,61 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using Chirps.Tests.Node;
+using Failover;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.Tests.Cluster;
+
+/// <summary>How soon Orleans knows that a silo is dead. Uses real processes, because a killed silo of the test host reports its own death.</summary>
+[Collection(TimingGroup.Name)]
+public sealed class FailoverTimingTests : IDisposable
+{
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("chirps-failover-");
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    /// <summary>The manual has 1.6 s, and 10.4 s for Orleans alone.</summary>
+    [Fact]
+    public async Task A_killed_silo_is_dead_in_Orleans_because_the_mesh_says_so()
+    {
+        await using var cluster = new DemoCluster(_directory.FullName, ["--Demo:UseChirps=true"]);
+        await cluster.StartAsync(CancellationToken.None);
+        var deaths = new ConcurrentQueue<string>();
+        using var listener = Listen(cluster.Services.GetRequiredService<IMeterFactory>(), deaths);
+
+        var loss = await cluster.KillAsync(CancellationToken.None);
+
+        Assert.InRange(loss.Known, TimeSpan.Zero, TimeSpan.FromSeconds(4));
+        await MeshFixture.Eventually("the death is counted", () => !deaths.IsEmpty);
+        Assert.Equal(["refusal"], deaths);
+    }
+
+    /// <summary>Its port cannot prove the death, as that of a frozen silo, for which the manual has 6.4 s. The grains answer again when the call returns.</summary>
+    [Fact]
+    public async Task The_grains_of_a_killed_silo_without_a_port_move_to_others()
+    {
+        await using var cluster = new DemoCluster(_directory.FullName, ["--Demo:UseChirps=true", "--Demo:CloseSiloPort=true"]);
+        await cluster.StartAsync(CancellationToken.None);
+
+        var loss = await cluster.KillAsync(CancellationToken.None);
+
+        Assert.InRange(loss.Known, TimeSpan.Zero, TimeSpan.FromSeconds(9));
+    }
+
+    private static MeterListener Listen(IMeterFactory meters, ConcurrentQueue<string> deaths)
+    {
+        var listener = new MeterListener
+        {
+            InstrumentPublished = (published, self) =>
+            {
+                if (published.Name == "chirps.failover.deaths" && published.Meter.Scope == meters)
+                {
+                    self.EnableMeasurementEvents(published);
+                }
+            },
+        };
+        listener.SetMeasurementEventCallback<long>((_, _, tags, _) => deaths.Enqueue($"{tags[0].Value}"));
+        listener.Start();
+        return listener;
+    }
+}
