@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Chirps.Engine.Membership;
-using Chirps.Node;
 using Chirps.Grains.OrleansInternals;
+using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.ObjectPool;
 using Orleans.Metadata;

@@ -74,6 +74,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(6025)]
     public async Task A_follower_that_was_restored_from_a_backup_gets_the_data_again()
     {
         await _mesh.StartAsync("abc");

@@ -46,7 +46,8 @@ internal static class GuardedLogging
         {
             try
             {
-                inner.Log(logLevel, eventId, state, exception?.Readable(), formatter);
+                var readable = exception?.Readable();
+                inner.Log(logLevel, eventId, state, readable, formatter);
             }
             catch (Exception)
             {

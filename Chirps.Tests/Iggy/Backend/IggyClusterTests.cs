@@ -13,6 +13,7 @@ using Xunit.Abstractions;
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>Nodes whose store is the imitation of a cluster of Iggy 0.10. Their URL names only server 0.</summary>
+[Expects(3002, 3003)] // the servers stop before the nodes
 public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly DurableMesh _mesh = new();
@@ -46,6 +47,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Expects(3255)]
     public async Task Subscribers_get_each_message_once_and_in_order_while_primaries_and_the_leader_change()
     {
         var node = await StartAsync("--election", "0.5", "--change", "0.05");
@@ -79,6 +81,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Expects(3255)]
     public async Task Messages_to_a_partition_without_its_primary_wait_and_are_reported_while_others_are_stored()
     {
         _cluster = await ImitatedCluster.StartAsync();
@@ -115,6 +118,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Expects(3006)]
     public async Task Messages_wait_while_the_stream_has_too_many_topics()
     {
         var node = await StartAsync("--topics-max", "3");
@@ -129,6 +133,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Expects(3244)]
     public async Task A_queued_message_that_the_server_rejects_for_good_is_kept_in_a_file()
     {
         var node = await StartAsync();
@@ -160,6 +165,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Expects(3255)]
     public async Task An_unknown_error_of_a_poll_skips_no_message()
     {
         var node = await StartAsync();

@@ -9,6 +9,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>Nodes with a configured server that gives recorded answers of Iggy 0.8 and 0.9, or answers from their protocol reference.</summary>
+[Expects(3002, 3003)] // the servers stop before the nodes
 public sealed class RealServerTests : IAsyncLifetime
 {
     /// <summary>A topic of one partition on Iggy 0.8 after a full disk: 50 messages, the newest at offset 49.</summary>
@@ -25,7 +26,7 @@ public sealed class RealServerTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(3002, 3003, 3253, 3255)]
+    [Expects(3253, 3255)]
     public async Task Messages_that_a_server_counts_but_does_not_return_are_reported_as_a_gap()
     {
         await using var server = new AnsweringServer(ClassicDialect.Instance, static request => (IggyStatus.Ok, request.Head.Command switch
@@ -52,7 +53,6 @@ public sealed class RealServerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
     public async Task A_user_with_rights_only_on_the_stream_can_create_channels_and_refusals_are_reported()
     {
         var isRefused = true;
@@ -115,7 +115,7 @@ public sealed class RealServerTests : IAsyncLifetime
 
     /// <summary>A new version does not read the old files, and deletes them when the stream is created again.</summary>
     [Fact]
-    [Expects(3002, 3003, 3204)]
+    [Expects(3204)]
     public async Task On_a_server_of_another_version_the_stream_is_created_only_after_an_operator_confirms_it()
     {
         var streams = 0;
@@ -139,7 +139,6 @@ public sealed class RealServerTests : IAsyncLifetime
 
     /// <summary>A server that shuts down refuses all requests until it has ended, which does not mean that a partition has failed.</summary>
     [Fact]
-    [Expects(3002, 3003)]
     public async Task A_server_that_stops_causes_no_warning_about_partitions()
     {
         var polls = 0;
