@@ -13,6 +13,7 @@ namespace Chirps.Tests.Released;
 [Trait("Group", "releases")]
 [NeedsQuic]
 [NeedsReleasedPrograms]
+[Expects(2017)] // a member runs version 0.1.0
 public sealed class ReleasedNodeTests : IDisposable
 {
     private const string FreePort = "127.0.0.1:0";
