@@ -45,6 +45,7 @@ internal static class NamedCases
         new("no-udp", WithoutUdpAsync) { Missing = _namespaces },
         new("proxy", static deployment => deployment.RestartAsync(deployment.Nodes[^1])) { PrepareAsync = UseProxiesAsync, Missing = _namespaces ?? _socat },
         .. LeaseCases.All,
+        .. IggyClusterCases.All,
     ];
 
     /// <summary>The first node is the first seed. It founds the voters, hosts the durable server and signs certificates. The last one has no special role.</summary>

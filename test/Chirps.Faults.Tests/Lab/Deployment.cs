@@ -72,6 +72,9 @@ internal sealed class Deployment(Setup setup, string directory) : IAsyncDisposab
         return helper;
     }
 
+    /// <summary>Returns a process of <see cref="StartHelper"/>.</summary>
+    public ChildProcess Helper(string name) => _helpers.Single(helper => Path.GetFileNameWithoutExtension(helper.LogFile) == name);
+
     public void Start(Node node)
     {
         var name = $"{node.Name}.{History.Processes.Count(process => process.Node == node.Name) + 1}";
