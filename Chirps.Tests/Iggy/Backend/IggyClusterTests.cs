@@ -26,7 +26,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     public async Task DisposeAsync()
     {
         await _mesh.DisposeAsync();
-        await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_cluster?.DisposeAsync().AsTask() ?? Task.CompletedTask);
     }
 
     /// <summary>The node stores offsets in the partitions that it writes, and a partition takes one write of a client at a time.</summary>

@@ -10,7 +10,7 @@ public sealed class RetryPolicyTests
 {
     private static readonly ServerTraits _cluster10 = new(IsCluster: true, KeepsSessions: true);
     private static readonly ServerTraits _cluster09 = new(IsCluster: true, KeepsSessions: false);
-    private static readonly ServerTraits _standalone = default;
+    private static readonly ServerTraits _standalone = new(IsCluster: false, KeepsSessions: false);
 
     [Theory]
     [InlineData(57, "AskNextServer", "Fail", "Fail")]

@@ -20,8 +20,8 @@ public sealed class RoutingTests : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_client?.DisposeAsync().AsTask() ?? Task.CompletedTask);
+        await (_cluster?.DisposeAsync().AsTask() ?? Task.CompletedTask);
     }
 
     [IndependentServerFact]
@@ -178,7 +178,7 @@ public sealed class RoutingTests : IAsyncLifetime
 
     private static string[] Texts(int count) => [.. Enumerable.Range(0, count).Select(static number => $"{number}")];
 
-    private static Task SendAsync(IggyClient client, uint partition, int number) => client.SendAsync("s", "t", Partitioning.To(partition), ServerKit.Message(number)).AsTask();
+    private static async Task SendAsync(IggyClient client, uint partition, int number) => await client.SendAsync("s", "t", Partitioning.To(partition), ServerKit.Message(number));
 
     private static async Task CreateAsync(IggyClient client)
     {

@@ -50,7 +50,10 @@ internal sealed partial class ClientCore
         var (kind, traits, partition) = (call.Kind, Servers.TraitsOf(any), PartitionOf(call, any));
         var giveUpAt = call.FailsAtOnce && traits.IsReplicated ? Math.Min(call.Deadline, Options.Time.DeadlineIn(_moveTimeout)) : call.Deadline;
         var turn = TurnOf(kind, partition, traits);
-        await (turn?.EnterAsync(call.Command, Options.Time, giveUpAt, cancellationToken) ?? ValueTask.CompletedTask).ConfigureAwait(false);
+        if (turn is not null)
+        {
+            await turn.EnterAsync(call.Command, Options.Time, giveUpAt, cancellationToken).ConfigureAwait(false);
+        }
 
         // A write that may have taken effect. A refusal concerns only one attempt, so it stays open until a repeat succeeds.
         WriteId? open = null;

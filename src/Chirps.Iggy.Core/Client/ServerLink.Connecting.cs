@@ -97,7 +97,11 @@ internal sealed partial class ServerLink
         }
         catch (Exception failure)
         {
-            await (connection?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+            if (connection is not null)
+            {
+                await connection.DisposeAsync().ConfigureAwait(false);
+            }
+
             if (failure is OperationCanceledException or IggyException { Failure: IggyFailure.DeadlinePassed } && !stopping.IsCancellationRequested)
             {
                 throw new IOException($"The login to {options} did not complete within {options.ConnectTimeout.TotalSeconds} s.", failure);
