@@ -31,20 +31,12 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 
     /// <summary>The node stores offsets in the partitions that it writes, and a partition takes one write of a client at a time.</summary>
     [IndependentServerFact]
-    public async Task In_a_healthy_cluster_no_send_is_refused_and_nothing_is_logged()
-    {
-        var node = await StartAsync();
-        using var subscription = node.Subscribe("t");
-        var reading = DurableMesh.TakeAsync(subscription, 300);
+    public Task In_a_healthy_cluster_no_send_is_refused_and_nothing_is_logged() => SendWhileHealthyAsync("spread", 300);
 
-        var outcomes = await Task.WhenAll(Enumerable.Range(0, 3).Select(key => BroadcastAsync(node, $"k{key}", 100)));
-        await reading;
-
-        Assert.Equal([Outcome.Persisted], outcomes.SelectMany(static some => some).Distinct());
-        Assert.Equal(0, await Cluster.AnswersAsync(101, 58));
-        Assert.Empty(_mesh.Warnings.Texts);
-        Assert.Null(_mesh.Channels(node).Status.Caveat);
-    }
+    /// <summary>The same as with a single server of 0.10.</summary>
+    [IndependentServerFact]
+    [Trait("Group", "faults")]
+    public Task With_all_primaries_on_one_server_none_of_1500_messages_is_queued() => SendWhileHealthyAsync("leader", 1500);
 
     [IndependentServerFact]
     [Expects(3255)]
@@ -200,6 +192,22 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
         }
 
         return outcomes;
+    }
+
+    private async Task SendWhileHealthyAsync(string primaries, int count)
+    {
+        var node = await StartAsync("--primaries", primaries);
+        using var subscription = node.Subscribe("t");
+        var reading = DurableMesh.TakeAsync(subscription, count);
+
+        var outcomes = await Task.WhenAll(Enumerable.Range(0, 3).Select(key => BroadcastAsync(node, $"k{key}", count / 3)));
+        await reading;
+
+        Assert.Equal([Outcome.Persisted], outcomes.SelectMany(static some => some).Distinct());
+        Assert.Equal(0, await Cluster.AnswersAsync(101, 58));
+        Assert.NotEqual(0, await Cluster.AnswersAsync(121, 0));
+        Assert.Empty(_mesh.Warnings.Texts);
+        Assert.Null(_mesh.Channels(node).Status.Caveat);
     }
 
     private async Task FailOverAsync(string fault)
