@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Records;
@@ -14,10 +15,24 @@ internal sealed class RouteTable(ServerSet servers, TimeProvider time)
 
     private static readonly IggyConsumer _anyConsumer = IggyConsumer.Of("chirps.route");
 
+    /// <summary>Entries that were not used for this long are removed when another is added. Inboxes of nodes with changing names would accumulate otherwise.</summary>
+    private static readonly TimeSpan _sweepInterval = TimeSpan.FromMinutes(10);
+
     private readonly ConcurrentDictionary<RouteRequest, PartitionEntry> _partitions = new();
+    private long _sweptAt = time.GetTimestamp();
 
     /// <summary>Returns the entry of a partition.</summary>
-    public PartitionEntry Of(RouteRequest target) => _partitions.GetOrAdd(target, static target => new PartitionEntry(target));
+    public PartitionEntry Of(RouteRequest target)
+    {
+        if (!_partitions.TryGetValue(target, out var entry))
+        {
+            SweepIfDue();
+            entry = _partitions.GetOrAdd(target, static target => new PartitionEntry(target));
+        }
+
+        entry.IsUsed = true;
+        return entry;
+    }
 
     /// <summary>Removes the entry of a partition that does not exist.</summary>
     public void Remove(RouteRequest target) => _partitions.TryRemove(target, out _);
@@ -30,6 +45,25 @@ internal sealed class RouteTable(ServerSet servers, TimeProvider time)
     /// <exception cref="IggyException">The server refused, did not respond, or knows only an older route.</exception>
     public ValueTask<Route> FindAsync(PartitionEntry partition, ServerLink source, long deadline, CancellationToken cancellationToken)
         => Usable(partition) is { } route ? new(route) : LookUpAsync(partition, source, deadline, cancellationToken);
+
+    private void SweepIfDue()
+    {
+        var sweptAt = Volatile.Read(ref _sweptAt);
+        if (time.GetElapsedTime(sweptAt) < _sweepInterval || Interlocked.CompareExchange(ref _sweptAt, time.GetTimestamp(), sweptAt) != sweptAt)
+        {
+            return;
+        }
+
+        foreach (var (target, entry) in _partitions)
+        {
+            if (!entry.IsUsed && entry.WriteTurn.CurrentCount > 0)
+            {
+                Remove(target);
+            }
+
+            entry.IsUsed = false;
+        }
+    }
 
     private Route? Usable(PartitionEntry partition)
         => partition.Route is { HasFailed: false, Primary.Current: not null } route && route.Logins == servers.Logins ? route : null;
@@ -113,7 +147,7 @@ internal sealed class RouteTable(ServerSet servers, TimeProvider time)
 }
 
 /// <summary>What the client keeps for one partition.</summary>
-[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "A semaphore has nothing to release unless its wait handle is used.")]
+[SuppressMessage("Design", "CA1001", Justification = "A semaphore has nothing to release unless its wait handle is used.")]
 internal sealed class PartitionEntry(RouteRequest target)
 {
     private volatile Route? _route;
@@ -126,6 +160,9 @@ internal sealed class PartitionEntry(RouteRequest target)
 
     /// <summary>Lets concurrent requests share one lookup.</summary>
     public SemaphoreSlim LookupTurn { get; } = new(1);
+
+    /// <summary>Whether a request has used the entry since the last sweep.</summary>
+    public bool IsUsed { get; set; } = true;
 
     /// <summary>The newest known route.</summary>
     public Route? Route { get => _route; set => _route = value; }
