@@ -49,8 +49,8 @@ internal sealed class LockScene : IDisposable
         var successor = Start(Current, ["lock", Lease, "--node", Voter, .. options, "--", "sh", "-c", Successor]);
         await MeshFixture.Eventually("the second one waits", async () =>
         {
-            var leases = (await RunningSilo.TypeAsync(CancellationToken.None, "leases", "--json", "--node", Voter)).Json.GetProperty("leases");
-            return leases.EnumerateArray().Any(static lease => lease.GetProperty("waiting").GetArrayLength() > 0);
+            var list = await RunningSilo.TypeAsync(CancellationToken.None, "leases", "--json", "--node", Voter);
+            return list.Code == ExitCode.Ok && list.Json.GetProperty("leases").EnumerateArray().Any(static lease => lease.GetProperty("waiting").GetArrayLength() > 0);
         });
         return successor;
     }
