@@ -46,6 +46,7 @@ internal static class NamedCases
         new("proxy", static deployment => deployment.RestartAsync(deployment.Nodes[^1])) { PrepareAsync = UseProxiesAsync, Missing = _namespaces ?? _socat },
         .. LeaseCases.All,
         .. IggyClusterCases.All,
+        .. VoterCases.All,
     ];
 
     /// <summary>The first node is the first seed. It founds the voters, hosts the durable server and signs certificates. The last one has no special role.</summary>
