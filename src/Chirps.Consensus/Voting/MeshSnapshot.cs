@@ -42,7 +42,7 @@ internal sealed class MeshSnapshot
                 return false;
             }
 
-            // A mere memory of a higher group is no reason: the node that has it may have been switched off for months.
+            // A higher group that is only remembered does not count: the node that has it may have been switched off for months.
             var voters = VotersOf(group).ToArray();
             return group.Origin.CompareTo(Own.Stored) > 0 ? voters.Length > 0 : Array.Exists(voters, static voter => voter.IsAlive);
         }

@@ -14,6 +14,7 @@ internal sealed partial class VoterNode
     /// <summary>How long a node that has never seen the voters work reports a problem only as information. Nodes that are started together come up one by one.</summary>
     private static readonly TimeSpan _startTime = TimeSpan.FromSeconds(30);
 
+    private bool _hasStartedOnFullDisk;
     private bool _hasWorked;
     private bool _hasWarned;
     private (Origin Group, long Timestamp)? _problemSince;
@@ -52,6 +53,11 @@ internal sealed partial class VoterNode
         if (_running?.Raft.Failure.IsCompleted == true)
         {
             return new(CheckName, false, "the disk failed. This node does not vote until the process is restarted; see the log");
+        }
+
+        if (_hasStartedOnFullDisk && _running is null && Voters.Contains(Self))
+        {
+            return new(CheckName, false, "the disk was full at the start. Free space, and restart the process");
         }
 
         var isVoter = IsVoter;

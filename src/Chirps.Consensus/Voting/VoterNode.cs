@@ -54,7 +54,7 @@ internal sealed partial class VoterNode : IAsyncDisposable
         Metrics = new ConsensusMetrics(mesh.Metrics, () => IsVoter && Status is { Leader.Length: > 0 }, Quotas, () => _running?.Hook.Usage ?? default);
         if (!_disk.Origin.IsNone && !_disk.IsRecovering)
         {
-            (_running, _isRestarting) = (Start(recovers: false), true);
+            OpenStoredReplica();
         }
 
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
@@ -156,6 +156,20 @@ internal sealed partial class VoterNode : IAsyncDisposable
         }
     }
 
+    /// <summary>Starts the replica on the disk. If the disk is full, the node starts without it, and uses the other voters.</summary>
+    private void OpenStoredReplica()
+    {
+        try
+        {
+            (_running, _isRestarting) = (Start(recovers: false), true);
+        }
+        catch (IOException exception) when (DiskSpace.IsFull(exception))
+        {
+            _hasStartedOnFullDisk = true;
+            LogDiskFull(_disk.Directory);
+        }
+    }
+
     private async Task StopReplicaAsync()
     {
         if (_running is { } running)
@@ -196,6 +210,9 @@ internal sealed partial class VoterNode : IAsyncDisposable
 
     [LoggerMessage(6002, LogLevel.Warning, "Found two groups of voters, and left the group of this node. Its leases and values are lost. Its files were moved to {Directory}")]
     private partial void LogGaveUp(string directory);
+
+    [LoggerMessage(6026, LogLevel.Error, "The disk of {Directory} is full. This node uses the other voters, and does not vote until the process is restarted")]
+    private partial void LogDiskFull(string directory);
 
     [LoggerMessage(6004, LogLevel.Error, "Changing the voters or answering a request failed. It will be retried")]
     private partial void LogFailed(Exception exception);
