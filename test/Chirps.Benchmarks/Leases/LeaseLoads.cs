@@ -115,7 +115,10 @@ internal sealed class LeaseLoads(ILeases leases, IAgreedValues values)
     private async Task<string> ListAsync(int count, int nameLength, CancellationToken stop)
     {
         var options = new ParallelOptions { MaxDegreeOfParallelism = 256, CancellationToken = stop };
-        await Parallel.ForAsync(0, count, options, async (number, token) => await leases.AcquireAsync($"{number}".PadLeft(nameLength, 'x'), token));
-        return await SummarizeAsync([leases.ListAsync(stop)]);
+        var lasting = leases.WithLeaseTime(TimeSpan.FromMinutes(10));
+        await Parallel.ForAsync(0, count, options, async (number, token) => await lasting.AcquireAsync($"{number}".PadLeft(nameLength, 'x'), token));
+        var watch = Stopwatch.StartNew();
+        var listed = (await leases.ListAsync(stop)).Count(lease => lease.Name.Length == nameLength);
+        return FormattableString.Invariant($"{listed} listed in {watch.Elapsed.TotalSeconds:F2} s");
     }
 }
