@@ -232,6 +232,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
+    [Expects(4111)]
     public async Task Reading_resumes_without_loss_when_the_server_returns()
     {
         await using var cluster = await DurableCluster.StartAsync();
