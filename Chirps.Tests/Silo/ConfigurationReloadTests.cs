@@ -25,6 +25,7 @@ public sealed class ConfigurationReloadTests : IAsyncLifetime
     public Task DisposeAsync() => _silo.DisposeAsync().AsTask();
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
     public async Task Log_levels_and_limits_follow_the_file()
     {
         var loggers = _silo.Services.GetRequiredService<ILoggerFactory>();

@@ -109,7 +109,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2102, 2322, 2503, 2572)]
+    [Expects(2102, 2112, 2322, 2503, 2572)]
     public async Task A_node_whose_clock_is_behind_gets_a_certificate_right_after_its_revocation()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
