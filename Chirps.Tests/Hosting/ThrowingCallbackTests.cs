@@ -6,7 +6,6 @@ using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Chirps.Node.Raft;
-using Chirps.Node.Tracing;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;

@@ -40,7 +40,7 @@ internal static class Selection
     {
         var wanted = name.Split('/')[^1];
         var cases = NamedCases.All.Append(RandomCases.Find(wanted)).OfType<FaultCase>().Where(one => wanted == "all" || one.Name == wanted);
-        var runs = cases.SelectMany(RunsOf).Where(run => name == wanted || name == $"{run.Setup}/{wanted}".ToLowerInvariant()).ToArray();
+        var runs = cases.SelectMany(RunsOf).Where(run => name == wanted || name.Equals($"{run.Setup}/{wanted}", StringComparison.OrdinalIgnoreCase)).ToArray();
         return runs.Length > 0
             ? runs
             : throw new ArgumentException($"There is no case '{name}'. The cases are: {string.Join(", ", NamedCases.All.Select(static one => one.Name))}, random-SEED, or all. Put mesh/ or orleans/ in front to run one setup.");

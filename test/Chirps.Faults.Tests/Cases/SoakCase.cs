@@ -1,5 +1,3 @@
-using Chirps.Faults.Lab;
-
 namespace Chirps.Faults.Cases;
 
 /// <summary>Keeps the first node running, replaces the others by nodes with new names, and samples the resources of all.</summary>

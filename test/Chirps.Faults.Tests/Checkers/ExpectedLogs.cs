@@ -41,6 +41,7 @@ internal static partial class ExpectedLogs
 
     private static int[] Listed(FaultKind kind) => kind switch
     {
+        FaultKind.Join => [2322, 3273], // a new node learns of the revocation, and a fifth consumer gets none of four partitions
         FaultKind.Stop => [3002, 3003, 3201], // the host of the embedded server is away
         FaultKind.Revocation => [2102, 2322, 2503, 2572],
         FaultKind.DiskFull => [2020, 3102, 3210, 3221, 6004, 6011, 6026],

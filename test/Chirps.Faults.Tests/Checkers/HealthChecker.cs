@@ -33,6 +33,13 @@ internal sealed class HealthChecker(Setup setup) : Checker(setup == Setup.Orlean
 
     private static string TaskOf(string process) => $"{process} is ready";
 
+    private static IEnumerable<T> OfThisVersion<T>(History history)
+        where T : Entry
+    {
+        var released = history.Processes.Where(static process => process.IsReleased).Select(static process => process.Name).ToHashSet();
+        return history.Of<T>().Where(entry => !released.Contains(entry.Process));
+    }
+
     private static IEnumerable<Finding> CheckQuiet(string process, Status[] idle, double since)
     {
         var periods = idle.Select(first => (First: first, Last: Array.Find(idle, last => last.At >= first.At + QuietSeconds)))
@@ -68,13 +75,13 @@ internal sealed class HealthChecker(Setup setup) : Checker(setup == Setup.Orlean
     }
 
     private IEnumerable<Finding> Warnings(History history)
-        => history.Of<Logged>()
+        => OfThisVersion<Logged>(history)
             .Where(entry => !ExpectedLogs.IsAboutMachine(entry) && !history.ExpectedEvents.Contains(entry.EventId))
             .Where(entry => !history.FaultsDuring(ExpectedLogs.FirstOccurrence(entry) - ResumeSeconds, entry.At).Any(fault => ExpectedLogs.Explains(fault, entry)))
             .Select(static entry => new Finding(entry.IsError ? "error" : "warning", entry.At, $"{entry.Process} {entry.Category}[{entry.EventId}] {entry.Text}"));
 
     private IEnumerable<Finding> Losses(History history)
-        => from statuses in history.Of<Status>().Where(static status => status.Node != CertificateChecker.RevokedNode).GroupBy(static status => status.Process)
+        => from statuses in OfThisVersion<Status>(history).Where(static status => status.Node != CertificateChecker.RevokedNode).GroupBy(static status => status.Process)
            from pair in statuses.Prepend(null).Zip(statuses)
            from counter in pair.Second.Losses
            let count = counter.Value - (pair.First?.Losses.GetValueOrDefault(counter.Key) ?? 0)

@@ -20,6 +20,9 @@ internal sealed record ProcessRecord(string Name, double Started)
 {
     public string Node => Entry.NodeOf(Name);
 
+    /// <summary>Whether it runs the last release, whose false warnings and losses can no longer be corrected.</summary>
+    public bool IsReleased { get; set; }
+
     public double Ended { get; set; } = double.PositiveInfinity;
 
     public Ending? Ending { get; set; }

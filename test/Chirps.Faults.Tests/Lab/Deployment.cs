@@ -79,6 +79,7 @@ internal sealed class Deployment(Setup setup, string directory) : IAsyncDisposab
     {
         var name = $"{node.Name}.{History.Processes.Count(process => process.Node == node.Name) + 1}";
         node.Process = new WorkerProcess(name, CommandOf(node), directory);
+        node.Process.Record.IsReleased = node.IsReleased;
         _processes.Add(node.Process);
         History.Processes.Add(node.Process.Record);
     }
