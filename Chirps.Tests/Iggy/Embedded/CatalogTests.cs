@@ -80,7 +80,7 @@ public sealed class CatalogTests
     }
 
     [Fact]
-    public async Task A_closed_partition_keeps_its_messages_and_reopens_when_used()
+    public async Task An_idle_partition_is_closed_keeps_its_messages_and_reopens_when_used()
     {
         await using var kit = await ServerKit.StartAsync();
         var client = await kit.ConnectWithTopicAsync();
@@ -88,7 +88,9 @@ public sealed class CatalogTests
         var partition = kit.Server.Storage.Topics.Single().Value.Partitions[0];
         var facts = partition.Facts;
 
-        partition.Rest(long.MaxValue);
+        await kit.Server.Storage.CloseUnusedAsync(partition.UsedAt + 299_999);
+        Assert.NotNull(partition.OpenLog);
+        await kit.Server.Storage.CloseUnusedAsync(partition.UsedAt + 300_000);
 
         Assert.Null(partition.OpenLog);
         Assert.Equal((facts, 1ul), (partition.Facts, (await client.GetTopicAsync("s", "t"))!.Topic.Messages));

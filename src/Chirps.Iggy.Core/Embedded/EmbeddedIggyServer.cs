@@ -54,7 +54,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
         [
             LoopGuard.RunAsync("Accepting connections", AcceptAsync, log, time, _stopping.Token),
             RepeatAsync("Maintenance of stored messages", options.MaintenanceInterval, storage.MaintainAsync),
-            RepeatAsync("Closing unused logs", _closeInterval, storage.CloseUnusedAsync),
+            RepeatAsync("Closing unused logs", _closeInterval, () => storage.CloseUnusedAsync(Environment.TickCount64)),
             RepeatAsync("The watch for silent group members", SilentMembers.Interval, _server.Silent.CheckAsync),
         ];
         _loops = options.Durability == Durability.Interval ? [.. always, RepeatAsync("Syncing stored messages", options.SyncInterval, storage.SyncAsync)] : always;

@@ -73,7 +73,7 @@ internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open
     /// Only a log that was last used at or before this time is closed, in milliseconds of <see cref="Environment.TickCount64"/>.
     /// It must be long enough ago that no caller has obtained the log and not used it yet.
     /// </param>
-    public void Rest(long unusedSince)
+    public void CloseIfUnused(long unusedSince)
     {
         lock (_gate)
         {

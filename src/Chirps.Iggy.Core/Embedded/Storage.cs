@@ -32,6 +32,9 @@ internal sealed partial class Storage : IAsyncDisposable
     /// <summary>Minimum time that a log stays open after its last use.</summary>
     private const int UseMilliseconds = 10_000;
 
+    /// <summary>Time without use after which a log is closed, however few are open.</summary>
+    private const int IdleMilliseconds = 300_000;
+
     /// <summary>Maximum number of closed logs that retention checks in each round.</summary>
     private const int TrimmedAtOnce = 100;
 
@@ -211,16 +214,17 @@ internal sealed partial class Storage : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes unused logs if too many are open.</summary>
-    public Task CloseUnusedAsync()
+    /// <summary>Closes logs that have been idle for minutes, such as the inboxes of nodes that are gone, and more unused ones if too many are open.</summary>
+    /// <param name="now">The time, as <see cref="Environment.TickCount64"/>.</param>
+    public Task CloseUnusedAsync(long now)
     {
-        var open = Partitions.Where(static partition => partition.OpenLog is not null).ToArray();
-        var unusedSince = Environment.TickCount64 - UseMilliseconds;
-        return open.Length <= UnusedLogsMax
+        var open = Partitions.Where(static partition => partition.OpenLog is not null).OrderBy(static partition => partition.UsedAt).ToArray();
+        var unused = open.Where((partition, index) => index < open.Length - UnusedLogsMax || partition.UsedAt <= now - IdleMilliseconds).ToArray();
+        return unused.Length == 0
             ? Task.CompletedTask
-            : Parallel.ForEachAsync(open.OrderBy(static partition => partition.UsedAt).Take(open.Length - UnusedLogsMax), new ParallelOptions { MaxDegreeOfParallelism = CommitThreads }, (partition, _) =>
+            : Parallel.ForEachAsync(unused, new ParallelOptions { MaxDegreeOfParallelism = CommitThreads }, (partition, _) =>
             {
-                partition.Rest(unusedSince);
+                partition.CloseIfUnused(now - UseMilliseconds);
                 return ValueTask.CompletedTask;
             });
     }
