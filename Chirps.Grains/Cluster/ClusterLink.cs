@@ -95,7 +95,7 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
     /// <returns>The silo that delivers them; null when none can.</returns>
     public async Task<SiloAddress?> TryForwardAsync(StreamId stream, object[] events)
     {
-        foreach (var card in view.Order.Where(card => card != view.Self))
+        foreach (var card in view.Order.Where(card => card != view.Self && RefusesWhileStopping(card)))
         {
             if (await AskAsync(card.Silo, service => service.Deliver(stream, events)))
             {
@@ -113,6 +113,13 @@ internal sealed partial class ClusterLink(ClusterView view, SubscriptionTable su
         for (var asked = 0; asked < FlushesMax && await AskAsync(silo, async service => (bool?)await service.Deliver(stream, []), _flushTimeout) == false; asked++)
         {
         }
+    }
+
+    /// <summary>A silo of 0.3.0 or older accepts forwarded events while it stops, and then loses them.</summary>
+    private bool RefusesWhileStopping(SiloCard card)
+    {
+        var version = MemberVersion.Of(node.ClusterState.Of(card.Node.ToMemberId()));
+        return version != MemberVersion.Old && !version.StartsWith("0.3.", StringComparison.Ordinal);
     }
 
     private async Task WatchMeshAsync(CancellationToken stopping)
