@@ -31,6 +31,22 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Listing_the_leases_during_an_outage_does_not_make_a_node_unready()
+    {
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+        await _mesh.StartAsync("de");
+        await MeshFixture.Eventually("d and e know the voters", () => _mesh.VotersOf('d') == "abc" && _mesh.VotersOf('e') == "abc");
+        await _mesh.Get<ILeases>('d').ListAsync().WaitAsync(MeshFixture.Patience);
+        await _mesh.ReadAsync('e');
+
+        await _mesh.CrashAsync("ab");
+
+        await MeshFixture.Eventually("e, which has used a value, is not ready", () => !_mesh.Health('e').IsGood);
+        Assert.True(_mesh.Health('d').IsGood);
+    }
+
+    [Fact]
     [Expects(6002, 6003)]
     public async Task After_a_recovery_on_a_voter_that_was_behind_fences_and_versions_are_higher_than_all_before()
     {

@@ -94,6 +94,7 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
     public Task WaitsAsync(char name, string reason)
     {
         Voter(name).Want();
+        Voter(name).MarkUsed();
         return MeshFixture.Eventually($"{name} says '{reason}'", () => Health(name) is { IsGood: false } check && check.Text.Contains(reason, StringComparison.Ordinal));
     }
 

@@ -30,6 +30,17 @@ public sealed class LeaseCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_node_that_has_not_joined_does_not_claim_that_there_are_no_leases()
+    {
+        await using var silo = new RunningSilo();
+        await silo.StartAsync($"--Chirps:Mesh:Seeds:Nodes:0=127.0.0.1:{DemoTools.FreePort.Take()}");
+
+        var listed = await silo.RunAsync("leases");
+
+        Assert.StartsWith("Leases are not available: this node has not joined the mesh", listed.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Recovery_is_refused_while_a_majority_works()
     {
         await LockAsync("any", "true"); // creates the group

@@ -9,7 +9,7 @@ namespace Chirps.Consensus.Http;
 /// <summary>The HTTP endpoints of leases, below <c>/api/leases</c>.</summary>
 internal sealed class LeaseEndpoints : IMeshEndpoints
 {
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(5);
 
     public void Map(IEndpointRouteBuilder api)
     {
@@ -25,16 +25,18 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
         HoldEndpoints.Map(group);
     }
 
-    private static async Task<IResult> ListAsync(ILeases leases, VoterNode node, CancellationToken cancellationToken)
+    private static async Task<IResult> ListAsync(ILeases leases, VoterNode node, IMesh mesh, CancellationToken cancellationToken)
     {
         var voters = node.Voters.Select(static voter => voter.Node.ToString()).ToArray();
         var leader = node.Status is { Leader.Length: > 0 } status ? Raft.VoterId.Parse(status.Leader).Node.ToString() : null;
         if (voters.Length == 0)
         {
-            return Results.Ok(new LeasesReply([], null, [], node.Problem)); // without voters there are no leases; asking for them would found the group
+            // Without voters there are no leases. Asking for them would found the group.
+            var isolation = mesh.Joined.IsCompleted ? null : "this node has not joined the mesh, so it does not know whether a group of voters exists";
+            return Results.Ok(new LeasesReply([], null, [], node.Problem ?? isolation));
         }
 
-        return await MajorityAnswer.WithinAsync(_patience, leases.ListAsync, cancellationToken) is { } list
+        return await MajorityAnswer.WithinAsync(_timeout, leases.ListAsync, cancellationToken) is { } list
             ? Results.Ok(new LeasesReply(voters, leader, [.. list.Select(static lease => new LeaseReply(lease.Name, lease.Holder.Node.Value, lease.Holder.Fence, [.. lease.Waiting.Select(static one => one.Value)]))]))
             : NoMajority(node);
     }
@@ -47,7 +49,7 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
             return Results.BadRequest(new { error = problem });
         }
 
-        return await MajorityAnswer.WithinAsync<bool?>(_patience, async token => await leases.RevokeAsync(name, token), cancellationToken) switch
+        return await MajorityAnswer.WithinAsync<bool?>(_timeout, async token => await leases.RevokeAsync(name, token), cancellationToken) switch
         {
             true => Results.Ok(new { revoked = true }),
             false => Results.NotFound(new { error = $"the lease '{name}' is free" }),

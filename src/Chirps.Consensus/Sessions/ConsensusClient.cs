@@ -46,6 +46,12 @@ internal sealed class ConsensusClient(VoterNode node)
     /// <returns>The reply, and whether an earlier copy of the request may have been processed.</returns>
     public async Task<(Reply Reply, bool WasRepeated)> SendToLeaderAsync(VoterRequest request, CancellationToken cancellationToken)
     {
+        // An operator who lists the leases during an outage must not take the node out of its load balancer.
+        if (request is not ListPageRequest)
+        {
+            node.MarkUsed();
+        }
+
         var (turns, time) = request switch
         {
             RenewRequest => (null, node.Options.LeaseTime),
@@ -71,6 +77,8 @@ internal sealed class ConsensusClient(VoterNode node)
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<Reply> WatchAsync(WatchRequest request, bool isRetry, CancellationToken cancellationToken)
     {
+        node.MarkUsed();
+
         // Nothing changes without a leader, so all watches wait for the one search instead of polling.
         var route = await _finder.GetAsync(cancellationToken).ConfigureAwait(false);
         var voters = node.Voters;

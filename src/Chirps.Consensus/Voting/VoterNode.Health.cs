@@ -23,6 +23,8 @@ internal sealed partial class VoterNode
     /// <summary>Whether the replica was on the disk at the start, and has not heard a leader yet.</summary>
     private volatile bool _isRestarting;
 
+    private volatile bool _isUsed;
+
     /// <summary>Why no group of voters works, whom this node waits for, and what an operator can do; <see langword="null"/> if this node knows of no problem.</summary>
     public string? Problem
     {
@@ -41,6 +43,9 @@ internal sealed partial class VoterNode
 
     /// <summary>Explains why a request was not answered in time.</summary>
     public string ExplainTimeout() => Problem ?? (Voters is { Count: > 0 } voters ? RecoveryPlan.Explain(voters, _known) : "the group of voters has not been founded yet. Try again");
+
+    /// <summary>Records that this node needs the voters, so that it is not ready without them.</summary>
+    public void MarkUsed() => _isUsed = true;
 
     /// <summary>Checks whether this node can use the voters and fills its own seat, so that an operator can stop the next node.</summary>
     private HealthCheck Check()
@@ -66,7 +71,7 @@ internal sealed partial class VoterNode
         {
             // An election does not make a voter unready, and a node that neither votes nor uses the voters can serve without them.
             var lacksMajority = isVoter && (_isRestarting || !_known.HasMajority(Voters));
-            var isAffected = lacksSeat || lacksMajority || ((isVoter || _isWanted) && _reported is not null);
+            var isAffected = lacksSeat || lacksMajority || ((isVoter || _isUsed) && _reported is not null);
             return new(CheckName, !isAffected, problem);
         }
 
@@ -92,7 +97,7 @@ internal sealed partial class VoterNode
         // A group that was just founded or recovered gets time for its first election.
         var since = _problemSince?.Group == Origin ? _problemSince.Value.Timestamp : _time.GetTimestamp();
         _problemSince = (Origin, since);
-        var isAffected = _stop == StopPhase.None && (_isWanted || IsVoter || _waiting is not null);
+        var isAffected = _stop == StopPhase.None && (_isUsed || IsVoter || _waiting is not null);
         var duration = _time.GetElapsedTime(since);
         var warns = _hasWorked || duration >= _startTime;
         if (!isAffected || duration < _reportAfter || (problem == _reported && warns == _hasWarned))
