@@ -9,7 +9,7 @@ namespace Chirps.Faults;
 public sealed class FaultTests
 {
     private static readonly Lazy<Suite> _faults = new(static () => new Suite(Selection.FromEnvironment()));
-    private static readonly Lazy<Suite> _soak = new(static () => new Suite(Selection.RunsOf(SoakCase.Of(Selection.Minutes ?? 30))));
+    private static readonly Lazy<Suite> _soak = new(static () => new Suite(Selection.SoakFromEnvironment()));
 
     public static TheoryData<string, string> FaultCells => _faults.Value.Cells();
 

@@ -41,7 +41,8 @@ internal sealed class Suite
         var report = await _reports.Value[run];
         var failures = report.Cells.Single(cell => cell.Workload == workload).Failures;
 
-        Assert.True(failures.Length == 0, $"{Report.Describe(failures)}\n{report.Timeline}\n\nJournals and logs: {DirectoryOf(run)}\nRepeat: ./chirps test faults --case {run}");
+        var group = run.EndsWith("/soak", StringComparison.Ordinal) ? "soak" : "faults";
+        Assert.True(failures.Length == 0, $"{Report.Describe(failures)}\n{report.Timeline}\n\nJournals and logs: {DirectoryOf(run)}\nRepeat: ./chirps test {group} --case {run}");
     }
 
     private static string DirectoryOf(string run) => Path.Combine(_directory, run);

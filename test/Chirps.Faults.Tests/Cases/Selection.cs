@@ -17,12 +17,13 @@ internal static class Selection
     public const string SeedVariable = "CHIRPS_SEED";
 
     private const double DefaultMinutes = 4;
+    private const double SoakMinutes = 30;
     private const double MinutesPerRun = 1;
 
     /// <summary>How many runs happen at a time. More would compete for processors, and the nodes have their default timeouts.</summary>
     public static int Parallelism { get; } = Math.Clamp(Environment.ProcessorCount, 1, 8);
 
-    public static double? Minutes => double.TryParse(Environment.GetEnvironmentVariable(MinutesVariable), CultureInfo.InvariantCulture, out var minutes) ? minutes : null;
+    private static double? Minutes => double.TryParse(Environment.GetEnvironmentVariable(MinutesVariable), CultureInfo.InvariantCulture, out var minutes) ? minutes : null;
 
     public static IReadOnlyList<Run> FromEnvironment()
     {
@@ -33,6 +34,13 @@ internal static class Selection
 
         var seed = int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), CultureInfo.InvariantCulture, out var given) ? given : 1;
         return [.. Seeded(seed).Take((int)Math.Ceiling((Minutes ?? DefaultMinutes) * Parallelism / MinutesPerRun))];
+    }
+
+    /// <summary>Returns the soak runs of both setups, or of the one that is named as the case.</summary>
+    public static IEnumerable<Run> SoakFromEnvironment()
+    {
+        var soak = SoakCase.Of(Minutes ?? SoakMinutes);
+        return Environment.GetEnvironmentVariable(CaseVariable) is { Length: > 0 } setup ? [new Run(Enum.Parse<Setup>(setup.Split('/')[0], ignoreCase: true), soak)] : RunsOf(soak);
     }
 
     /// <summary>Returns the runs of <c>all</c>, <c>kill</c>, <c>random-17</c> or <c>orleans/kill</c>.</summary>
@@ -56,5 +64,5 @@ internal static class Selection
         return RunsOf(NamedCases.Healthy).Concat(mixed.SelectMany(static runs => runs)).Concat(random.Skip(mixed.Length));
     }
 
-    public static IEnumerable<Run> RunsOf(FaultCase one) => one.Setups.Select(setup => new Run(setup, one));
+    private static IEnumerable<Run> RunsOf(FaultCase one) => one.Setups.Select(setup => new Run(setup, one));
 }

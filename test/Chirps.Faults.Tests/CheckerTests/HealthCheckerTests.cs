@@ -30,7 +30,7 @@ public sealed class HealthCheckerTests
 
     [Theory]
     [InlineData(1, 0)]
-    [InlineData(0, 1)]
+    [InlineData(0, 2)]
     public void An_idle_process_that_connects_or_computes_is_rejected(long connections, double processorTime)
     {
         _story.History.LoadEnded = 301.5;

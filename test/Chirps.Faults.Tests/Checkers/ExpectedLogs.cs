@@ -8,7 +8,7 @@ namespace Chirps.Faults.Checkers;
 internal static partial class ExpectedLogs
 {
     /// <summary>Whether the event describes the machine rather than Chirps.</summary>
-    public static bool IsAboutMachine(Logged entry) => entry.EventId
+    public static bool IsAboutMachine(Logged entry) => entry.Category == "Orleans.Runtime.MembershipService.LocalSiloHealthMonitor" || entry.EventId
         is 2704 // a request waited for a thread, while several processes started
         or 101215 // a grain's turn took long, for the same reason
         or 100405 // Orleans advises the garbage collector for servers

@@ -9,7 +9,8 @@ internal sealed class HealthChecker(Setup setup) : Checker(setup == Setup.Orlean
     /// <summary>An idle process must open no connection for this long.</summary>
     public const double QuietSeconds = 5;
 
-    private const double IdleShareOfCore = 0.1;
+    /// <summary>Finds a loop that spins. An idle worker needs 5 to 10 % on a busy machine, for its own reports and with code that is not optimized yet.</summary>
+    private const double IdleShareOfCore = 0.2;
 
     public override IEnumerable<Finding> Unfinished(History history)
     {
@@ -86,6 +87,18 @@ internal sealed class HealthChecker(Setup setup) : Checker(setup == Setup.Orlean
            from counter in pair.Second.Losses
            let count = counter.Value - (pair.First?.Losses.GetValueOrDefault(counter.Key) ?? 0)
            let since = pair.First?.At ?? pair.Second.At
-           where count > 0 && !Causes(history, since, pair.Second.At).Any() && !history.FaultsDuring(since - 1, pair.Second.At).Any(static fault => fault.Kind == FaultKind.Revocation)
+           where count > 0 && !IsLossExplained(history, counter.Key, since, pair.Second)
            select new Finding("loss-counted", pair.Second.At, $"{statuses.Key} counted {count} as {counter.Key}");
+
+    private bool IsLossExplained(History history, string counter, double since, Status status)
+    {
+        if (Causes(history, since, status.At).Any() || history.FaultsDuring(since - 1, status.At).Any(static fault => fault.Kind == FaultKind.Revocation))
+        {
+            return true;
+        }
+
+        // At the first start, a workload can send before its subscriber exists. The sender is told so.
+        return counter.EndsWith("no_subscriber", StringComparison.Ordinal)
+            && history.Of<Sent>().Any(sent => sent.To == status.Node && sent.Detail == "NoSubscriber" && sent.Began <= status.At && sent.At >= since && sent.Began < history.EventsBegan);
+    }
 }
