@@ -37,7 +37,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     [Fact]
     public async Task Each_occurrence_runs_on_one_of_three_nodes()
     {
-        nodes.Hosts.ForEach( host => Schedule(host, static (_, _) => Task.CompletedTask, _stop.Token));
+        nodes.Hosts.ForEach(host => Schedule(host, static (_, _) => Task.CompletedTask, _stop.Token));
 
         var times = new List<DateTimeOffset>();
         for (var night = 0; night < 5; night++)

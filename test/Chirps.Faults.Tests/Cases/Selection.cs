@@ -16,12 +16,12 @@ internal static class Selection
     public const string MinutesVariable = "CHIRPS_FAULT_MINUTES";
     public const string SeedVariable = "CHIRPS_SEED";
 
-    private const double DefaultMinutes = 4;
+    private const double DefaultMinutes = 5;
     private const double SoakMinutes = 30;
     private const double MinutesPerRun = 1;
 
-    /// <summary>How many runs happen at a time. More would compete for processors, and the nodes have their default timeouts.</summary>
-    public static int Parallelism { get; } = Math.Clamp(Environment.ProcessorCount, 1, 8);
+    /// <summary>How many runs happen at a time. Each needs two cores while its processes start, and the nodes have their default timeouts.</summary>
+    public static int Parallelism { get; } = Math.Clamp(Environment.ProcessorCount / 2, 1, 8);
 
     private static double? Minutes => double.TryParse(Environment.GetEnvironmentVariable(MinutesVariable), CultureInfo.InvariantCulture, out var minutes) ? minutes : null;
 

@@ -97,8 +97,13 @@ internal sealed class HealthChecker(Setup setup) : Checker(setup == Setup.Orlean
             return true;
         }
 
+        // Voters start at different moments, and Raft repeats its messages.
+        if (counter is "chirps.raft.message.drops no_group" or "chirps.raft.message.drops not_delivered")
+        {
+            return since < history.EventsBegan;
+        }
+
         // At the first start, a workload can send before its subscriber exists. The sender is told so.
-        return counter.EndsWith("no_subscriber", StringComparison.Ordinal)
-            && history.Of<Sent>().Any(sent => sent.To == status.Node && sent.Detail == "NoSubscriber" && sent.Began <= status.At && sent.At >= since && sent.Began < history.EventsBegan);
+        return counter == "chirps.message.drops no_subscriber" && since < history.EventsBegan && history.Of<Sent>().Any(sent => sent.To == status.Node && sent.Detail == "NoSubscriber");
     }
 }
