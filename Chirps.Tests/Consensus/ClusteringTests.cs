@@ -67,10 +67,14 @@ public sealed class ClusteringTests : IAsyncLifetime
         _mesh.AreSilos = true;
         await _mesh.StartAsync("d");
         await MeshFixture.Eventually("d has stored the voters", () => _mesh.Remembers('d', "abc"));
+        var former = _mesh.Get<IMesh>('a').Self;
         await _mesh.CrashAsync("abc");
         _mesh.LoseDisks("abc");
 
-        await _mesh.StartAsync("abc");
+        // Seeds that all start before any of them meets d cannot know that there was a table.
+        var first = _mesh.StartAsync("a");
+        await MeshFixture.Eventually("d has met the new a", () => _mesh.Get<IMesh>('d').Members.Any(member => member.Id == former.Id && member.Generation > former.Generation));
+        await Task.WhenAll(first, _mesh.StartAsync("bc"));
 
         Assert.True(((SiloEndRecorder)_mesh.Get<IFatalErrorHandler>('d')).Requested.IsCompleted);
         Assert.Equal(3, await RowsAsync('a', SiloStatus.Active));
