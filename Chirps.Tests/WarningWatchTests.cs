@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests;
 
-/// <summary>Each test begins a collection of its own, so that it gets the findings instead of the test runner.</summary>
+/// <summary>Each test begins a separate collection, so that it gets the findings instead of the test runner.</summary>
 public sealed class WarningWatchTests
 {
     [Fact]

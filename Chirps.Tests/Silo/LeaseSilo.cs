@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Silo;
 
-/// <summary>One silo for all tests of a class, because founding the group of voters takes a lease time. Each test uses a lease of its own.</summary>
+/// <summary>One silo for all tests of a class, because founding the group of voters takes a lease time. Each test uses a different lease.</summary>
 public sealed class LeaseSilo : IAsyncLifetime
 {
     internal RunningSilo Silo { get; } = new();

@@ -90,7 +90,7 @@ internal sealed class LockedProcess : IDisposable
         return Assembly.GetEntryAssembly() == assembly ? [host] : ["dotnet", assembly.Location];
     }
 
-    /// <summary>Reads on a thread of its own, because an anonymous pipe of Windows would block one of the thread pool while the program runs.</summary>
+    /// <summary>Reads on a dedicated thread, because on Windows an anonymous pipe would block a pool thread while the program runs.</summary>
     private Task<GuardMessage?> ReadAsync() => Task.Factory.StartNew(() => GuardMessage.Read(_reports), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     /// <summary>How a program has ended.</summary>

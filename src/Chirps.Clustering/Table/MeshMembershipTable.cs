@@ -6,7 +6,7 @@ namespace Chirps.Clustering;
 
 /// <summary>Orleans' membership table on a <see cref="TableStore"/>. The version of the stored value ensures that a change applies to the table that was read, as Orleans requires.</summary>
 /// <remarks>
-/// Orleans repeats a failed change of its own status for minutes, also while the silo stops. So a stopping silo without voters gets the last known table, and its change is confirmed without being
+/// Orleans retries a failed update of the silo's status for minutes, also while the silo stops. So a stopping silo without voters gets the last known table, and its change is confirmed without being
 /// stored. That table has a version that is lower by one: the silo then announces its end under a version that exists already, and not under the next one, which the store will give to another change.
 /// </remarks>
 internal sealed partial class MeshMembershipTable(TableStore store, Lazy<MeshNode> node, string clusterId, SiloAddress silo, IFatalErrorHandler fatal, TimeProvider time, ILogger logger) : IMembershipTable

@@ -2,7 +2,7 @@ using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus;
 
-/// <summary>The requests that a node can have in progress, by purpose, so that one kind of load cannot stop the others. Renewals of its own sessions have no quota.</summary>
+/// <summary>The requests that a node can have in progress, by purpose, so that one kind of load cannot stop the others. Renewals of this node's sessions have no quota.</summary>
 /// <param name="requests">The requests that the transport allows. The shares of it add up to fifteen sixteenths, which leaves room for renewals.</param>
 internal sealed class RequestQuotas(int requests)
 {

@@ -62,7 +62,7 @@ internal sealed class SeedElectors(NodeOptions options, NameResolver resolver, T
             return exact.Id;
         }
 
-        // A node has further addresses if it listens on all of them, or is behind NAT. The name of its own host often stands for a loopback address.
+        // A node has further addresses if it listens on all of them, or is behind NAT. The local host name often resolves to a loopback address.
         var (seed, own) = (address.ToIPEndPoint(), members.Self.Address.ToIPEndPoint());
         var listening = Endpoints.TryParse(options.ListenAddress, out var configured) ? configured : own;
         var isAnyLocal = isHostName || Endpoints.IsWildcard(listening.Address);

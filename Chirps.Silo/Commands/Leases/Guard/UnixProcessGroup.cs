@@ -6,7 +6,7 @@ namespace Chirps.Silo.Commands.Leases.Guard;
 
 /// <summary>The processes of a program on Linux or macOS. Takes over the calling process: it waits for all its children, and leaves its session.</summary>
 /// <remarks>
-/// The program gets a process group of its own, except at a terminal: there, it must stay in the foreground group to read input and to get Ctrl-C together with its pipeline and its script.
+/// The program gets a separate process group, except at a terminal: there, it must stay in the foreground group to read input and to get Ctrl-C together with its pipeline and its script.
 /// On Linux, the guard also adopts orphans, so it finds all processes among its descendants, whatever their group.
 /// </remarks>
 internal sealed class UnixProcessGroup : IProcessGroup
