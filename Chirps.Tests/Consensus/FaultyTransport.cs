@@ -6,8 +6,8 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Consensus;
 
-/// <summary>The real transport of a node, with faults for the requests that the node sends.</summary>
-internal sealed class FaultyTransport(IRaftTransport real) : IRaftTransport
+/// <summary>The real transport of a node, with faults for what the node sends.</summary>
+internal sealed class FaultyTransport(IRaftTransport real, Func<bool> isReplicaSilent) : IRaftTransport
 {
     private Func<Task>? _afterNextWrite;
 
@@ -16,11 +16,16 @@ internal sealed class FaultyTransport(IRaftTransport real) : IRaftTransport
     /// <summary>Requests to these nodes are lost.</summary>
     public ConcurrentDictionary<MemberId, bool> Unreachable { get; } = [];
 
-    public static void AddTo(IServiceCollection services)
+    /// <summary>While it returns <see langword="true"/>, the messages of the node's replica are lost. Requests and their replies still arrive.</summary>
+    private Func<bool> IsReplicaSilent => isReplicaSilent;
+
+    public static void AddTo(IServiceCollection services) => AddTo(services, static () => false);
+
+    public static void AddTo(IServiceCollection services, Func<bool> isReplicaSilent)
     {
         var create = services.Last(static service => service.ServiceType == typeof(IRaftTransport)).ImplementationFactory!;
         services.AddSingleton(provider => (RaftTransport)create(provider));
-        services.AddSingleton(static provider => new FaultyTransport(provider.GetRequiredService<RaftTransport>()));
+        services.AddSingleton(provider => new FaultyTransport(provider.GetRequiredService<RaftTransport>(), isReplicaSilent));
         services.AddSingleton<IRaftTransport>(static provider => provider.GetRequiredService<FaultyTransport>());
     }
 
@@ -55,7 +60,8 @@ internal sealed class FaultyTransport(IRaftTransport real) : IRaftTransport
             return answer;
         }
 
-        public RaftSend Send(MemberId peer, ReadOnlySpan<byte> message, RaftMessageClass messageClass) => real.Send(peer, message, messageClass);
+        public RaftSend Send(MemberId peer, ReadOnlySpan<byte> message, RaftMessageClass messageClass)
+            => faults.IsReplicaSilent() ? default : real.Send(peer, message, messageClass);
 
         public RaftSend Answer(in RaftDelivery request, ReadOnlySpan<byte> answer) => real.Answer(request, answer);
 

@@ -295,7 +295,15 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
 
     private void Steer()
     {
-        if (Core.IsReady && !_isReleased && world.Random.Next(20) == 0 && _plan.Next(Core.Configuration.Voters, Core.ActiveVoters, world.MeshOf(this)) is { } step)
+        if (!Core.IsReady || _isReleased || world.Random.Next(20) != 0)
+        {
+            return;
+        }
+
+        var (now, mesh) = (_clock(), world.MeshOf(this));
+        var joining = _plan.Joining(Core.Configuration.Voters, mesh);
+        Core.SetLearners(now, joining);
+        if (joining.All(learner => Core.HasCaughtUp(now, learner)) && _plan.Next(Core.Configuration.Voters, Core.ActiveVoters, mesh) is { } step)
         {
             var next = step.Joins ? Core.Configuration.With(step.Voter) : Core.Configuration.Without(step.Voter);
             if (Core.TryChange(next, out _))

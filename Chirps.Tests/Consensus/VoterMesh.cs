@@ -36,6 +36,9 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
     /// <summary>Whether the hosts that start from now on are silos with <c>UseChirpsClustering</c>.</summary>
     public bool AreSilos { get; set; }
 
+    /// <summary>Changes the services of the hosts that start from now on.</summary>
+    public Action<IServiceCollection>? ConfigureServices { get; set; }
+
     /// <summary>The warnings and errors of all hosts, and the information from the voters, each with its category and number.</summary>
     public ConcurrentQueue<string> Log { get; } = [];
 
@@ -149,6 +152,7 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
             builder.Services.AddChirps(options).AddChirpsConsensus(Configure);
         }
 
+        ConfigureServices?.Invoke(builder.Services);
         return builder.Build();
     }
 

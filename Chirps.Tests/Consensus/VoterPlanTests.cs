@@ -97,6 +97,16 @@ public sealed class VoterPlanTests
     [InlineData("a#1 b#2 c#3", "a#1,zone=x b#2,zone=y c#3,zone=z,drained d#4,zone=x e#5,zone=z", "+e#5")]
     public void Voters_are_spread_over_the_zones(string voters, string members, string? next) => Assert.Equal(next, Next(_free, voters, members));
 
+    [Theory]
+    [InlineData("a#1", "a#1 b#2", "")]
+    [InlineData("a#1", "a#1 b#2 c#3 d#4", "b#2 c#3")]
+    [InlineData("a#1", "a#1 b#2,refused c#3 d#4", "c#3 d#4")]
+    [InlineData("a#1", "a#1,drained b#2 c#3", "b#2")] // a stopping voter waits for its successor only
+    [InlineData("a#1 b#2", "a#1 b#2 c#3 d#4", "c#3")]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,left d#4", "")] // c is removed first
+    public void A_single_voter_prepares_two_members_and_a_larger_group_one(string voters, string members, string joining)
+        => Assert.Equal(joining, string.Join(' ', _free.Joining(MeshNotation.Voters(voters), MeshNotation.Parse(members)).Select(MeshNotation.Short)));
+
     private static string? Next(VoterPlan plan, string voters, string members)
     {
         var mesh = MeshNotation.Parse(members);

@@ -166,14 +166,14 @@ internal sealed partial class RaftWorld
         _networks[group].Link = IsFaulty ? Faults.Link : SimLink.Healthy;
     }
 
-    /// <summary>Proposes to add or remove one voter; sometimes two at once, which must be refused.</summary>
+    /// <summary>Proposes to add or remove one voter; sometimes two at once, which must be refused. Sometimes a node becomes a learner.</summary>
     private void ChangeVoters(SimulatedNode leader, ulong group)
     {
         var present = leader.Replicas[group].Core.Configuration;
         var next = Step(present);
         next = _chance.Next(8) == 0 ? Step(next) : next;
         Record($"group {group}: {leader.Id} wants the voters {next}");
-        leader.Change(group, next);
+        leader.Change(group, next, _chance.Next(2) == 0 ? [_chance.Pick(Nodes).Id] : []);
     }
 
     private Configuration Step(Configuration present)

@@ -115,9 +115,11 @@ internal sealed class SimulatedNode(RaftWorld world, int number, VoterId id)
         Settle();
     }
 
-    public void Change(ulong group, Configuration next)
+    public void Change(ulong group, Configuration next, IReadOnlyList<VoterId> learners)
     {
-        _replicas[group].Core.TryChange(next, out _);
+        var core = _replicas[group].Core;
+        core.TryChange(next, out _);
+        core.SetLearners(world.Now, learners);
         Settle();
     }
 

@@ -156,6 +156,7 @@ internal sealed partial class RaftCore
         if (Role == RaftRole.Leader)
         {
             _progress.Clear();
+            _learners.Clear();
             FailReads();
             RearmElection(now);
             _heardAt = now; // until now, this replica was the leader itself

@@ -5,7 +5,7 @@ namespace Chirps.Consensus.Raft;
 /// <content>The work of a leader: proposals, Appends, heartbeats and commits.</content>
 internal sealed partial class RaftCore
 {
-    // Looked up by key, or iterated in the order of the configuration's voters, so the order of the dictionary has no effect.
+    // Looked up by key, or iterated in the order of the voters and learners, so the order of the dictionary has no effect.
     private readonly Dictionary<VoterId, Progress> _progress = [];
     private ulong _firstOfTerm;
     private long _uncommittedBytes;
@@ -42,11 +42,8 @@ internal sealed partial class RaftCore
         }
 
         index = AppendOwn(EntryKind.Configuration, next.Encode());
-        foreach (var gone in _progress.Keys.Where(member => !next.Contains(member)).ToArray())
-        {
-            _progress.Remove(gone);
-        }
-
+        _learners.RemoveAll(learner => next.Contains(learner.Id));
+        ForgetFormerFollowers();
         foreach (var peer in Peers().Where(peer => !_progress.ContainsKey(peer)))
         {
             _progress[peer] = new Progress(_log.Last) { IsActive = true };
@@ -122,7 +119,7 @@ internal sealed partial class RaftCore
 
     private void SendAppends(MeshInstant now)
     {
-        foreach (var peer in Peers())
+        foreach (var peer in Followers())
         {
             var progress = _progress[peer];
             while (progress.MaySend(_settings.InFlight) && (progress.Next <= _log.Last || progress.Mode == ProgressMode.Probe))
@@ -155,7 +152,7 @@ internal sealed partial class RaftCore
 
     private void RetrySnapshots(MeshInstant now)
     {
-        foreach (var peer in Peers())
+        foreach (var peer in Followers())
         {
             var progress = _progress[peer];
             if (progress.Mode == ProgressMode.Snapshot && now >= progress.SnapshotRetryAt)
@@ -167,8 +164,8 @@ internal sealed partial class RaftCore
 
     private void SendHeartbeats(MeshInstant now)
     {
-        _heartbeatAt = now + (_isQuiet ? _settings.Heartbeat * QuietTimes : _settings.Heartbeat);
-        foreach (var peer in Peers())
+        _heartbeatAt = now + (_isQuiet && _learners.Count == 0 ? _settings.Heartbeat * QuietTimes : _settings.Heartbeat);
+        foreach (var peer in Followers())
         {
             // A follower must not commit entries that it does not have.
             var commit = Math.Min(Commit, _progress[peer].Match);

@@ -221,9 +221,11 @@ internal sealed partial class RaftCore
                 break;
             case MessageKind.AppendReply when Role == RaftRole.Leader:
                 ReceiveAppendReply(now, from, message);
+                RecordLearnerReply(now, from);
                 break;
             case MessageKind.HeartbeatReply when Role == RaftRole.Leader:
                 ReceiveHeartbeatReply(from, message);
+                RecordLearnerReply(now, from);
                 break;
             default:
                 break;

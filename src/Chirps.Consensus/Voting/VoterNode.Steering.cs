@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text;
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
@@ -6,25 +5,19 @@ using Chirps.Consensus.State;
 using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
 using Chirps.Engine.State;
+using Chirps.Engine.Time;
 using Chirps.Node;
 
 namespace Chirps.Consensus.Voting;
 
-/// <content>The loop that follows the mesh: it stores and publishes what this node knows, joins and leaves groups, and changes the voters while this node leads.</content>
+/// <content>The loop that follows the mesh: it stores and publishes what this node knows, and joins and leaves groups.</content>
 internal sealed partial class VoterNode
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _shortPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _requestTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a member may take to start a replica, unless a stopping voter waits. It compiles code and syncs files for that, often while its process starts.</summary>
-    private static readonly TimeSpan _joinTimeout = TimeSpan.FromSeconds(3);
-
-    /// <summary>How long a member that did not start a replica is passed over.</summary>
-    private static readonly TimeSpan _refusalTime = TimeSpan.FromSeconds(5);
-
     private readonly ChangeSignal _changed = new();
-    private readonly ConcurrentDictionary<MemberId, long> _refusedAt = [];
     private volatile PublishedViews? _views;
     private volatile bool _isWanted;
     private volatile bool _hasJoined;
@@ -241,10 +234,13 @@ internal sealed partial class VoterNode
 
     /// <summary>Reads from the local replica, without asking the others.</summary>
     /// <returns>What was read; the default value if there is no replica, or it has stopped.</returns>
-    private async Task<T?> InspectAsync<T>(Func<RaftCore, ConsensusState, T> read)
+    private Task<T?> InspectAsync<T>(Func<RaftCore, ConsensusState, T> read) => InspectAsync((_, core, state) => read(core, state));
+
+    /// <inheritdoc cref="InspectAsync{T}(Func{RaftCore, ConsensusState, T})" />
+    private async Task<T?> InspectAsync<T>(Func<MeshInstant, RaftCore, ConsensusState, T> read)
     {
         var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (_running?.Raft is not { } raft || !raft.Post(Group, (_, core, state) => result.TrySetResult(read(core, state))))
+        if (_running?.Raft is not { } raft || !raft.Post(Group, (now, core, state) => result.TrySetResult(read(now, core, state))))
         {
             return default;
         }
@@ -257,45 +253,6 @@ internal sealed partial class VoterNode
         }
 
         return result.Task.IsCompleted ? await result.Task.ConfigureAwait(false) : default;
-    }
-
-    /// <summary>Makes the next change, if any, to reach the intended set of voters. Call it exclusively.</summary>
-    /// <returns>How long to wait before the next one.</returns>
-    private async Task<TimeSpan> ChangeVotersAsync()
-    {
-        if (_running?.Raft is not { } raft || _isReleased)
-        {
-            return _pause;
-        }
-
-        foreach (var expired in _refusedAt.Where(refusal => _time.GetElapsedTime(refusal.Value) > _refusalTime))
-        {
-            _refusedAt.TryRemove(expired);
-        }
-
-        var isHandingOver = Voters.Any(voter => _known.Find(voter.Node) is { IsAlive: true, Stop: not StopPhase.None });
-        if (isHandingOver)
-        {
-            // An idle leader sends few heartbeats. A read shows at once which voters answer.
-            await raft.ReadAsync(Group, static _ => { }).WaitAsync(_stopping.Token).ConfigureAwait(false);
-        }
-
-        var (voters, answering) = await InspectAsync(static (core, _) => (core.Configuration.Voters, core.ActiveVoters)).ConfigureAwait(false);
-        if (voters is null || _plan.Next(voters, answering, Observe(_known.Own)) is not { } next)
-        {
-            return isHandingOver ? _shortPause : _pause;
-        }
-
-        var timeout = isHandingOver ? _requestTimeout : _joinTimeout;
-        if (next.Joins && await SendAsync(next.Voter.Node, new JoinRequest(_disk.Origin), timeout, _stopping.Token).ConfigureAwait(false) is not AcceptedReply)
-        {
-            _refusedAt[next.Voter.Node] = _time.GetTimestamp();
-            return _shortPause;
-        }
-
-        var changed = await raft.ChangeAsync(Group, next.Voter, next.Joins).WaitAsync(_stopping.Token).ConfigureAwait(false);
-        LogChanged(next.Voter.ToString(), next.Joins ? "joins" : "leaves", changed.Kind);
-        return changed.Kind == AnswerKind.Applied ? TimeSpan.Zero : _shortPause;
     }
 
     [LoggerMessage(6025, LogLevel.Warning, "The disk of this voter lacks changes that it has confirmed, as after a restore from a backup. Its files were moved to {Directory}, and it copies the data from the other voters")]

@@ -212,9 +212,6 @@ internal sealed partial class VoterNode : IAsyncDisposable
         public bool IsRaised { get; set; }
     }
 
-    [LoggerMessage(6001, LogLevel.Information, "{Voter} {Change} the voters: {Answer}")]
-    private partial void LogChanged(string voter, string change, AnswerKind answer);
-
     [LoggerMessage(6027, LogLevel.Information, "Lost the lease {Name} with fence {Fence}: {Why}")]
     private partial void LogLost(string name, long fence, string why);
 

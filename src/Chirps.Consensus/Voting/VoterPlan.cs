@@ -28,7 +28,7 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
     /// <returns>The change; <see langword="null"/> if none is needed or possible now.</returns>
     public VoterChange? Next(IReadOnlyList<VoterId> voters, IReadOnlySet<VoterId> answering, MeshSnapshot mesh)
     {
-        if (Wanted(voters, mesh) is not { } next || voters.Any(voter => IsLeaving(voter, mesh) && mesh.Find(voter.Node)!.StoppingFor < _signalSpread))
+        if (Due(voters, mesh) is not { } next)
         {
             return null;
         }
@@ -38,6 +38,19 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
         var present = voters.Count(voter => voter != next.Voter && answering.Contains(voter) && IsPresent(voter, mesh));
         var hasMajority = next.Joins ? present + 1 > (voters.Count + 1) / 2 : present > (voters.Count - 1) / 2;
         return hasMajority ? next : null;
+    }
+
+    /// <summary>Returns the members that must have copied the log before the next change is made.</summary>
+    public IReadOnlyList<VoterId> Joining(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
+    {
+        if (Due(voters, mesh) is not { Joins: true, Voter: var next })
+        {
+            return [];
+        }
+
+        // Two voters stop when either is slow. So a single voter that stays prepares the third one too, which then joins right after the second.
+        var isAlone = voters.Count == 1 && Staying(voters, mesh) == 1;
+        return isAlone && Wanted([.. voters, next], mesh) is { Joins: true, Voter: var third } ? [next, third] : [next];
     }
 
     /// <summary>Whether a node that has drained can stop without harm to the others.</summary>
@@ -88,6 +101,9 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
             .ThenByDescending(voter => mesh.Find(voter.Node)?.StoppingFor);
         return new VoterChange(ordered.First(), Joins: false);
     }
+
+    private VoterChange? Due(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
+        => voters.Any(voter => IsLeaving(voter, mesh) && mesh.Find(voter.Node)!.StoppingFor < _signalSpread) ? null : Wanted(voters, mesh);
 
     private VoterChange? Wanted(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
     {
