@@ -10,7 +10,7 @@ internal sealed class LocalNode(IMeshNode node) : IMeshOperations, IMemberQuerie
     public Task<IReadOnlyList<MemberInfo>> Members() => Task.FromResult(MemberLists.Of(node).All);
 
     public Task<SendReceipt> SendTo(NodeId target, ReadOnlyMemory<byte> payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
-        => ReceiptTask.Send(node, target, new EncodedValue(payload), profile, topic, options, cancellationToken);
+        => ReceiptTask.Send(node, target, new EncodedValue(payload), profile, topic, options, cancellationToken).AsTask();
 
     public async Task<BroadcastReceipt> Broadcast(ReadOnlyMemory<byte> payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
         => (await node.BroadcastAsync(payload, profile.ToProfile(), topic, options.ToSettings(), cancellationToken)).ToReceipt();

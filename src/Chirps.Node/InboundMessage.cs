@@ -9,13 +9,21 @@ namespace Chirps.Node;
 /// </summary>
 public sealed class InboundMessage : IDisposable
 {
-    private MessageBody? _body;
+    // A MessageBody, or an array that belongs to this message alone.
+    private object? _content;
 
     internal InboundMessage(MemberId from, string topic, Profile profile, Guid id, bool isBroadcast, MessageBody body)
     {
         (From, Topic, Profile, MessageId, IsBroadcast) = (from, topic, profile, id, isBroadcast);
-        _body = body;
+        _content = body;
         body.AddReference();
+    }
+
+    /// <summary>Creates a message without headers and trace, with its own copy of the payload.</summary>
+    internal InboundMessage(MemberId from, string topic, Profile profile, Guid id, bool isBroadcast, ReadOnlySpan<byte> payload)
+    {
+        (From, Topic, Profile, MessageId, IsBroadcast) = (from, topic, profile, id, isBroadcast);
+        _content = payload.ToArray();
     }
 
     /// <summary>The sender, proven by its certificate.</summary>
@@ -34,20 +42,25 @@ public sealed class InboundMessage : IDisposable
     public bool IsBroadcast { get; }
 
     /// <summary>The trace context to continue: that of this node's <c>chirps.receive</c> activity, or that of the send if nothing listens to activities here. The default value if there is none.</summary>
-    public ActivityContext Trace => _body?.Trace ?? default;
+    public ActivityContext Trace => Body?.Trace ?? default;
 
     /// <summary>This node's <c>chirps.receive</c> activity, which ends with the message; <see langword="null"/> without a listener.</summary>
-    internal Activity? Activity => _body?.Activity;
+    internal Activity? Activity => Body?.Activity;
 
     /// <summary>The payload. Valid until <see cref="Dispose"/>, and empty after it.</summary>
-    public ReadOnlyMemory<byte> Payload => _body?.Bytes ?? default;
+    public ReadOnlyMemory<byte> Payload => Body?.Bytes ?? OwnArray;
+
+    /// <summary>The payload, if it is in an array that is never reused; see <see cref="MeshSubscription.KeepsPayloads"/>.</summary>
+    internal byte[]? OwnArray => _content as byte[];
 
     /// <summary>The headers, as a <see cref="Engine.Messaging.HeaderBlock"/>; <see langword="null"/> for none, and after <see cref="Dispose"/>.</summary>
-    internal byte[]? Headers => _body?.Headers;
+    internal byte[]? Headers => Body?.Headers;
 
     /// <summary>The size that counts toward the limit of a queue: the payload and the headers.</summary>
     internal int Bytes => Payload.Length + (Headers?.Length ?? 0);
 
+    private MessageBody? Body => _content as MessageBody;
+
     /// <summary>Releases this subscriber's share of the buffer. A Durable message then counts as processed. Repeated calls have no effect.</summary>
-    public void Dispose() => Interlocked.Exchange(ref _body, null)?.Release();
+    public void Dispose() => (Interlocked.Exchange(ref _content, null) as MessageBody)?.Release();
 }

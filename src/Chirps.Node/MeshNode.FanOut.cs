@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Chirps.Engine.Interest;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
@@ -61,21 +62,17 @@ public sealed partial class MeshNode
     private FanOut SendCopies(bool isEmit, ReadOnlyMemory<byte> payload, Profile profile, string topic, in SendSettings options, CancellationToken cancellationToken)
     {
         var others = OtherMembers();
-        var copies = FanOut.Rent(options.MessageId ?? NextId(), isEmit ? null : new (MemberId, SendResult)[others.Present.Length]);
-
-        // Inline, because a settled copy is only counted. The caller continues on the thread pool.
-        var settings = options with { BroadcastId = copies.Id, ContinuesInline = true };
+        var copies = FanOut.Rent(options.MessageId ?? NextId(), others.Ids, keepsResults: !isEmit);
         try
         {
             if (isEmit)
             {
-                SendToSubscribers(copies, others, payload, profile, topic, settings, cancellationToken);
-                return copies;
+                SendToSubscribers(copies, others, payload, profile, topic, options, cancellationToken);
             }
-
-            foreach (var (member, _) in others.Present)
+            else if (others.Present.Length > 0)
             {
-                copies.Add(member.Id, SendAsync(member.Id, payload, profile, topic, settings, cancellationToken));
+                CheckArguments(topic, options);
+                SendToOthers(copies, others, interest: null, payload, profile, topic, options, cancellationToken);
             }
         }
         catch (Exception exception)
@@ -87,10 +84,10 @@ public sealed partial class MeshNode
     }
 
     private void SendToSubscribers(
-        FanOut copies, Recipients others, ReadOnlyMemory<byte> payload, Profile profile, string topic, in SendSettings settings, CancellationToken cancellationToken)
+        FanOut copies, Recipients others, ReadOnlyMemory<byte> payload, Profile profile, string topic, in SendSettings options, CancellationToken cancellationToken)
     {
         // Checked here, so that a mistake does not go unnoticed while the topic has no subscriber.
-        CheckArguments(topic, settings);
+        CheckArguments(topic, options);
         if (profile is not (Profile.Control or Profile.Ephemeral))
         {
             throw new ArgumentException("Only Control and Ephemeral messages can be emitted. Broadcast a Durable message, or publish it to a channel.", nameof(profile));
@@ -102,34 +99,55 @@ public sealed partial class MeshNode
         }
 
         cancellationToken.ThrowIfCancellationRequested();
-        var self = _claim.Self;
-        var refusal = RefusalOf(self, payload.Length + FrameCodec.BytesOfHeaders(settings.Headers), profile, topic);
+        var (self, selfIndex) = (_claim.Self, others.Present.Length);
+        var refusal = RefusalOf(self, payload.Length, profile, topic, options);
         if (refusal != FailureReason.None)
         {
-            copies.Add(self, Finished(profile, SendResult.Rejected(refusal, copies.Id)));
+            copies.Add(selfIndex, Finished(profile, SendResult.Rejected(refusal, copies.Id)));
             return;
         }
 
         _missedEmits.Emitting(others.View);
-        var key = InterestKey.Of(topic);
-        var sent = 0;
-        foreach (var (member, link) in others.Present)
-        {
-            if (link.Wants(member, topic, key))
-            {
-                copies.Add(member.Id, SendChecked(member.Id, payload, profile, topic, settings, cancellationToken));
-                sent++;
-            }
-        }
-
+        SendToOthers(copies, others, InterestKey.Of(topic), payload, profile, topic, options, cancellationToken);
         if (_subscribers.HasSubscriber(topic))
         {
-            copies.Add(self, SendChecked(self, payload, profile, topic, settings, cancellationToken));
-            sent++;
+            SendCopy(copies, selfIndex, self, payload, profile, topic, options, cancellationToken);
         }
 
-        _metrics.Emitted(hasRecipient: sent > 0);
+        _metrics.Emitted(hasRecipient: copies.Count > 0);
     }
+
+    /// <summary>Sends a copy to each other member, or with <paramref name="interest"/> to those that want it.</summary>
+    [SkipLocalsInit]
+    private void SendToOthers(
+        FanOut copies, Recipients others, InterestKey? interest, ReadOnlyMemory<byte> payload, Profile profile, string topic, in SendSettings options, CancellationToken cancellationToken)
+    {
+        var usesLanes = profile == Profile.Control && !MeshTracing.Source.HasListeners();
+        var message = new ControlMessage(payload, topic, stackalloc byte[FrameCodec.TopicBytesMax], options, _connections.Settings, IsTraced(topic, options), copies.Id);
+        for (var index = 0; index < others.Present.Length; index++)
+        {
+            var (member, link) = others.Present[index];
+            if (interest is { } key && !link.Wants(member, topic, key))
+            {
+                continue;
+            }
+
+            if (usesLanes && RefusalOf(member.Id, payload.Length, profile, topic, options) == FailureReason.None)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                copies.CountSent();
+                link.Send(message, copies, index, cancellationToken);
+            }
+            else
+            {
+                SendCopy(copies, index, member.Id, payload, profile, topic, options, cancellationToken);
+            }
+        }
+    }
+
+    /// <summary>Sends a copy in the way that works for every case, and takes longer.</summary>
+    private void SendCopy(FanOut copies, int index, MemberId target, ReadOnlyMemory<byte> payload, Profile profile, string topic, in SendSettings options, CancellationToken cancellationToken)
+        => copies.Add(index, SendChecked(target, payload, profile, topic, options with { BroadcastId = copies.Id }, cancellationToken));
 
     /// <summary>Returns the other members. The link of a member is not removed while the membership has it.</summary>
     private Recipients OtherMembers()
@@ -144,11 +162,20 @@ public sealed partial class MeshNode
         return recipients;
     }
 
-    private sealed class Recipients(MembershipView view, PeerConnections connections)
+    private sealed class Recipients
     {
-        public MembershipView View { get; } = view;
+        public Recipients(MembershipView view, PeerConnections connections)
+        {
+            View = view;
+            Present = [.. view.Members.Where(member => member.IsPresent && member.Id != view.Self.Id).Select(member => (member, connections.Link(member.Id)))];
+            Ids = [.. Present.Select(static one => one.Member.Id), view.Self.Id];
+        }
 
-        public (Member Member, PeerLink Link)[] Present { get; } =
-            [.. view.Members.Where(member => member.IsPresent && member.Id != view.Self.Id).Select(member => (member, connections.Link(member.Id)))];
+        public MembershipView View { get; }
+
+        public (Member Member, PeerLink Link)[] Present { get; }
+
+        /// <summary>The ids of <see cref="Present"/>, followed by that of this node.</summary>
+        public MemberId[] Ids { get; }
     }
 }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
+using Chirps.Node.Links;
 using Chirps.Node.Tracing;
 
 namespace Chirps.Node;
@@ -13,38 +14,58 @@ public sealed partial class MeshNode
     /// <inheritdoc />
     public ValueTask<SendResult> SendAsync(MemberId target, ReadOnlyMemory<byte> payload, Profile profile, string topic, SendSettings options = default, CancellationToken cancellationToken = default)
     {
+        CheckArguments(target, topic, options);
+        return SendChecked(target, payload, profile, topic, options, cancellationToken);
+    }
+
+    /// <summary>Sends a Control message like <see cref="SendAsync"/>, and passes the result to a listener. If this throws, the listener is not called.</summary>
+    [SkipLocalsInit]
+    internal void Send(MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings options, ISendListener listener, CancellationToken cancellationToken)
+    {
+        CheckArguments(target, topic, options);
+        if (MeshTracing.Source.HasListeners() || target == _claim.Self || RefusalOf(target, payload.Length, Profile.Control, topic, options) != FailureReason.None)
+        {
+            listener.Follow(index: 0, SendChecked(target, payload, Profile.Control, topic, options, cancellationToken));
+            return;
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        var message = new ControlMessage(payload, topic, stackalloc byte[FrameCodec.TopicBytesMax], options, _connections.Settings, IsTraced(topic, options));
+        _connections.Link(target).Send(message, listener, index: 0, cancellationToken);
+    }
+
+    /// <summary>Whether a message continues a trace or starts one. Messages between the nodes do only if they carry a call of the user.</summary>
+    private static bool IsTraced(string topic, in SendSettings options)
+        => (Activity.Current is not null || MeshTracing.Source.HasListeners()) && (options.TracedTopic is not null || !Topics.IsInternal(topic));
+
+    private void CheckArguments(MemberId target, string topic, in SendSettings options)
+    {
         if (target.IsDefault)
         {
             throw new ArgumentException("A message needs a target.", nameof(target));
         }
 
         CheckArguments(topic, options);
-        return SendChecked(target, payload, profile, topic, options, cancellationToken);
     }
 
     private void CheckArguments(string topic, in SendSettings options)
     {
         Topics.Check(topic);
-        if (options.Lane is { } lane && (lane < 0 || lane >= Links.MessageLanes.FirstData + _options.Backends.Quic.DataLanes))
+        if (options.Lane is { } lane && (lane < 0 || lane >= MessageLanes.FirstData + _options.Backends.Quic.DataLanes))
         {
-            throw new ArgumentOutOfRangeException(nameof(options), lane, $"The lanes are 0 (urgent), 1 (bulk) and {Links.MessageLanes.FirstData} to {Links.MessageLanes.FirstData + _options.Backends.Quic.DataLanes - 1} (data).");
+            throw new ArgumentOutOfRangeException(nameof(options), lane, $"The lanes are 0 (urgent), 1 (bulk) and {MessageLanes.FirstData} to {MessageLanes.FirstData + _options.Backends.Quic.DataLanes - 1} (data).");
         }
     }
 
     private ValueTask<SendResult> SendChecked(MemberId target, ReadOnlyMemory<byte> payload, Profile profile, string topic, in SendSettings options, CancellationToken cancellationToken)
     {
-        if (Topics.IsInternal(topic) && options.TracedTopic is null)
+        if (!IsTraced(topic, options))
         {
             return Route(target, payload, profile, topic, options, cancellationToken);
         }
 
-        if (MeshTracing.Source.HasListeners())
-        {
-            return SendTraced(target, payload, profile, topic, options, cancellationToken);
-        }
-
-        return Activity.Current is null
-            ? Route(target, payload, profile, topic, options, cancellationToken)
+        return MeshTracing.Source.HasListeners()
+            ? SendTraced(target, payload, profile, topic, options, cancellationToken)
             : Route(target, payload, profile, topic, options with { Trace = MeshTracing.Current }, cancellationToken);
     }
 
@@ -57,7 +78,7 @@ public sealed partial class MeshNode
             return Store(target, payload, topic, options, cancellationToken);
         }
 
-        var refusal = RefusalOf(target, payload.Length + FrameCodec.BytesOfHeaders(options.Headers), profile, topic);
+        var refusal = RefusalOf(target, payload.Length, profile, topic, options);
         if (refusal != FailureReason.None)
         {
             return Finished(profile, SendResult.Rejected(refusal));
@@ -68,19 +89,14 @@ public sealed partial class MeshNode
             return SendToSelf(payload.Span, profile, topic, options);
         }
 
-        if (options.Headers is not null && CannotReadHeaders(target))
-        {
-            return Finished(profile, SendResult.Rejected(FailureReason.HeadersUnsupported));
-        }
-
-        // A Control message to another node counts as finished once it settles, see PendingSend.
+        // A Control message to another node counts as finished once it settles, see SendLane.
         return profile == Profile.Control
             ? _sending.SendAsync(target, payload, topic, options, cancellationToken)
             : Finished(profile, _sending.SendBestEffort(target, payload.Span, topic, options));
     }
 
     /// <summary>Returns why a Control or Ephemeral message cannot be sent, if there is a reason.</summary>
-    private FailureReason RefusalOf(MemberId target, int bytes, Profile profile, string topic)
+    private FailureReason RefusalOf(MemberId target, int payloadBytes, Profile profile, string topic, in SendSettings options)
     {
         if (!_router.AllowsSending(profile))
         {
@@ -105,7 +121,12 @@ public sealed partial class MeshNode
             }
         }
 
-        return bytes > _options.Limits.PayloadBytesMax(profile, topic) ? FailureReason.TooLarge : FailureReason.None;
+        if (payloadBytes + FrameCodec.BytesOfHeaders(options.Headers) > _options.Limits.PayloadBytesMax(profile, topic))
+        {
+            return FailureReason.TooLarge;
+        }
+
+        return options.Headers is not null && CannotReadHeaders(target) ? FailureReason.HeadersUnsupported : FailureReason.None;
     }
 
     /// <summary>Sends within a new activity, whose context the message carries to its receiver.</summary>
@@ -213,9 +234,9 @@ public sealed partial class MeshNode
     private static SendResult ResultOf(Profile profile, Guid id, RefusalReason? refusal) => (profile, refusal) switch
     {
         (Profile.Control, null) => new SendResult(Outcome.Delivered, id),
-        (Profile.Control, { } reason) => Links.Failure.Result(reason, id),
+        (Profile.Control, { } reason) => Failure.Result(reason, id),
         (_, null) => new SendResult(Outcome.Sent, id),
-        (_, { } reason) => SendResult.Dropped(Links.Failure.Of(reason), id),
+        (_, { } reason) => SendResult.Dropped(Failure.Of(reason), id),
     };
 
     /// <summary>Returns an id for a message that belongs to no link: a broadcast, or a message to the node itself.</summary>

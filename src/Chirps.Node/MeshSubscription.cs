@@ -17,22 +17,17 @@ public sealed class MeshSubscription : IDisposable
 
     private const int GapsMax = 64;
 
-    private readonly Channel<InboundMessage> _queue;
-    private readonly QueuedBytes _bytes;
+    private readonly MessageQueue<InboundMessage> _queue;
     private readonly Action<MeshSubscription> _remove;
     private Channel<MessageGap>? _gaps;
-    private long _received;
     private long _dropped;
     private volatile bool _isEnded;
 
     internal MeshSubscription(string topic, int capacity, long capacityBytes, Action<MeshSubscription> remove)
     {
         Topic = topic;
-        Capacity = capacity;
         _remove = remove;
-        _queue = Channel.CreateBounded<InboundMessage>(new BoundedChannelOptions(capacity) { SingleReader = true });
-        _bytes = new QueuedBytes(capacityBytes);
-        Messages = new CountingReader(_queue.Reader, _bytes);
+        _queue = new MessageQueue<InboundMessage>(capacity, capacityBytes);
         Entry = new LinkedListNode<MeshSubscription>(this);
     }
 
@@ -40,10 +35,10 @@ public sealed class MeshSubscription : IDisposable
     public string Topic { get; }
 
     /// <summary>The maximum number of waiting messages.</summary>
-    public int Capacity { get; }
+    public int Capacity => _queue.CountMax;
 
     /// <summary>The waiting messages. Dispose each one after use: its buffer is then reused, and a Durable message counts as processed. Unprocessed Durable messages are delivered again after a restart.</summary>
-    public ChannelReader<InboundMessage> Messages { get; }
+    public ChannelReader<InboundMessage> Messages => _queue.Reader;
 
     /// <summary>Reports of Durable messages that may be missing. If they are not read, only the newest ones are kept.</summary>
     public ChannelReader<MessageGap> Gaps => GapQueue.Reader;
@@ -52,7 +47,7 @@ public sealed class MeshSubscription : IDisposable
     public long Dropped => Interlocked.Read(ref _dropped);
 
     /// <summary>The number of messages that were put into the queue.</summary>
-    public long Received => Interlocked.Read(ref _received);
+    public long Received => _queue.Written;
 
     /// <summary>
     /// Reads the messages as they arrive. Each one counts as processed, and is disposed, when the next one is requested. If the loop is left or throws, its current message has not been processed.
@@ -78,6 +73,9 @@ public sealed class MeshSubscription : IDisposable
     /// </summary>
     internal Task<bool?>? IsWanted { get; set; }
 
+    /// <summary>Whether the reader needs each payload as an array that it can keep. A small one is then copied once instead of twice, see <see cref="InboundMessage.OwnArray"/>.</summary>
+    internal bool KeepsPayloads { get; set; }
+
     /// <summary>The shape of <see cref="Topic"/> if that is a pattern, otherwise the default value.</summary>
     internal PatternShape Shape { get; init; }
 
@@ -102,7 +100,7 @@ public sealed class MeshSubscription : IDisposable
     {
         _isEnded = true;
         _remove(this);
-        _queue.Writer.TryComplete();
+        _queue.TryComplete();
     }
 
     /// <inheritdoc cref="InterestAnnouncer.WaitAsync" />
@@ -114,16 +112,9 @@ public sealed class MeshSubscription : IDisposable
     /// <summary>Adds a message to the queue, or disposes it if there is no room.</summary>
     internal bool TryPost(InboundMessage message)
     {
-        var bytes = message.Bytes;
-        if (_bytes.TryAdd(bytes))
+        if (TryTake(message))
         {
-            if (_queue.Writer.TryWrite(message))
-            {
-                Interlocked.Increment(ref _received);
-                return true;
-            }
-
-            _bytes.Remove(bytes);
+            return true;
         }
 
         message.Dispose();
@@ -132,25 +123,13 @@ public sealed class MeshSubscription : IDisposable
     }
 
     /// <summary>Adds a stored message to the queue if there is room. If not, nothing is lost: the message is offered again.</summary>
-    internal bool TryTake(InboundMessage message)
-    {
-        var bytes = message.Bytes;
-        if (!_bytes.TryAdd(bytes))
-        {
-            return false;
-        }
-
-        if (!_queue.Writer.TryWrite(message))
-        {
-            _bytes.Remove(bytes);
-            return false;
-        }
-
-        Interlocked.Increment(ref _received);
-        return true;
-    }
+    internal bool TryTake(InboundMessage message) => _queue.TryWrite(message, message.Bytes);
 
     internal void Tell(MessageGap gap) => GapQueue.Writer.TryWrite(gap);
 
-    internal SubscriptionReport Report() => new(Topic, _queue.Reader.Count, Capacity, Received, Dropped) { QueuedBytes = _bytes.Waiting, CapacityBytes = _bytes.BytesMax };
+    internal SubscriptionReport Report()
+    {
+        var (count, bytes) = _queue.Waiting;
+        return new(Topic, count, Capacity, Received, Dropped) { QueuedBytes = bytes, CapacityBytes = _queue.BytesMax };
+    }
 }

@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using Chirps.Node;
 
 namespace Chirps.Hosting.Http;
@@ -11,25 +10,19 @@ internal sealed class ReaderQueue<T>(Func<T, int> bytesOf, Func<long> share)
     public const int EventsMax = 4096;
     public const int BytesMax = 16 << 20;
 
-    private readonly Channel<T> _events = Channel.CreateBounded<T>(EventsMax);
-    private readonly QueuedBytes _bytes = new(BytesMax);
+    private readonly MessageQueue<T> _events = new(EventsMax, BytesMax);
 
     /// <summary>Adds an event, or ends the queue if it is full.</summary>
     public void Add(T item)
     {
-        if (!_bytes.TryAdd(bytesOf(item), share()) || !_events.Writer.TryWrite(item))
+        var (bytes, waiting) = (bytesOf(item), _events.Waiting);
+        var exceedsShare = waiting.Count > 0 && waiting.Bytes + bytes > share();
+        if (exceedsShare || !_events.TryWrite(item, bytes))
         {
-            _ = _events.Writer.TryComplete();
+            _ = _events.TryComplete();
         }
     }
 
     /// <summary>Yields the events. Ends after the last one that fit into the queue.</summary>
-    public async IAsyncEnumerable<T> ReadAsync([System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        await foreach (var item in _events.Reader.ReadAllAsync(cancellationToken))
-        {
-            _bytes.Remove(bytesOf(item));
-            yield return item;
-        }
-    }
+    public IAsyncEnumerable<T> ReadAsync(CancellationToken cancellationToken) => _events.Reader.ReadAllAsync(cancellationToken);
 }

@@ -16,35 +16,31 @@ internal static class HandlerPump
     /// <param name="queue">The queue.</param>
     /// <param name="concurrency">The maximum number of items handled at the same time.</param>
     /// <param name="handle">Handles an item. Must not throw.</param>
-    /// <param name="cancellationToken">Stops handling. Remaining items stay in the queue.</param>
+    /// <param name="cancellationToken">Stops handling, when the next item arrives or the queue is completed at the latest. Remaining items stay in the queue.</param>
     public static async Task RunAsync<T>(ChannelReader<T> queue, int concurrency, Func<T, ValueTask> handle, CancellationToken cancellationToken)
     {
         concurrency = Math.Min(concurrency, ConcurrencyMax);
         using var free = new SemaphoreSlim(concurrency);
-        try
-        {
-            while (await queue.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
-            {
-                while (!cancellationToken.IsCancellationRequested && queue.TryRead(out var next))
-                {
-                    // Await the handler here to preserve the order.
-                    if (concurrency == 1)
-                    {
-                        await handle(next).ConfigureAwait(false);
-                        continue;
-                    }
 
-                    await free.WaitAsync(CancellationToken.None).ConfigureAwait(false);
-                    _ = Task.Run(async () =>
-                    {
-                        await handle(next).ConfigureAwait(false);
-                        free.Release();
-                    }, CancellationToken.None);
-                }
-            }
-        }
-        catch (OperationCanceledException)
+        // A wait with a token would allocate.
+        while (!cancellationToken.IsCancellationRequested && await queue.WaitToReadAsync(CancellationToken.None).ConfigureAwait(false))
         {
+            while (!cancellationToken.IsCancellationRequested && queue.TryRead(out var next))
+            {
+                // Await the handler here to preserve the order.
+                if (concurrency == 1)
+                {
+                    await handle(next).ConfigureAwait(false);
+                    continue;
+                }
+
+                await free.WaitAsync(CancellationToken.None).ConfigureAwait(false);
+                _ = Task.Run(async () =>
+                {
+                    await handle(next).ConfigureAwait(false);
+                    free.Release();
+                }, CancellationToken.None);
+            }
         }
 
         // When all slots are free again, no handler is running.

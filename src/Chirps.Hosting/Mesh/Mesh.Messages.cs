@@ -18,7 +18,7 @@ internal sealed partial class Mesh
             return ValueTask.FromException<SendReceipt>(exception);
         }
 
-        return new(ReceiptTask.Send(_node, target, encoded, profile, topic, options, cancellationToken));
+        return ReceiptTask.Send(_node, target, encoded, profile, topic, options, cancellationToken);
     }
 
     public ValueTask<BroadcastReceipt> BroadcastAsync<T>(T message, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)

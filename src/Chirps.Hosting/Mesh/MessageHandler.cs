@@ -23,6 +23,9 @@ internal sealed class MessageHandler<T> : IMeshSubscription
     {
         (_subscription, _handler, _values, _options, _failures, _metrics) = (subscription, handler, values, options, failures, metrics);
         _retry = options.Retry?.ToRule() ?? HandlerPump.Retry;
+
+        // OnError gets the payload after the handler, which may have changed its array.
+        subscription.KeepsPayloads = MessageValues.IsBytes<T>() && options.OnError is null;
         if (options.OnMissed is { } onMissed)
         {
             subscription.Missed = sender => failures.ReportMissed(onMissed, subscription.Topic, sender);
@@ -56,7 +59,7 @@ internal sealed class MessageHandler<T> : IMeshSubscription
         MeshMessage<T> read;
         try
         {
-            read = message.ToMessage(_values.Read<T>(message.Topic, message.Payload));
+            read = message.ToMessage(_values.Read<T>(message));
         }
         catch (Exception exception)
         {

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Frozen;
 using System.Text;
+using Chirps.Node;
 
 namespace Chirps.Hosting;
 
@@ -12,6 +13,9 @@ internal sealed class MessageValues(IMeshSerializer common, IReadOnlyDictionary<
     private static readonly UTF8Encoding _text = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private readonly FrozenDictionary<string, IMeshSerializer> _byTopic = byTopic.ToFrozenDictionary(StringComparer.Ordinal);
+
+    /// <summary>Returns whether a type holds the bytes of a message as they are.</summary>
+    public static bool IsBytes<T>() => typeof(T) == typeof(byte[]) || typeof(T) == typeof(ReadOnlyMemory<byte>) || typeof(T) == typeof(Memory<byte>) || typeof(T) == typeof(ArraySegment<byte>);
 
     /// <summary>Serializes a message. Dispose the result when the message was sent.</summary>
     /// <exception cref="ArgumentNullException">The byte array or the string is null.</exception>
@@ -56,27 +60,30 @@ internal sealed class MessageValues(IMeshSerializer common, IReadOnlyDictionary<
     /// <summary>Deserializes a message. Any exception means that the bytes are not valid.</summary>
     public T Read<T>(string topic, ReadOnlyMemory<byte> bytes)
     {
-        if (typeof(T) == typeof(byte[]))
+        if (IsBytes<T>())
         {
-            return (T)(object)bytes.ToArray();
+            return Wrap<T>(bytes.ToArray());
         }
 
+        return typeof(T) == typeof(string) ? (T)(object)_text.GetString(bytes.Span) : Of(topic).Read<T>(bytes.Span);
+    }
+
+    /// <inheritdoc cref="Read{T}(string, ReadOnlyMemory{byte})" />
+    public T Read<T>(InboundMessage message) => IsBytes<T>() && message.OwnArray is { } own ? Wrap<T>(own) : Read<T>(message.Topic, message.Payload);
+
+    private static T Wrap<T>(byte[] bytes)
+    {
         if (typeof(T) == typeof(ReadOnlyMemory<byte>))
         {
-            return (T)(object)(ReadOnlyMemory<byte>)bytes.ToArray();
+            return (T)(object)(ReadOnlyMemory<byte>)bytes;
         }
 
         if (typeof(T) == typeof(Memory<byte>))
         {
-            return (T)(object)(Memory<byte>)bytes.ToArray();
+            return (T)(object)(Memory<byte>)bytes;
         }
 
-        if (typeof(T) == typeof(ArraySegment<byte>))
-        {
-            return (T)(object)new ArraySegment<byte>(bytes.ToArray());
-        }
-
-        return typeof(T) == typeof(string) ? (T)(object)_text.GetString(bytes.Span) : Of(topic).Read<T>(bytes.Span);
+        return typeof(T) == typeof(ArraySegment<byte>) ? (T)(object)new ArraySegment<byte>(bytes) : (T)(object)bytes;
     }
 
     // Dead letters are what was sent to the topic.

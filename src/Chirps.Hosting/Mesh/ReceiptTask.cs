@@ -1,71 +1,56 @@
-using System.Runtime.CompilerServices;
 using Chirps.Node;
+using Chirps.Node.Links;
 
 namespace Chirps.Hosting;
 
-/// <summary>Completes the task of a send. Pooled with its delegate; the task is not, so callers may await it twice.</summary>
-/// <remarks>
-/// The receipt is created on the transport thread when the acknowledgement arrives. Only the awaiting code is then scheduled on the thread pool. An async method would cause an additional switch for each send.
-/// </remarks>
-internal sealed class ReceiptTask
+/// <summary>The task of a Control send. It is not pooled, so callers may await it twice, or never.</summary>
+/// <remarks>The receipt is created on the transport thread when the acknowledgement arrives. Only the awaiting code is then scheduled on the thread pool.</remarks>
+internal sealed class ReceiptTask : TaskCompletionSource<SendReceipt>, ISendListener
 {
-    private readonly Action _finish;
-    private ConfiguredValueTaskAwaitable<SendResult>.ConfiguredValueTaskAwaiter _send;
-    private TaskCompletionSource<SendReceipt>? _completion;
-    private IDisposable? _buffer;
+    private readonly IDisposable? _buffer;
 
-    private ReceiptTask() => _finish = Finish;
+    private ReceiptTask(IDisposable? buffer)
+        : base(TaskCreationOptions.RunContinuationsAsynchronously) => _buffer = buffer;
 
-    /// <summary>Sends a message, and releases its payload afterwards.</summary>
-    public static Task<SendReceipt> Send(IMeshNode node, NodeId target, EncodedValue payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
+    /// <summary>Sends a message of any profile, and releases its payload afterwards. Exceptions are in the task.</summary>
+    public static ValueTask<SendReceipt> Send(IMeshNode node, NodeId target, EncodedValue payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
     {
-        ValueTask<SendResult> send;
+        if (profile != MessageProfile.Control || node is not MeshNode own)
+        {
+            return SendAndAwaitAsync(node, target, payload, profile, topic, options, cancellationToken);
+        }
+
+        var receipt = new ReceiptTask(payload.Buffer);
         try
         {
-            send = node.SendAsync(target.ToMemberId(), payload.Bytes, profile.ToProfile(), topic, options.ToSettings() with { ContinuesInline = true }, cancellationToken);
+            own.Send(target.ToMemberId(), payload.Bytes, topic, options.ToSettings(), receipt, cancellationToken);
         }
         catch (Exception exception)
         {
-            send = ValueTask.FromException<SendResult>(exception);
+            receipt.Failed(index: 0, exception);
         }
 
-        if (send.IsCompleted)
-        {
-            return Finished(send, payload.Buffer);
-        }
-
-        var completion = new TaskCompletionSource<SendReceipt>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var waiter = Pool<ReceiptTask>.Rent() ?? new ReceiptTask();
-        var awaiter = send.ConfigureAwait(false).GetAwaiter();
-        waiter._send = awaiter;
-        (waiter._completion, waiter._buffer) = (completion, payload.Buffer);
-        awaiter.UnsafeOnCompleted(waiter._finish);
-        return completion.Task;
+        return new(receipt.Task);
     }
 
-    private static async Task<SendReceipt> Finished(ValueTask<SendResult> send, IDisposable? buffer)
+    public void Settled(int index, in SendResult result, bool isLaneLocked)
     {
-        using (buffer)
-        {
-            return (await send.ConfigureAwait(false)).ToReceipt();
-        }
+        _buffer?.Dispose();
+        TrySetResult(result.ToReceipt());
     }
 
-    private void Finish()
+    public void Failed(int index, Exception exception)
     {
-        var completion = _completion!;
-        try
-        {
-            var receipt = _send.GetResult().ToReceipt();
-            _buffer?.Dispose();
-            completion.SetResult(receipt);
-        }
-        catch (Exception exception)
-        {
-            completion.SetFromTask(Finished(ValueTask.FromException<SendResult>(exception), _buffer));
-        }
+        _buffer?.Dispose();
+        this.SetFailure(exception);
+    }
 
-        (_send, _completion, _buffer) = (default, null, null);
-        Pool<ReceiptTask>.Return(this);
+    private static async ValueTask<SendReceipt> SendAndAwaitAsync(
+        IMeshNode node, NodeId target, EncodedValue payload, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
+    {
+        using (payload)
+        {
+            return (await node.SendAsync(target.ToMemberId(), payload.Bytes, profile.ToProfile(), topic, options.ToSettings(), cancellationToken).ConfigureAwait(false)).ToReceipt();
+        }
     }
 }

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Threading.Channels;
 using Chirps.Node;
 using Chirps.Node.Metrics;
 using Chirps.Node.Requests;
@@ -19,16 +18,14 @@ internal sealed class RequestHandler<TRequest, TReply> : IMeshSubscription
     private readonly SubscribeOptions _options;
     private readonly HandlerFailures _failures;
     private readonly MeshMetrics _metrics;
-    private readonly QueuedBytes _bytes;
-    private readonly Channel<InboundRequest> _queue;
+    private readonly MessageQueue<InboundRequest> _queue;
     private readonly Task _running;
 
     public RequestHandler(
         NodeRequests requests, string topic, Func<TRequest, MeshMessage<TRequest>, CancellationToken, ValueTask<TReply>> handler, MessageValues values, SubscribeOptions options, LimitOptions limits, HandlerFailures failures, MeshMetrics metrics)
     {
         (_requests, Topic, _handler, _values, _options, _failures, _metrics) = (requests, topic, handler, values, options, failures, metrics);
-        _bytes = new QueuedBytes(MemoryShare.AtMost(limits.SubscriberQueueBytes));
-        _queue = Channel.CreateBounded<InboundRequest>(new BoundedChannelOptions(options.Capacity ?? limits.SubscriberQueue) { SingleReader = true });
+        _queue = new MessageQueue<InboundRequest>(options.Capacity ?? limits.SubscriberQueue, MemoryShare.AtMost(limits.SubscriberQueueBytes));
         requests.Respond(topic, TryTake);
         _running = Task.Run(() => HandlerPump.RunAsync(_queue.Reader, options.Concurrency, HandleAsync, CancellationToken.None));
     }
@@ -53,7 +50,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IMeshSubscription
     /// <returns>Whether this call has ended the handler.</returns>
     private bool End()
     {
-        if (!_queue.Writer.TryComplete())
+        if (!_queue.TryComplete())
         {
             return false;
         }
@@ -63,25 +60,10 @@ internal sealed class RequestHandler<TRequest, TReply> : IMeshSubscription
     }
 
     // Called on a transport thread, so it must not wait.
-    private bool TryTake(InboundRequest request)
-    {
-        if (!_bytes.TryAdd(request.Message.Bytes))
-        {
-            return false;
-        }
-
-        if (_queue.Writer.TryWrite(request))
-        {
-            return true;
-        }
-
-        _bytes.Remove(request.Message.Bytes);
-        return false;
-    }
+    private bool TryTake(InboundRequest request) => _queue.TryWrite(request, request.Message.Bytes);
 
     private async ValueTask HandleAsync(InboundRequest request)
     {
-        _bytes.Remove(request.Message.Bytes);
         if (Environment.TickCount64 - request.ArrivedAt is var waited && waited >= LongWaitMilliseconds)
         {
             _failures.Queued(Topic, waited, _options.Concurrency);

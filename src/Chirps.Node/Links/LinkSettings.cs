@@ -21,7 +21,7 @@ internal sealed record LinkSettings(ulong Generation, int DataLanes, LimitOption
     /// <summary>The memory budget of all unsettled sends. Stream buffers hold another copy of the messages in flight, which is not counted here.</summary>
     public SendMemory Memory { get; init; } = new(MemoryShare.AtMost(long.MaxValue));
 
-    /// <summary>Called when a send is not settled at once, because its deadline must then be watched.</summary>
+    /// <summary>Called after a send, because its deadline must then be watched.</summary>
     public Action Waits { get; init; } = static () => { };
 
     /// <summary>Called when a link has chosen the connection for its messages.</summary>

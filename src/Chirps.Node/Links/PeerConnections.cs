@@ -144,6 +144,9 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         return link;
     }
 
+    /// <summary>The settings that all links share.</summary>
+    public LinkSettings Settings => _settings;
+
     public bool TryGetLink(MemberId peer, out PeerLink link) => _links.TryGetValue(peer, out link!);
 
     /// <inheritdoc cref="SessionsByAddress.Find" />

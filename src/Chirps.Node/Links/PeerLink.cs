@@ -220,16 +220,19 @@ internal sealed class PeerLink
     [SkipLocalsInit]
     public ValueTask<SendResult> Send(ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
     {
-        var encoded = Topics.Encode(topic, stackalloc byte[FrameCodec.TopicBytesMax]);
+        var message = new ControlMessage(payload, topic, stackalloc byte[FrameCodec.TopicBytesMax], settings, _settings);
         cancellationToken.ThrowIfCancellationRequested();
-        var lane = settings.Lane ?? MessageLanes.OfTopic(topic, _settings.DataLanes);
-        var sending = Lane(lane).Send(payload, topic, encoded, settings, cancellationToken);
-        if (!sending.IsCompleted)
-        {
-            _settings.Waits();
-        }
+        var awaited = AwaitedSend.Rent(settings.ContinuesInline);
+        Send(message, awaited, index: 0, cancellationToken);
+        return awaited.Task;
+    }
 
-        return sending;
+    /// <summary>Sends a message, and tells a listener when it is settled.</summary>
+    public void Send(in ControlMessage message, ISendListener listener, int index, CancellationToken cancellationToken)
+    {
+        _settings.Metrics.MessageSent(Profile.Control, message.Payload.Length);
+        Lane(message.Lane).Send(message, listener, index, cancellationToken);
+        _settings.Waits();
     }
 
     /// <summary>Returns an id for a message of this link.</summary>

@@ -1,24 +1,17 @@
-using System.Diagnostics;
-using System.Threading.Tasks.Sources;
 using Chirps.Engine.Messaging;
 
 namespace Chirps.Node.Links;
 
 /// <summary>
-/// An unsettled Control send. Pooled: it returns to the pool when its result is read, so nothing may refer to it after
-/// <see cref="Complete"/>, and exactly one place (the waiting queue or a lane's window) holds it before that.
+/// An unsettled Control send. Pooled: it returns to the pool when it is settled, so nothing may refer to it afterwards, and exactly one place (the waiting queue or a lane's
+/// window) holds it before that.
 /// </summary>
-internal sealed class PendingSend : IValueTaskSource<SendResult>
+internal sealed class PendingSend
 {
-    private ManualResetValueTaskSourceCore<SendResult> _core = new() { RunContinuationsAsynchronously = true };
     private CancellationTokenRegistration _registration;
-    private SendLane? _lane;
-    private MeshMetrics? _metrics;
-    private SendMemory.Lane? _memory;
-    private bool _canceled;
-
-    // Whether the awaiting code may run on the transport's thread. Only the node's own code may, because it does almost nothing there.
-    private bool _continuesInline;
+    private SendLane? _canceledBy;
+    private ISendListener? _listener;
+    private int _index;
 
     private PendingSend()
     {
@@ -41,124 +34,88 @@ internal sealed class PendingSend : IValueTaskSource<SendResult>
     public ReadOnlyMemory<byte> Payload { get; private set; }
 
     /// <summary>See <see cref="SendSettings.Headers"/>.</summary>
-    public byte[]? Headers { get; set; }
+    public byte[]? Headers { get; private set; }
 
     /// <summary>The size that counts toward the limits: the payload and the headers.</summary>
-    public int Bytes => Payload.Length + FrameCodec.BytesOfHeaders(Headers);
+    public int Bytes { get; private set; }
 
-    /// <summary>When the send started, in <see cref="Stopwatch"/> ticks.</summary>
+    /// <inheritdoc cref="ControlMessage.Started" />
     public long Started { get; private set; }
 
-    /// <summary>When the send must be settled, in <see cref="Stopwatch"/> ticks.</summary>
+    /// <inheritdoc cref="ControlMessage.Deadline" />
     public long Deadline { get; private set; }
-
-    public ValueTask<SendResult> Task => new(this, _core.Version);
 
     /// <summary>Whether the caller chose the id, and may therefore send the message again.</summary>
     public bool IsRepeatable { get; private set; }
 
-    /// <summary>Whether memory was reserved for the send.</summary>
-    public bool IsReserved => _memory is not null;
+    /// <summary>Whether memory is reserved for the send.</summary>
+    public bool IsReserved { get; set; }
 
     /// <summary>The trace context of the message, if any.</summary>
-    public TraceContext Trace { get; set; }
+    public TraceContext Trace { get; private set; }
 
     /// <summary>Whether the message is part of a broadcast.</summary>
-    public bool IsBroadcast { get; set; }
+    public bool IsBroadcast { get; private set; }
 
-    /// <summary>See <see cref="SendSettings.ContinuesInline"/>.</summary>
-    public bool ContinuesInline
-    {
-        set => _continuesInline = value;
-    }
+    /// <summary>The listener. Only for a <see cref="Prefetch"/>.</summary>
+    public object? Listener => _listener;
 
-    public static PendingSend Rent(ReadOnlyMemory<byte> payload, string topic, TimeSpan deadline, bool isRepeatable, MeshMetrics metrics)
+    public static PendingSend Rent(in ControlMessage message, ISendListener listener, int index)
     {
         var send = Pool<PendingSend>.Rent() ?? new PendingSend();
-        send.Payload = payload;
-        send.Topic = topic;
-        send.IsRepeatable = isRepeatable;
-        send._metrics = metrics;
-        send.Started = Stopwatch.GetTimestamp();
-        var ticks = Math.Max(0, deadline.TotalSeconds) * Stopwatch.Frequency;
-        send.Deadline = ticks < long.MaxValue - send.Started ? send.Started + (long)ticks : long.MaxValue;
+        send.Payload = message.Payload;
+        send.Topic = message.Topic;
+        send.Started = message.Started;
+        send.Deadline = message.Deadline;
+        send.Trace = message.Trace;
+        send.Headers = message.Settings.Headers;
+        send.Bytes = message.Payload.Length + FrameCodec.BytesOfHeaders(message.Settings.Headers);
+        send.IsRepeatable = message.Settings.MessageId is not null;
+        send.IsBroadcast = message.BroadcastId is not null;
+        send.IsReserved = false;
+        send._listener = listener;
+        send._index = index;
         return send;
     }
 
-    /// <summary>Reserves memory until the send is settled, if enough is free.</summary>
-    public bool TryReserve(SendMemory.Lane memory)
-    {
-        _memory = memory.TryTake(Bytes) ? memory : null;
-        return IsReserved;
-    }
-
-    /// <summary>Ends the reservation without returning the memory: the caller returns it for many sends at once.</summary>
-    /// <returns>The number of reserved bytes.</returns>
-    public long EndReservation()
-    {
-        var bytes = IsReserved ? SendMemory.Of(Bytes) : 0;
-        _memory = null;
-        return bytes;
-    }
-
-    /// <summary>Lets <paramref name="cancellationToken"/> cancel the wait. Called by the sender before it returns the task.</summary>
+    /// <summary>Lets a token cancel the send. Called before the lane holds it, because it may be settled and reused from then on.</summary>
     public void CancelWith(SendLane lane, CancellationToken cancellationToken)
     {
-        _lane = lane;
-        _registration = cancellationToken.UnsafeRegister(static state => ((PendingSend)state!)._lane!.Cancel((PendingSend)state), this);
+        _canceledBy = lane;
+        _registration = cancellationToken.UnsafeRegister(static state => ((PendingSend)state!)._canceledBy!.Cancel((PendingSend)state), this);
     }
 
-    /// <summary>Settles the send. The caller has just removed it from the place that held it, under that place's lock.</summary>
-    /// <remarks>Continuations run on the thread pool: they may send again, and then need the lock that the caller holds.</remarks>
-    public void Complete(SendResult result) => Finish(result, inline: false);
+    /// <summary>Settles the send. The caller has removed it from the place that held it, and has counted it.</summary>
+    public void Complete(in SendResult result, bool isLaneLocked)
+    {
+        var (listener, index) = (_listener!, _index);
+        Return();
+        listener.Settled(index, result, isLaneLocked);
+    }
 
-    /// <summary>The same for a caller that holds no lock. Continuations may run inline.</summary>
-    public void CompleteUnlocked(SendResult result) => Finish(result, _continuesInline);
-
-    /// <summary>Settles the send as canceled by its caller; same rule as <see cref="Complete"/>.</summary>
+    /// <summary>The same for a send that its caller has canceled. The caller holds no lock.</summary>
     public void Cancel()
     {
-        _canceled = true;
-        Complete(new SendResult(Outcome.Unknown, Id));
+        var (listener, index) = (_listener!, _index);
+        Return();
+        listener.Failed(index, new OperationCanceledException("The send was canceled; whether the message arrived is unknown."));
     }
-
-    private void Finish(SendResult result, bool inline)
-    {
-        _metrics!.SendFinished(Profile.Control, result.Outcome, result.Reason);
-        _memory?.Return(EndReservation());
-        _core.RunContinuationsAsynchronously = !inline;
-        _core.SetResult(result);
-    }
-
-    SendResult IValueTaskSource<SendResult>.GetResult(short token)
-    {
-        // Unregister does not wait for a running cancellation: that one may wait for the lane's lock, and this may be the transport's thread.
-        // Such a cancellation must not see another message in this object, so the object is then not pooled.
-        var isFree = _lane is null || _registration.Unregister();
-        var result = _core.GetResult(token);
-        var canceled = _canceled;
-        if (isFree)
-        {
-            Return();
-        }
-
-        return canceled ? throw new OperationCanceledException("The send was canceled; whether the message arrived is unknown.") : result;
-    }
-
-    ValueTaskSourceStatus IValueTaskSource<SendResult>.GetStatus(short token) => _core.GetStatus(token);
-
-    void IValueTaskSource<SendResult>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
-        => _core.OnCompleted(continuation, state, token, flags);
 
     private void Return()
     {
-        _registration = default;
-        _lane = null;
-        _memory = null;
-        _canceled = false;
-        Payload = default;
-        Headers = null;
-        _core.Reset();
+        (_listener, Payload, Headers) = (null, default, null);
+        if (_canceledBy is not null)
+        {
+            // Unregister does not wait for a running cancellation: that one may wait for the lane's lock, and this may be the transport's thread.
+            // Such a cancellation must not see another message in this object, so the object is then not pooled.
+            if (!_registration.Unregister())
+            {
+                return;
+            }
+
+            (_canceledBy, _registration) = (null, default);
+        }
+
         Pool<PendingSend>.Return(this);
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using Chirps.Engine.Messaging;
 
 namespace Chirps.Node.Links;
@@ -6,6 +7,9 @@ namespace Chirps.Node.Links;
 /// <content>How sends are settled: acknowledged, refused, given up, or lost with the peer's process.</content>
 internal sealed partial class SendLane
 {
+    /// <summary>Covers a listener and the task that was allocated with it.</summary>
+    private const int ListenerBytes = 128;
+
     /// <summary>The sends that the current acknowledgement settles as delivered. Transport's thread.</summary>
     private readonly List<PendingSend> _acknowledged = [];
 
@@ -46,26 +50,22 @@ internal sealed partial class SendLane
         }
     }
 
-    /// <summary>Settles a send that its caller has canceled.</summary>
+    /// <summary>Settles a send that its caller has canceled, unless it is settled already.</summary>
     public void Cancel(PendingSend canceled)
     {
+        bool isRemoved;
         lock (_writing)
         {
-            // It was never written, but the outcome is "unknown" all the same: the caller gets an exception, which cannot say more.
-            if (_waiting.Remove(canceled))
-            {
-                canceled.Cancel();
-                return;
-            }
-
             lock (_gate)
             {
-                // It may have been settled in the meantime and reused for another message. Then its number belongs to another object, or to none.
-                if (ReferenceEquals(_window[canceled.Sequence], canceled) && _window.TryTakeOne(canceled.Sequence, out _))
-                {
-                    canceled.Cancel();
-                }
+                // If it was settled in the meantime, its number belongs to another object, or to none.
+                isRemoved = _waiting.Remove(canceled) || (ReferenceEquals(_window[canceled.Sequence], canceled) && _window.TryTakeOne(canceled.Sequence, out _));
             }
+        }
+
+        if (isRemoved)
+        {
+            FinishCanceled(canceled);
         }
     }
 
@@ -78,31 +78,60 @@ internal sealed partial class SendLane
             return false;
         }
 
-        // Returned once for all sends: senders on other threads update the same counters for each message.
-        var bytes = 0L;
-        foreach (var send in _acknowledged)
-        {
-            bytes += send.EndReservation();
-        }
-
-        _memory.Return(bytes);
-
         // After the lock is released: inline continuations may send again, or wait for a thread that needs the lock.
         foreach (var (send, reason) in _refused)
         {
-            send.CompleteUnlocked(Failure.Result(reason, send.Id));
+            Finish(send, Failure.Result(reason, send.Id), isLaneLocked: false);
         }
 
-        var now = Stopwatch.GetTimestamp();
-        foreach (var send in _acknowledged)
-        {
-            _metrics.ControlDelivered(Stopwatch.GetElapsedTime(send.Started, now));
-            send.CompleteUnlocked(new SendResult(Outcome.Delivered, send.Id));
-        }
-
+        FinishDelivered(CollectionsMarshal.AsSpan(_acknowledged));
         _refused.Clear();
         _acknowledged.Clear();
         return true;
+    }
+
+    /// <summary>Settles sends as delivered. They are counted together, because senders on other threads update the same counters for each message.</summary>
+    private void FinishDelivered(ReadOnlySpan<PendingSend> sends)
+    {
+        var (now, bytes) = (Stopwatch.GetTimestamp(), 0L);
+        using (var durations = _metrics.ControlDelivered(sends.Length))
+        {
+            foreach (var send in sends)
+            {
+                bytes += SendMemory.Of(send.Bytes);
+                durations.Record(Stopwatch.GetElapsedTime(send.Started, now));
+                Prefetch.Start(send.Listener, ListenerBytes);
+            }
+        }
+
+        _memory.Return(bytes);
+        foreach (var send in sends)
+        {
+            send.Complete(new SendResult(Outcome.Delivered, send.Id), isLaneLocked: false);
+        }
+    }
+
+    /// <summary>Settles a send that the caller has just removed from the place that held it.</summary>
+    private void Finish(PendingSend send, in SendResult result, bool isLaneLocked = true)
+    {
+        Release(send, result.Outcome, result.Reason);
+        send.Complete(result, isLaneLocked);
+    }
+
+    /// <summary>The outcome is unknown even if the send was never written: the caller gets an exception, which cannot say more.</summary>
+    private void FinishCanceled(PendingSend send)
+    {
+        Release(send, Outcome.Unknown, FailureReason.None);
+        send.Cancel();
+    }
+
+    private void Release(PendingSend send, Outcome outcome, FailureReason reason)
+    {
+        _metrics.SendFinished(Profile.Control, outcome, reason);
+        if (send.IsReserved)
+        {
+            _memory.Return(SendMemory.Of(send.Bytes));
+        }
     }
 
     private bool TakeAcknowledged(OutStream stream, in Frame frame)
@@ -189,7 +218,7 @@ internal sealed partial class SendLane
             _peerHasEpoch = false;
             foreach (var send in removed)
             {
-                send.Complete(new SendResult(Outcome.Unknown, send.Id, FailureReason.PeerRestarted));
+                Finish(send, new SendResult(Outcome.Unknown, send.Id, FailureReason.PeerRestarted));
             }
         }
 
@@ -206,7 +235,7 @@ internal sealed partial class SendLane
             _window.Abandon(send => send.Deadline <= until, found);
             foreach (var send in found)
             {
-                send.Complete(new SendResult(Outcome.Unknown, send.Id, sent));
+                Finish(send, new SendResult(Outcome.Unknown, send.Id, sent));
             }
         }
 
@@ -217,7 +246,7 @@ internal sealed partial class SendLane
             if (send.Deadline <= until)
             {
                 _waiting.Remove(send);
-                send.Complete(SendResult.Rejected(waiting, send.Id));
+                Finish(send, SendResult.Rejected(waiting, send.Id));
             }
 
             send = next;

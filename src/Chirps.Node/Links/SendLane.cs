@@ -101,28 +101,41 @@ internal sealed partial class SendLane : IThreadPoolWorkItem
         }
     }
 
-    /// <summary>Sends a message; completes when it is settled.</summary>
-    public ValueTask<SendResult> Send(ReadOnlyMemory<byte> payload, string topic, ReadOnlySpan<byte> encoded, in SendSettings settings, CancellationToken cancellationToken)
+    /// <summary>Sends a message, and tells a listener when it is settled.</summary>
+    public void Send(in ControlMessage message, ISendListener listener, int index, CancellationToken cancellationToken)
     {
-        var send = PendingSend.Rent(payload, topic, settings.Deadline ?? _limits.ControlDeadline, settings.MessageId is not null, _metrics);
-        send.Trace = settings.Trace;
-        send.Headers = settings.Headers;
-        send.IsBroadcast = settings.BroadcastId is not null;
-        send.ContinuesInline = settings.ContinuesInline;
-        var task = send.Task;
+        var send = PendingSend.Rent(message, listener, index);
+        if (cancellationToken.CanBeCanceled)
+        {
+            send.CancelWith(this, cancellationToken);
+        }
+
+        bool isCanceled;
         var dial = false;
         OutStream? stream;
         lock (_writing)
         {
-            send.Id = settings.MessageId ?? settings.BroadcastId ?? _link.NextId();
-
-            // A lane keeps its order: while anything waits, a new send must wait behind it, even if there is room now.
-            if (!send.TryReserve(_memory) || _stopped || _session is null || _waiting.Count > 0 || !TryWrite(send, encoded))
+            // A cancellation before this point has found nothing to cancel. A later one waits for the lock.
+            isCanceled = cancellationToken.IsCancellationRequested;
+            if (!isCanceled)
             {
-                dial = TryWait(send, settings.NoWait) && _session is null;
+                send.Id = message.Settings.MessageId ?? message.BroadcastId ?? _link.NextId();
+                send.IsReserved = _memory.TryTake(send.Bytes);
+
+                // A lane keeps its order: while anything waits, a new send must wait behind it, even if there is room now.
+                if (!send.IsReserved || _stopped || _session is null || _waiting.Count > 0 || !TryWrite(send, message.EncodedTopic))
+                {
+                    dial = TryWait(send, message.Settings.NoWait) && _session is null;
+                }
             }
 
             stream = _stream;
+        }
+
+        if (isCanceled)
+        {
+            FinishCanceled(send);
+            return;
         }
 
         // Outside the lock: this may write to the socket, and the acknowledgement may come back before it returns.
@@ -131,13 +144,6 @@ internal sealed partial class SendLane : IThreadPoolWorkItem
         {
             _link.Dial();
         }
-
-        if (cancellationToken.CanBeCanceled)
-        {
-            send.CancelWith(this, cancellationToken);
-        }
-
-        return task;
     }
 
     /// <summary>Starts using a connection, and resends unsettled messages on it.</summary>
@@ -256,13 +262,13 @@ internal sealed partial class SendLane : IThreadPoolWorkItem
         var payload = send.Payload.Span;
         if (send.Bytes > _session!.PayloadBytesMax + Topics.ExtraBytes(send.Topic))
         {
-            send.Complete(SendResult.Rejected(FailureReason.TooLarge, send.Id));
+            Finish(send, SendResult.Rejected(FailureReason.TooLarge, send.Id));
             return true;
         }
 
         if (send.Headers is not null && !_session.TakesHeaders)
         {
-            send.Complete(SendResult.Rejected(FailureReason.HeadersUnsupported, send.Id));
+            Finish(send, SendResult.Rejected(FailureReason.HeadersUnsupported, send.Id));
             return true;
         }
 
@@ -365,7 +371,7 @@ internal sealed partial class SendLane : IThreadPoolWorkItem
             {
                 // It was numbered for the peer's former process, which it never reached, see PeerKnown. The next process runs an older version.
                 _window.TryTakeOne(sequence, out _);
-                send.Complete(SendResult.Rejected(FailureReason.HeadersUnsupported, send.Id));
+                Finish(send, SendResult.Rejected(FailureReason.HeadersUnsupported, send.Id));
                 send = null;
             }
 
@@ -413,7 +419,7 @@ internal sealed partial class SendLane : IThreadPoolWorkItem
         if (_stopped || noWait || !fits)
         {
             var obstacle = _session is null && noWait ? FailureReason.NotConnected : FailureReason.QueueFull;
-            send.Complete(SendResult.Rejected(_stopped ? FailureReason.Stopping : obstacle, send.Id));
+            Finish(send, SendResult.Rejected(_stopped ? FailureReason.Stopping : obstacle, send.Id));
             return false;
         }
 

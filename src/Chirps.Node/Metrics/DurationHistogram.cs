@@ -16,6 +16,7 @@ internal sealed class DurationHistogram
     private readonly Histogram<double> _instrument;
     private readonly MetricLabels _labels;
     private readonly double[] _bounds;
+    private readonly long[] _boundTicks;
     private readonly long[][] _counts;
     private readonly long[] _sumMicroseconds;
 
@@ -24,6 +25,7 @@ internal sealed class DurationHistogram
         _instrument = instrument;
         _labels = labels;
         _bounds = bounds;
+        _boundTicks = Array.ConvertAll(bounds, static seconds => (long)Math.Round(seconds * TimeSpan.TicksPerSecond));
         _counts = [.. Enumerable.Range(0, labels.Count).Select(_ => new long[bounds.Length + 1])];
         _sumMicroseconds = new long[labels.Count];
     }
@@ -33,28 +35,8 @@ internal sealed class DurationHistogram
     /// <summary>Records a duration in the series of a label.</summary>
     public void Record(TimeSpan duration, int index)
     {
-        var seconds = duration.TotalSeconds;
-        var bucket = 0;
-        while (bucket < _bounds.Length && _bounds[bucket] < seconds)
-        {
-            bucket++;
-        }
-
-        Interlocked.Increment(ref _counts[index][bucket]);
-        Interlocked.Add(ref _sumMicroseconds[index], (long)duration.TotalMicroseconds);
-        if (!_instrument.Enabled)
-        {
-            return;
-        }
-
-        try
-        {
-            _instrument.Record(seconds, _labels.Tags(index));
-        }
-        catch (Exception)
-        {
-            // A meter listener is the user's code, and runs on this thread, such as the membership loop. Only its own measurement is lost.
-        }
+        Add(index, BucketOf(duration), count: 1, duration.Ticks);
+        Publish(duration, index);
     }
 
     public void Render(StringBuilder text, string name)
@@ -62,6 +44,40 @@ internal sealed class DurationHistogram
         for (var index = 0; index < _labels.Count; index++)
         {
             Render(text, name, index);
+        }
+    }
+
+    private int BucketOf(TimeSpan duration)
+    {
+        var bucket = 0;
+        while (bucket < _boundTicks.Length && _boundTicks[bucket] < duration.Ticks)
+        {
+            bucket++;
+        }
+
+        return bucket;
+    }
+
+    private void Add(int index, int bucket, int count, long ticks)
+    {
+        Interlocked.Add(ref _counts[index][bucket], count);
+        Interlocked.Add(ref _sumMicroseconds[index], ticks / TimeSpan.TicksPerMicrosecond);
+    }
+
+    private void Publish(TimeSpan duration, int index)
+    {
+        if (!_instrument.Enabled)
+        {
+            return;
+        }
+
+        try
+        {
+            _instrument.Record(duration.TotalSeconds, _labels.Tags(index));
+        }
+        catch (Exception)
+        {
+            // A meter listener is the user's code, and runs on this thread, such as the membership loop. Only its own measurement is lost.
         }
     }
 
@@ -81,5 +97,34 @@ internal sealed class DurationHistogram
         var sum = Interlocked.Read(ref _sumMicroseconds[index]) / 1e6;
         text.Append(name).Append("_sum").Append(suffix).Append(sum.ToString(CultureInfo.InvariantCulture)).Append('\n');
         text.Append(name).Append("_count").Append(suffix).Append(total).Append('\n');
+    }
+
+    /// <summary>Records many durations of a histogram without labels. Those of one bucket in a row are added at once, the last ones when it is disposed of.</summary>
+    internal ref struct Batch(DurationHistogram histogram)
+    {
+        private int _bucket;
+        private int _count;
+        private long _ticks;
+
+        public void Record(TimeSpan duration)
+        {
+            var bucket = histogram.BucketOf(duration);
+            if (bucket != _bucket)
+            {
+                Dispose();
+            }
+
+            (_bucket, _count, _ticks) = (bucket, _count + 1, _ticks + duration.Ticks);
+            histogram.Publish(duration, index: 0);
+        }
+
+        public void Dispose()
+        {
+            if (_count > 0)
+            {
+                histogram.Add(index: 0, _bucket, _count, _ticks);
+                (_count, _ticks) = (0, 0);
+            }
+        }
     }
 }

@@ -169,7 +169,13 @@ internal sealed class MeshMetrics : IDisposable
 
     public void InterestSent(bool isSnapshot) => _interestUpdates.Add(isSnapshot ? 0 : 1);
 
-    public void ControlDelivered(TimeSpan duration) => _delivery.Record(duration);
+    /// <summary>Counts Control sends that have finished as delivered.</summary>
+    /// <returns>Takes the time that each one took.</returns>
+    public DurationHistogram.Batch ControlDelivered(int count)
+    {
+        _outcomes.Add(((int)Profile.Control * _outcomeCount) + (int)Outcome.Delivered, count);
+        return new(_delivery);
+    }
 
     public void Connected(bool outgoing, HandshakeKind handshake)
     {

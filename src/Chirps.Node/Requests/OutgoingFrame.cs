@@ -1,23 +1,23 @@
 using System.Buffers;
 using System.Numerics;
-using System.Runtime.CompilerServices;
 using Chirps.Engine.Membership;
+using Chirps.Node.Links;
 
 namespace Chirps.Node.Requests;
 
 /// <summary>Holds the bytes of a <see cref="RequestFrame"/> until its message is settled. Pooled, and used instead of an async method, which would allocate for each request and each answer.</summary>
-internal sealed class OutgoingFrame
+internal sealed class OutgoingFrame : ISendListener
 {
     /// <summary>A pooled frame keeps a buffer up to this size, because the shared array pool holds too few for many concurrent requests.</summary>
     private const int KeptBytesMax = 1024;
 
-    private readonly Action _finish;
     private byte[] _buffer = [];
-    private ConfiguredValueTaskAwaitable<SendResult>.ConfiguredValueTaskAwaiter _send;
     private PendingRequests? _pending;
     private ulong _number;
 
-    private OutgoingFrame() => _finish = Finish;
+    private OutgoingFrame()
+    {
+    }
 
     /// <summary>Sends a frame. Its body is copied before this returns.</summary>
     /// <param name="node">This node.</param>
@@ -33,13 +33,30 @@ internal sealed class OutgoingFrame
         (outgoing._pending, outgoing._number) = (pending, frame.Correlation);
         try
         {
-            var inline = settings with { ContinuesInline = true, TracedTopic = frame.TracedTopic };
-            outgoing.Follow(node.SendAsync(target, bytes, Profile.Control, frame.MessageTopic, inline, cancellationToken));
+            node.Send(target, bytes, frame.MessageTopic, settings with { TracedTopic = frame.TracedTopic }, outgoing, cancellationToken);
         }
         catch (OperationCanceledException)
         {
             // The requester has canceled the request itself.
         }
+    }
+
+    void ISendListener.Settled(int index, in SendResult result, bool isLaneLocked)
+    {
+        _pending?.EndSend(_number, result);
+        if (_buffer.Length > KeptBytesMax)
+        {
+            ArrayPool<byte>.Shared.Return(_buffer);
+            _buffer = [];
+        }
+
+        _pending = null;
+        Pool<OutgoingFrame>.Return(this);
+    }
+
+    void ISendListener.Failed(int index, Exception exception)
+    {
+        // The requester has canceled the request itself.
     }
 
     private ReadOnlyMemory<byte> Write(in RequestFrame frame)
@@ -53,42 +70,5 @@ internal sealed class OutgoingFrame
         var header = frame.WriteHeader(_buffer);
         frame.Body.Span.CopyTo(_buffer.AsSpan(header));
         return _buffer.AsMemory(0, header + frame.Body.Length);
-    }
-
-    private void Follow(ValueTask<SendResult> send)
-    {
-        _send = send.ConfigureAwait(false).GetAwaiter();
-        if (_send.IsCompleted)
-        {
-            Finish();
-        }
-        else
-        {
-            _send.UnsafeOnCompleted(_finish);
-        }
-    }
-
-    /// <summary>Runs on the transport's thread, where the acknowledgement arrives, and must not block it.</summary>
-    private void Finish()
-    {
-        SendResult result;
-        try
-        {
-            result = _send.GetResult();
-        }
-        catch (OperationCanceledException)
-        {
-            return; // not pooled: the transport may still read the buffer
-        }
-
-        _pending?.EndSend(_number, result);
-        if (_buffer.Length > KeptBytesMax)
-        {
-            ArrayPool<byte>.Shared.Return(_buffer);
-            _buffer = [];
-        }
-
-        (_send, _pending) = (default, null);
-        Pool<OutgoingFrame>.Return(this);
     }
 }

@@ -1,21 +1,19 @@
-using System.Runtime.CompilerServices;
 using Chirps.Engine.Membership;
+using Chirps.Node.Links;
 
 namespace Chirps.Node;
 
 /// <summary>Collects the results of the copies of one message. Pooled, so that the number of members causes no allocation.</summary>
-/// <remarks>The sender adds the copies and then calls <see cref="FinishAsync"/>. Results arrive on any thread. Only the copies that are not settled hold memory.</remarks>
-internal sealed class FanOut
+/// <remarks>The sender adds the copies and then calls <see cref="FinishAsync"/>. Results arrive on any thread.</remarks>
+internal sealed class FanOut : ISendListener
 {
-    private readonly Lock _gate = new();
-
-    // One for each copy that is not settled, and one for the sender until it has added all.
+    // Each result subtracts one, and the sender adds the number of copies when it has sent all. So it is 0 again only after both.
     private int _pending;
 
-    private int _accepted;
+    private int _notAccepted;
+    private MemberId[] _members = [];
     private List<(MemberId Member, SendResult Result)>? _failed;
     private (MemberId Member, SendResult Result)[]? _results;
-    private int _count;
     private Exception? _exception;
     private IDisposable? _buffer;
 #pragma warning disable CA1859 // its type differs between uses
@@ -34,37 +32,36 @@ internal sealed class FanOut
     /// <summary>The id of all copies.</summary>
     public Guid Id { get; private set; }
 
+    /// <summary>The number of copies.</summary>
+    public int Count { get; private set; }
+
     /// <summary>The number of copies that were delivered or sent.</summary>
-    public int Accepted => _accepted;
+    public int Accepted => Count - _notAccepted;
 
-    /// <summary>The copies that were not, except those for members without a subscriber; <see langword="null"/> if there are none.</summary>
-    public IReadOnlyList<(MemberId Member, SendResult Result)>? Failed => _failed;
+    /// <summary>The copies that were not, except those for members without a subscriber; <see langword="null"/> if there are none, or if all results are kept.</summary>
+    public IEnumerable<(MemberId Member, SendResult Result)>? Failed => _failed;
 
-    /// <summary>The result of each copy, in the order in which they were added. Only if they are kept, see <see cref="Rent"/>.</summary>
+    /// <summary>The result for each other member. Only if they are kept, see <see cref="Rent"/>.</summary>
     public IReadOnlyList<(MemberId Member, SendResult Result)> Results => _results!;
 
     /// <param name="id">The id of all copies.</param>
-    /// <param name="results">Room for the result of each copy; <see langword="null"/> to count them only.</param>
-    public static FanOut Rent(Guid id, (MemberId, SendResult)[]? results)
+    /// <param name="members">The members by the index of their copy: the other ones, and then this node.</param>
+    /// <param name="keepsResults">Whether each other member gets a copy, whose result is kept. Otherwise results are only counted.</param>
+    public static FanOut Rent(Guid id, MemberId[] members, bool keepsResults)
     {
         var fanOut = Pool<FanOut>.Rent() ?? new FanOut();
-        (fanOut.Id, fanOut._results, fanOut._pending) = (id, results, 1);
+        (fanOut.Id, fanOut._members, fanOut._results) = (id, members, keepsResults ? new (MemberId, SendResult)[members.Length - 1] : null);
         return fanOut;
     }
 
-    /// <summary>Adds the send of a copy.</summary>
-    public void Add(MemberId member, in ValueTask<SendResult> send)
-    {
-        var awaiter = send.ConfigureAwait(false).GetAwaiter();
-        var index = _count++;
-        if (awaiter.IsCompleted)
-        {
-            Record(index, member, awaiter);
-            return;
-        }
+    /// <summary>Counts a copy that is sent with this object as its listener.</summary>
+    public void CountSent() => Count++;
 
-        Interlocked.Increment(ref _pending);
-        (Pool<Copy>.Rent() ?? new Copy()).Await(this, index, member, awaiter);
+    /// <summary>Adds a copy whose send has returned a task.</summary>
+    public void Add(int index, in ValueTask<SendResult> send)
+    {
+        CountSent();
+        this.Follow(index, send);
     }
 
     /// <summary>Makes the call fail, once the copies that were added no longer need the payload.</summary>
@@ -76,7 +73,7 @@ internal sealed class FanOut
     public ValueTask<T> FinishAsync<T>(Func<FanOut, T> summarize, IDisposable? buffer)
     {
         _buffer = buffer;
-        if (Volatile.Read(ref _pending) == 1 && _exception is null)
+        if (Volatile.Read(ref _pending) == -Count && _exception is null)
         {
             var result = summarize(this);
             Return();
@@ -85,43 +82,42 @@ internal sealed class FanOut
 
         var completion = new Completion<T>(summarize);
         _completion = completion;
-        Release();
+        AddPending(Count);
         return new ValueTask<T>(completion.Task);
     }
 
-    private void Record(int index, MemberId member, in ConfiguredValueTaskAwaitable<SendResult>.ConfiguredValueTaskAwaiter send)
+    void ISendListener.Settled(int index, in SendResult result, bool isLaneLocked)
     {
-        SendResult result;
-        try
-        {
-            result = send.GetResult();
-        }
-        catch (Exception exception)
-        {
-            Fail(exception);
-            return;
-        }
-
         if (_results is not null)
         {
-            _results[index] = (member, result);
+            _results[index] = (_members[index], result);
         }
-        else if (result.Outcome is Outcome.Delivered or Outcome.Sent)
+
+        if (result.Outcome is not (Outcome.Delivered or Outcome.Sent))
         {
-            Interlocked.Increment(ref _accepted);
-        }
-        else if (result.Reason != FailureReason.NoSubscriber)
-        {
-            lock (_gate)
+            Interlocked.Increment(ref _notAccepted);
+            if (_results is null && result.Reason != FailureReason.NoSubscriber)
             {
-                (_failed ??= []).Add((member, result));
+                var failed = LazyInitializer.EnsureInitialized(ref _failed, static () => []);
+                lock (failed)
+                {
+                    failed.Add((_members[index], result));
+                }
             }
         }
+
+        AddPending(-1);
     }
 
-    private void Release()
+    void ISendListener.Failed(int index, Exception exception)
     {
-        if (Interlocked.Decrement(ref _pending) == 0)
+        Fail(exception);
+        AddPending(-1);
+    }
+
+    private void AddPending(int count)
+    {
+        if (Interlocked.Add(ref _pending, count) == 0)
         {
             _completion!.Complete(this);
         }
@@ -130,7 +126,7 @@ internal sealed class FanOut
     private void Return()
     {
         _buffer?.Dispose();
-        (_accepted, _count, _failed, _results, _exception, _buffer, _completion) = (0, 0, null, null, null, null, null);
+        (_pending, _notAccepted, Count, _failed, _results, _exception, _buffer, _completion) = (0, 0, 0, null, null, null, null, null);
         Pool<FanOut>.Return(this);
     }
 
@@ -142,43 +138,13 @@ internal sealed class FanOut
             if (fanOut._exception is { } exception)
             {
                 fanOut.Return();
-                SetFromTask(ThrowAsync(exception));
+                this.SetFailure(exception);
                 return;
             }
 
             var result = summarize(fanOut);
             fanOut.Return();
             SetResult(result);
-        }
-
-        /// <summary>Ends as an async method does: canceled for a cancellation, and with the original exception.</summary>
-        private static async Task<T> ThrowAsync(Exception exception) => await ValueTask.FromException<T>(exception).ConfigureAwait(false);
-    }
-
-    /// <summary>Waits for the send of one copy. Pooled with its delegate.</summary>
-    private sealed class Copy
-    {
-        private readonly Action _settled;
-        private ConfiguredValueTaskAwaitable<SendResult>.ConfiguredValueTaskAwaiter _send;
-        private FanOut? _owner;
-        private MemberId _member;
-        private int _index;
-
-        public Copy() => _settled = Settle;
-
-        public void Await(FanOut owner, int index, MemberId member, in ConfiguredValueTaskAwaitable<SendResult>.ConfiguredValueTaskAwaiter send)
-        {
-            (_owner, _index, _member, _send) = (owner, index, member, send);
-            send.UnsafeOnCompleted(_settled);
-        }
-
-        private void Settle()
-        {
-            var owner = _owner!;
-            owner.Record(_index, _member, _send);
-            (_owner, _send) = (null, default);
-            Pool<Copy>.Return(this);
-            owner.Release();
         }
     }
 }

@@ -14,10 +14,7 @@ internal sealed class MessageSender(PeerConnections connections, MeshMetrics met
 
     /// <summary>Sends a message, and completes when the target has acknowledged it.</summary>
     public ValueTask<SendResult> SendAsync(MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
-    {
-        metrics.MessageSent(Profile.Control, payload.Length);
-        return connections.Link(target).Send(payload, topic, settings, cancellationToken);
-    }
+        => connections.Link(target).Send(payload, topic, settings, cancellationToken);
 
     /// <summary>Sends a message without an acknowledgement.</summary>
     public SendResult SendBestEffort(MemberId target, ReadOnlySpan<byte> payload, string topic, in SendSettings settings)

@@ -1,84 +1,101 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 
 namespace Chirps.Node;
 
 /// <summary>Keeps objects of the message paths for reuse, for all nodes of the process. Thread-safe.</summary>
 /// <remarks>
 /// One thread rents, and another one returns. With a shared queue, the two would contend for each object. So each thread has its own stack, and exchanges
-/// only full and empty stacks with the others.
+/// only full and empty stacks with the others. The usual cases are inlined: in code that is shared by all types, finding the thread's stack takes longer than all the rest.
 /// </remarks>
 internal static class Pool<T>
     where T : class
 {
-    private const int StackLength = 32;
+    private const int StackLength = 64;
 
-    private static readonly ConcurrentQueue<List<T>> _full = new();
-    private static readonly ConcurrentQueue<List<T>> _empty = new();
+    private static readonly ConcurrentQueue<Stack> _full = new();
+    private static readonly ConcurrentQueue<Stack> _empty = new();
     private static int _fullCount;
 
     [ThreadStatic]
-    private static List<T>? _own;
+    private static Stack? _own;
 
     /// <summary>The object that this thread rents next, if it has one already. Only for a <see cref="Prefetch"/>.</summary>
-    public static T? Next => _own is [.., var last] ? last : null;
+    public static T? Next
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => _own is { Count: > 0 } own ? own.Items[own.Count - 1] : null;
+    }
 
     /// <returns><see langword="null"/> if the pool is empty.</returns>
-    public static T? Rent()
-    {
-        var own = _own;
-        if (own is { Count: > 0 })
-        {
-            return Pop(own);
-        }
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static T? Rent() => _own is { Count: > 0 } own ? own.Pop() : TakeFull()?.Pop();
 
+    /// <param name="item">The object.</param>
+    /// <param name="pooledMax">How many objects are kept, besides those in the stacks of the threads. Further ones are left to the garbage collector.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static void Return(T item, int pooledMax = 65_536)
+    {
+        var stack = _own is { Count: < StackLength } own ? own : TakeEmpty(pooledMax);
+        stack?.Items[stack.Count++] = item;
+    }
+
+    private static Stack? TakeFull()
+    {
         if (!_full.TryDequeue(out var full))
         {
             return null;
         }
 
         Interlocked.Decrement(ref _fullCount);
-        if (own is not null)
+        if (_own is { } own)
         {
             _empty.Enqueue(own);
         }
 
-        _own = full;
-        return Pop(full);
+        Prefetch.Start(full, StackLength * sizeof(long));
+        return _own = full;
     }
 
-    /// <param name="item">The object.</param>
-    /// <param name="pooledMax">How many objects are kept, besides those in the stacks of the threads. Further ones are left to the garbage collector.</param>
-    public static void Return(T item, int pooledMax = 65_536)
+    private static Stack? TakeEmpty(int pooledMax)
     {
-        var own = _own;
-        if (own is null || own.Count == StackLength)
+        if (Volatile.Read(ref _fullCount) >= pooledMax / StackLength)
         {
-            if (Volatile.Read(ref _fullCount) >= pooledMax / StackLength)
-            {
-                return;
-            }
-
-            if (own is not null)
-            {
-                Interlocked.Increment(ref _fullCount);
-                _full.Enqueue(own);
-            }
-
-            _own = own = _empty.TryDequeue(out var empty) ? empty : new List<T>(StackLength);
+            return null;
         }
 
-        own.Add(item);
+        if (_own is { } own)
+        {
+            Interlocked.Increment(ref _fullCount);
+            _full.Enqueue(own);
+        }
+
+        return _own = _empty.TryDequeue(out var empty) ? empty : new Stack();
     }
 
-    private static T Pop(List<T> stack)
+    /// <summary>Not an array, which checks the type of each object that is stored.</summary>
+    [InlineArray(StackLength)]
+    private struct Items
     {
-        var item = stack[^1];
-        stack.RemoveAt(stack.Count - 1);
-        if (stack is [.., var afterNext, _])
-        {
-            Prefetch.Start(afterNext);
-        }
+        private T? _first;
+    }
 
-        return item;
+    private sealed class Stack
+    {
+        public Items Items;
+        public int Count;
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public T Pop()
+        {
+            var item = Items[--Count]!;
+            Items[Count] = null;
+            if (Count > 1)
+            {
+                Prefetch.Start(Items[Count - 2]);
+            }
+
+            return item;
+        }
     }
 }

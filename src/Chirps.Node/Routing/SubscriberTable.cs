@@ -3,12 +3,16 @@ using Chirps.Engine.Interest;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Node.Interest;
+using Chirps.Node.Tracing;
 
 namespace Chirps.Node;
 
 /// <summary>The subscribers of each topic. Delivery never waits: if a queue is full, only its subscriber loses the message.</summary>
 internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, MeshMetrics metrics, string node = "", InterestAnnouncer? interest = null)
 {
+    /// <summary>A larger payload is copied into its array by the subscriber, so that the transport's thread need not.</summary>
+    private const int OwnArrayBytesMax = 1024;
+
     private readonly Lock _writing = new();
     private readonly TopicNames _names = new();
 
@@ -64,31 +68,43 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         }
 
         var name = _names.Of(topic);
-        if (Topics.IsInternal(name) && _internalHandlers.TryGetValue(name, out var take))
+        var isInternal = Topics.IsInternal(name);
+        if (isInternal && _internalHandlers.TryGetValue(name, out var take))
         {
             return DeliverInternal(take, new Arrival(from, profile, id, name, trace), payload, headers, frames);
         }
 
-        var isLoss = !isBroadcast && !Topics.IsInternal(name);
-        var toAll = Matching(name); // first: their filters may subscribe by name
+        var isLoss = !isBroadcast && !isInternal;
+        var toAll = isInternal ? [] : Matching(name); // first: their filters may subscribe by name
         var named = Of(name);
         if (named.Length + toAll.Length == 0)
         {
             return RefuseWithoutSubscriber(isLoss);
         }
 
-        var body = MessageBody.Rent(payload, headers, trace, frames);
+        var isPlain = payload.Length <= OwnArrayBytesMax && headers.IsEmpty && !trace.IsPresent && !MeshTracing.Source.HasListeners();
+        MessageBody? body = null;
         var (taken, isFull) = (false, false);
         for (var index = 0; index < named.Length + toAll.Length; index++)
         {
-            var message = new InboundMessage(from, name, profile, id, isBroadcast, body);
-            // One activity for the receipt, however many subscribers there are. It ends with the body, when the last subscriber is done.
-            if (index == 0)
+            var subscription = index < named.Length ? named[index] : toAll[index - named.Length];
+            InboundMessage message;
+            if (isPlain && subscription.KeepsPayloads)
             {
+                message = new InboundMessage(from, name, profile, id, isBroadcast, payload);
+            }
+            else if (body is null)
+            {
+                // One activity for the receipt, however many subscribers there are. It ends with the body, when the last subscriber is done.
+                body = MessageBody.Rent(payload, headers, trace, frames);
+                message = new InboundMessage(from, name, profile, id, isBroadcast, body);
                 body.StartTrace(node, message);
             }
+            else
+            {
+                message = new InboundMessage(from, name, profile, id, isBroadcast, body);
+            }
 
-            var subscription = index < named.Length ? named[index] : toAll[index - named.Length];
             if (subscription.TryPost(message))
             {
                 taken = true;
@@ -100,7 +116,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
             }
         }
 
-        body.Release();
+        body?.Release();
         if (!taken && isFull)
         {
             return RefusalReason.SubscriberFull;
@@ -253,14 +269,9 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         }
     }
 
-    /// <summary>Returns the subscriptions to all topics whose filters accept a topic, and those whose patterns match it.</summary>
+    /// <summary>Returns the subscriptions to all topics whose filters accept a topic, and those whose patterns match it. Not for internal topics.</summary>
     private MeshSubscription[] Matching(string topic)
     {
-        if (Topics.IsInternal(topic))
-        {
-            return [];
-        }
-
         var all = _toAll;
         return _patterns.AppendMatching(Array.TrueForAll(all, static one => one.Filter is null) ? all : Filtered(all, topic), topic);
     }

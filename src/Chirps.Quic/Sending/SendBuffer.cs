@@ -22,12 +22,14 @@ internal sealed unsafe class SendBuffer
     //   _acknowledged  the peer has everything before it
     //   _sent          everything before it was put into packets
     //   _end           everything before it is written, and may be sent
-    //   _reserved      a writer is copying the bytes before it
     private long _base;
     private long _acknowledged;
     private long _sent;
     private long _end;
-    private long _reserved;
+
+    // The rest of the last block, after _end. Guarded by the write lock alone, so that most writes do not need the other one.
+    private byte* _room;
+    private int _roomBytes;
 
     // When so few bytes are buffered, a refused writer is told to try again. At most
     // half of the limit, so that it is not woken for every acknowledgement.
@@ -63,14 +65,14 @@ internal sealed unsafe class SendBuffer
         lock (_writeLock)
         {
             var length = (long)head.Length + body.Length;
-            if (!TryReserve(length, limit, out var room))
+            var end = _end;
+            if (_completed || _closed || (Buffered + length > limit && !HasRoomOrWaits(length, limit)))
             {
                 return false;
             }
 
-            var end = _end;
-            Copy(head, end, ref room);
-            Copy(body, end + head.Length, ref room);
+            Copy(head);
+            Copy(body);
             Volatile.Write(ref _end, end + length);
             return true;
         }
@@ -155,17 +157,12 @@ internal sealed unsafe class SendBuffer
             }
 
             Volatile.Write(ref _acknowledged, upTo);
-            // Whole blocks, and the last one too when it is empty. Compares with _reserved, not _end: a writer may be copying into that block.
-            while (_count > 0 && (_base + BlockPool.BlockSize <= upTo || upTo == _reserved))
+            while (_count > 0 && _base + BlockPool.BlockSize <= upTo)
             {
                 ReturnFirst();
             }
 
-            if (_count == 0)
-            {
-                _base = upTo; // an idle stream holds no block
-            }
-
+            ReturnIdleBlock();
             var writable = _writableAt != NoWaiter && _end - upTo <= _writableAt && !_completed;
             if (writable)
             {
@@ -202,68 +199,65 @@ internal sealed unsafe class SendBuffer
         _base += BlockPool.BlockSize;
     }
 
-    /// <summary>Reserves bytes after the end. A refusal for lack of room is remembered.</summary>
-    /// <remarks><paramref name="room"/> is the rest of the block in which they start. Most writes fit there, and need the lock only once.</remarks>
-    private bool TryReserve(long length, int limit, out Span<byte> room)
+    /// <summary>Frees the last block if all of it is acknowledged, so that an idle stream holds none. The caller holds the lock.</summary>
+    private void ReturnIdleBlock()
     {
-        room = default;
+        // It does not wait for a writer, which is about to add bytes.
+        if (_count == 0 || Buffered > 0 || !_writeLock.TryEnter())
+        {
+            return;
+        }
+
+        if (Buffered == 0)
+        {
+            ReturnFirst();
+            (_base, _roomBytes) = (_end, 0);
+        }
+
+        _writeLock.Exit();
+    }
+
+    /// <summary>Checks the limit again under the lock of acknowledgements, and remembers a refusal.</summary>
+    private bool HasRoomOrWaits(long length, int limit)
+    {
         lock (_lock)
         {
-            if (_completed || _closed)
+            if (Buffered + length <= limit)
             {
-                return false;
+                return true;
             }
 
-            if (_end - _acknowledged + length > limit)
+            if (length <= limit)
             {
-                if (length <= limit)
-                {
-                    var writableAt = Math.Min(limit / 2, limit - length);
-                    _writableAt = _writableAt == NoWaiter ? writableAt : Math.Min(_writableAt, writableAt);
-                }
-
-                return false;
+                var writableAt = Math.Min(limit / 2, limit - length);
+                _writableAt = _writableAt == NoWaiter ? writableAt : Math.Min(_writableAt, writableAt);
             }
 
-            _reserved = _end + length;
-            room = length > 0 ? RoomAt(_end) : default;
-            return true;
+            return false;
         }
     }
 
-    /// <summary>Copies data into the reserved bytes, which no other thread reads or frees meanwhile.</summary>
-    private void Copy(ReadOnlySpan<byte> data, long at, ref Span<byte> room)
+    /// <summary>Copies data behind the written bytes, which no other thread reads or frees meanwhile.</summary>
+    private void Copy(ReadOnlySpan<byte> data)
     {
         while (data.Length > 0)
         {
-            if (room.IsEmpty)
+            if (_roomBytes == 0)
             {
                 lock (_lock)
                 {
-                    room = RoomAt(at);
+                    AddBlock();
+                    _room = Block(_count - 1);
+                    _roomBytes = BlockPool.BlockSize;
                 }
             }
 
-            var take = Math.Min(data.Length, room.Length);
-            data[..take].CopyTo(room);
+            var take = Math.Min(data.Length, _roomBytes);
+            data[..take].CopyTo(new Span<byte>(_room, take));
             data = data[take..];
-            room = room[take..];
-            at += take;
+            _room += take;
+            _roomBytes -= take;
         }
-    }
-
-    /// <summary>Returns the rest of the block at an offset. The caller holds the lock.</summary>
-    private Span<byte> RoomAt(long at)
-    {
-        var offset = at - _base;
-        var index = (int)(offset / BlockPool.BlockSize);
-        var within = (int)(offset % BlockPool.BlockSize);
-        if (index == _count)
-        {
-            AddBlock();
-        }
-
-        return new Span<byte>(Block(index) + within, BlockPool.BlockSize - within);
     }
 
     private void AddBlock()
