@@ -343,6 +343,7 @@ public sealed partial class SwimEngine
             {
                 record.Cleared = (now - record.Cleared.At < _accusationRetention ? record.Cleared.Count + 1 : 1, now);
                 record.Refuted = (record.Refuted.Count + 1, now);
+                _lastRefutation = now;
             }
         }
 
@@ -430,7 +431,7 @@ public sealed partial class SwimEngine
             SwimFormulas.SuspicionMin(_settings, members),
             SwimFormulas.SuspicionMax(_settings, members))
         {
-            NotBefore = suspect.LastAck is null ? suspect.KnownSince + _settings.StartGrace : MeshInstant.Zero,
+            NotBefore = suspect.LastAck is null ? suspect.KnownSince + StartGrace(now) : MeshInstant.Zero,
         };
     }
 
@@ -525,6 +526,7 @@ public sealed partial class SwimEngine
     {
         BeginIncarnation(now, rumor.Incarnation, _self.Address);
         _health.Refuted();
+        _lastRefutation = now;
         _counters.Refutations++;
         (_self.Accusations ??= new AccusationLog()).Begin(now, rumor, accuser?.Id ?? source.Record?.Id);
         _self.Accusations.End(now, AccusationOutcome.Refuted, by: null);

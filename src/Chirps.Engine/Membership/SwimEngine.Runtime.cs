@@ -11,7 +11,11 @@ public sealed partial class SwimEngine
     /// <summary>How many times in a row a late wake-up counts as a pause of this process. On an overloaded machine every wake-up is late, and no crash would ever be detected.</summary>
     private const int PausesMax = 2;
 
+    /// <summary>A refutation shows for this long that machines may be overloaded.</summary>
+    private static readonly TimeSpan _refutationMemory = TimeSpan.FromMinutes(1);
+
     private int _pauses; // since the last answered probe
+    private MeshInstant? _lastRefutation; // by any member
 
     /// <summary>Reports that this process itself was slow. The engine then distrusts its own findings and accuses no member for a period.</summary>
     /// <remarks>
@@ -83,6 +87,10 @@ public sealed partial class SwimEngine
 
         ArmSuspicion();
     }
+
+    /// <summary>Returns how long a new process that has not answered a probe yet is not declared dead.</summary>
+    /// <remarks>On an overloaded machine, the scheduler still runs the mostly idle members at once, so their answers are not late. Only starting processes fall behind, and refute accusations.</remarks>
+    private TimeSpan StartGrace(MeshInstant now) => now - _lastRefutation < _refutationMemory ? _settings.BusyStartGrace : _settings.StartGrace;
 
     /// <summary>Whether a silent member is not accused, because this process may be the cause of the silence.</summary>
     /// <remarks>Limited, because in a mesh of two no other member could accuse it, and a process under load may suspect itself all the time.</remarks>

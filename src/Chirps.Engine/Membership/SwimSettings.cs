@@ -109,6 +109,9 @@ public sealed record SwimSettings
     /// <summary>How long a new process that has not answered a probe yet is not declared dead. On a busy machine, it compiles code for seconds after it has joined.</summary>
     internal TimeSpan StartGrace { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>The same after a member has had to refute an accusation.</summary>
+    internal TimeSpan BusyStartGrace { get; init; } = TimeSpan.FromSeconds(20);
+
     /// <summary>How often a node gossips each update: with n members, this many times <c>ceil(log10(n+1))</c> (SWIM paper, section 4.1).</summary>
     /// <value>4 by default.</value>
     public int RetransmitMultiplier { get; init; } = 4;

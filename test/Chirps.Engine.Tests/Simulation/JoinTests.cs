@@ -113,6 +113,32 @@ public sealed class JoinTests
         });
 
     [Fact]
+    public void A_new_process_may_hang_for_longer_after_a_member_was_wrongly_accused() => Simulate.EachWorld(
+        20,
+        seed => new SimWorld(seed, 6),
+        world =>
+        {
+            world.Form().Leave(5).RunFor(TimeSpan.FromSeconds(2)).Pause(1, TimeSpan.FromMilliseconds(900)).RunFor(TimeSpan.FromSeconds(5));
+
+            StartUntilSeedKnows(world, 5).Pause(5, TimeSpan.FromSeconds(15)).RunFor(TimeSpan.FromSeconds(16)).RunUntil(w => w.HasOneView, TimeSpan.FromSeconds(10));
+
+            Assert.False(world.AnyReported(5, MemberStatus.Dead));
+        });
+
+    [Theory]
+    [InlineData(5, 22)]
+    [InlineData(65, 7)]
+    public void A_new_process_that_crashes_at_once_is_declared_dead_after_its_grace(int secondsSinceAccusation, int seconds) => Simulate.EachWorld(
+        20,
+        seed => new SimWorld(seed, 6),
+        world =>
+        {
+            world.Form().Leave(5).RunFor(TimeSpan.FromSeconds(2)).Pause(1, TimeSpan.FromMilliseconds(900)).RunFor(TimeSpan.FromSeconds(secondsSinceAccusation));
+
+            StartUntilSeedKnows(world, 5).Crash(5).RunUntil(w => w.Nodes[0].StatusOf(w.Nodes[5]) == MemberStatus.Dead, TimeSpan.FromSeconds(seconds));
+        });
+
+    [Fact]
     public void Invented_members_are_never_added_and_do_not_delay_detection() => Simulate.EachWorld(
         10,
         seed => new SimWorld(seed, 10),
@@ -145,4 +171,7 @@ public sealed class JoinTests
             world.Crash(3).RunUntil(w => w.AllHold(3, MemberStatus.Dead), TimeSpan.FromSeconds(5));
             world.Start(3, 0).RunUntil(w => w.HasOneView, TimeSpan.FromSeconds(5));
         });
+
+    private static SimWorld StartUntilSeedKnows(SimWorld world, int index)
+        => world.Start(index, 0).RunUntil(w => w.Nodes[0].StatusOf(w.Nodes[index]) == MemberStatus.Alive, TimeSpan.FromSeconds(5));
 }
