@@ -31,7 +31,10 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     internal ReaderNames ReaderNames { get; } = new();
 
     /// <summary>The channels of the mesh. They are available only while a node is running.</summary>
-    public IDurableChannels Channels => _channels ??= new MeshChannels(() => _backend, _feeds);
+    public IDurableChannels Channels => OwnChannels;
+
+    /// <summary><see cref="Channels"/> with its internal members.</summary>
+    internal MeshChannels OwnChannels => _channels ??= new MeshChannels(() => _backend, _feeds);
 
     /// <inheritdoc/>
     public IStoringBackend Create(MeshNode node)

@@ -25,7 +25,7 @@ internal sealed partial class Mesh
         {
             // Without a key, all messages of a channel would go to one partition, and so to a single consumer.
             var settings = new PublishSettings(options?.OrderingKey ?? DurableChannels.SingleKey(id), MessageId: id, Deadline: options?.Deadline) { Headers = options?.Headers.ToBlock() };
-            return (await _durable.Channels.PublishAsync(channel, encoded.Bytes, settings, cancellationToken).ConfigureAwait(false)).ToReceipt();
+            return (await _durable.OwnChannels.SendAsync(channel, encoded.Bytes, settings, cancellationToken).ConfigureAwait(false)).ToReceipt();
         }
         catch (ChannelException missing) when (missing.Fault == ChannelFault.NoServer)
         {

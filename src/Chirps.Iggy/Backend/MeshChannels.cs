@@ -49,19 +49,20 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
 
     public async ValueTask<ChannelReceipt> PublishAsync(string channel, ReadOnlyMemory<byte> payload, PublishSettings settings, CancellationToken cancellationToken)
     {
+        var result = await SendAsync(channel, payload, settings, cancellationToken).ConfigureAwait(false);
+        return new ChannelReceipt(result.Outcome, result.MessageId, result.Reason, result.Partition, result.Offset);
+    }
+
+    /// <summary>Publishes like <see cref="PublishAsync"/>, without allocating the state of an async method.</summary>
+    public ValueTask<SendResult> SendAsync(string channel, ReadOnlyMemory<byte> payload, in PublishSettings settings, CancellationToken cancellationToken)
+    {
         CheckName(channel, "channel");
         CheckName(settings.Key ?? channel, "key");
         CheckName(settings.Topic ?? channel, "topic");
         CheckNotOwn(channel);
 
         var backend = find() ?? throw NoRoute();
-        using var span = MeshTracing.StartSend(backend.Self.ToString(), target: null, Profile.Durable, channel);
-        var sending = new SendSettings(settings.Deadline, MessageId: settings.MessageId, OrderingKey: settings.Key) { Trace = MeshTracing.Current, Headers = settings.Headers };
-        var result = payload.Length + FrameCodec.BytesOfHeaders(settings.Headers) > backend.PayloadBytesMax
-            ? SendResult.Rejected(FailureReason.TooLarge)
-            : await backend.PublishAsync(channel, target: default, payload, settings.Topic ?? channel, sending, cancellationToken).ConfigureAwait(false);
-        MeshTracing.Finish(span, result);
-        return new ChannelReceipt(result.Outcome, result.MessageId, result.Reason, result.Partition, result.Offset);
+        return MeshTracing.Source.HasListeners() ? SendTracedAsync(backend, channel, payload, settings, cancellationToken) : SendCheckedAsync(backend, channel, payload, settings, cancellationToken);
     }
 
     public async Task<IAsyncEnumerable<ReplayItem>> ReplayAsync(string channel, ReplaySettings settings, CancellationToken cancellationToken)
@@ -188,6 +189,20 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     private static ChannelException NoServer() => new(ChannelFault.NoServer, "no durable server is known");
 
     private static ChannelException NoRoute() => new(ChannelFault.NoServer, "this node has no route for durable messages (Chirps:Routes), or is not running");
+
+    private static async ValueTask<SendResult> SendTracedAsync(IggyBackend backend, string channel, ReadOnlyMemory<byte> payload, PublishSettings settings, CancellationToken cancellationToken)
+    {
+        using var span = MeshTracing.StartSend(backend.Self.ToString(), target: null, Profile.Durable, channel);
+        return MeshTracing.Finish(span, await SendCheckedAsync(backend, channel, payload, settings, cancellationToken).ConfigureAwait(false));
+    }
+
+    private static ValueTask<SendResult> SendCheckedAsync(IggyBackend backend, string channel, ReadOnlyMemory<byte> payload, in PublishSettings settings, CancellationToken cancellationToken)
+    {
+        var sending = new SendSettings(settings.Deadline, MessageId: settings.MessageId, OrderingKey: settings.Key) { Trace = MeshTracing.Current, Headers = settings.Headers };
+        return payload.Length + FrameCodec.BytesOfHeaders(settings.Headers) > backend.PayloadBytesMax
+            ? ValueTask.FromResult(SendResult.Rejected(FailureReason.TooLarge))
+            : backend.PublishAsync(channel, target: default, payload, settings.Topic ?? channel, sending, cancellationToken);
+    }
 
     private static void CheckName(string name, string what)
     {

@@ -32,6 +32,7 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
     /// <summary>The login in which each partition was last written to.</summary>
     private readonly ConcurrentDictionary<(string Channel, uint Partition), long> _written = new();
 
+    private volatile LimitedClient? _limited;
     private volatile bool _hasForgotten;
     private volatile IggyClient? _cannotFlush; // the server that refused to flush, so that it is not asked again after every send
 
@@ -109,7 +110,7 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
         var place = await client.SendAsync(server.Stream, channel, Partitioning.To(partition), messages, cancellationToken).ConfigureAwait(false);
 
         // A server before 0.9 now has the messages only in memory. The embedded server has stored them; its answer contains the place.
-        // Compare with server.Client, because WithTimeout returns a new object each time.
+        // Compare with server.Client, because WithTimeout returns another object.
         if (place is null && client.Dialect == IggyDialect.Classic && _cannotFlush != server.Client)
         {
             await FlushAsync(client, channel, partition, cancellationToken).ConfigureAwait(false);
@@ -197,7 +198,17 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
             return client;
         }
 
-        var limited = client.WithTimeout(client.IsCluster && limit < _failoverTimeout ? _failoverTimeout : limit);
-        return awaitsConnection ? limited : limited.FailingAtOnce();
+        var wanted = client.IsCluster && limit < _failoverTimeout ? _failoverTimeout : limit;
+        if (_limited is { } known && known.Original == client && known.Timeout == wanted)
+        {
+            return known.Client;
+        }
+
+        var limited = awaitsConnection ? client.WithTimeout(wanted) : client.WithTimeout(wanted).FailingAtOnce();
+        _limited = new LimitedClient(client, wanted, limited);
+        return limited;
     }
+
+    /// <summary>A client with another timeout, kept so that a send need not create it.</summary>
+    private sealed record LimitedClient(IggyClient Original, TimeSpan Timeout, IggyClient Client);
 }
