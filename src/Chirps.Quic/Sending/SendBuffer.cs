@@ -9,6 +9,7 @@ namespace Chirps.Quic;
 internal sealed unsafe class SendBuffer
 {
     private const long NoWaiter = -1;
+    private const int SmallWriteBytes = 1024;
 
     private readonly BlockPool _pool;
     private readonly Lock _writeLock = new(); // taken before the other
@@ -249,6 +250,12 @@ internal sealed unsafe class SendBuffer
                     AddBlock();
                     _room = Block(_count - 1);
                     _roomBytes = BlockPool.BlockSize;
+                }
+
+                if (data.Length <= SmallWriteBytes && Buffered >= BlockPool.BlockSize)
+                {
+                    // Small writes will fill this block, which another core has read last. Taking all of it into this core's cache at once is faster than waiting in each write.
+                    new Span<byte>(_room, _roomBytes).Clear();
                 }
             }
 
