@@ -18,11 +18,6 @@ internal sealed partial class Storage : IAsyncDisposable
     //   offsets/                    the log of stored offsets
     //   aside/                      messages that are missing from the catalog
     private const string LockName = "lock";
-
-    // The error codes for a file that another process has locked: EWOULDBLOCK, and ERROR_SHARING_VIOLATION.
-    private const int LinuxLocked = 11;
-    private const int MacLocked = 35;
-    private const int WindowsLocked = unchecked((int)0x80070020);
     public const string OffsetsPath = "offsets";
     public const string TopicsPath = "topics";
 
@@ -140,17 +135,7 @@ internal sealed partial class Storage : IAsyncDisposable
     /// <summary>Keeps other servers from using a data directory, until the result is disposed.</summary>
     /// <exception cref="IOException">A server uses it.</exception>
     public static FileStream Lock(string directory)
-    {
-        var path = Path.Combine(directory, LockName);
-        try
-        {
-            return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
-        }
-        catch (IOException exception) when (exception.HResult is LinuxLocked or MacLocked or WindowsLocked)
-        {
-            throw new IOException($"{directory}: another process uses this store. Stop its node or server first", exception);
-        }
-    }
+        => LockFile.TryOpen(Path.Combine(directory, LockName)) ?? throw new IOException($"{directory}: another process uses this store. Stop its node or server first");
 
     public ulong Now() => IggyTime.ToMicroseconds(_time.GetUtcNow());
 

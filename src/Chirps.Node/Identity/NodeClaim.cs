@@ -73,20 +73,7 @@ internal sealed class NodeClaim : IDisposable
     private static FileStream? TryHold(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-        var options = new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.None };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = AtomicFile.OwnerOnly;
-        }
-
-        try
-        {
-            return new FileStream(path, options);
-        }
-        catch (IOException) when (File.Exists(path))
-        {
-            return null;
-        }
+        return LockFile.TryOpen(path, AtomicFile.OwnerOnly);
     }
 
     private static void TryWriteOwner(FileStream file, string name)

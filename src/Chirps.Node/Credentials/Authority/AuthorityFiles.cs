@@ -27,18 +27,17 @@ internal sealed class AuthorityFiles(string directory)
     public FileStream Lock()
     {
         System.IO.Directory.CreateDirectory(Directory);
-        for (var attempt = 1; ; attempt++)
+        for (var attempt = 0; attempt < LockAttemptsMax; attempt++)
         {
-            try
+            if (LockFile.TryOpen(Path.Combine(Directory, ".lock")) is { } turn)
             {
-                // The lock is the open file, not its existence: when a process dies, its turn ends.
-                return new FileStream(Path.Combine(Directory, ".lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+                return turn;
             }
-            catch (IOException) when (attempt < LockAttemptsMax)
-            {
-                Thread.Sleep(_lockRetryDelay);
-            }
+
+            Thread.Sleep(_lockRetryDelay);
         }
+
+        throw new IOException($"{Directory}: another process has been changing this authority for {(LockAttemptsMax * _lockRetryDelay).TotalSeconds:F0} seconds. Wait for it or end it, and try again");
     }
 
     /// <summary>Reads the state of the directory.</summary>
