@@ -47,6 +47,10 @@ internal static class DisplayFormat
     public static string Count<T>(T number)
         where T : IBinaryInteger<T> => number.ToString("N0", CultureInfo.InvariantCulture);
 
+    /// <summary>Formats a number with a noun, whose plural ends in s.</summary>
+    public static string Count<T>(T count, string noun)
+        where T : IBinaryInteger<T> => count == T.One ? $"1 {noun}" : $"{Count(count)} {noun}s";
+
     /// <summary>Returns untrusted text as one line, with spaces instead of control characters, which a terminal could interpret.</summary>
     public static string Line(string text) => string.Concat(text.Select(static letter => char.IsControl(letter) ? ' ' : letter));
 

@@ -46,7 +46,7 @@ internal static class ChannelsCommand
                 }
                 else
                 {
-                    call.WriteLine($"Resent {DisplayFormat.Count((ulong)resent.Messages)} messages.");
+                    call.WriteLine($"Resent {DisplayFormat.Count(resent.Messages, "message")}.");
                 }
 
                 return ExitCode.Ok;
@@ -98,7 +98,7 @@ internal static class ChannelsCommand
             }
 
             var known = await call.Node.GetAsync<ChannelsReply>(path, cancellationToken);
-            call.Error.Write($"{DisplayFormat.Line(channel)} has {DisplayFormat.Count(known.Channels[0].Messages)} messages. This deletes them for all readers. Type the channel's name to confirm: ");
+            call.Error.Write($"{DisplayFormat.Line(channel)} has {DisplayFormat.Count(known.Channels[0].Messages, "message")}. This deletes them for all readers. Type the channel's name to confirm: ");
             if (Console.ReadLine() != channel)
             {
                 throw new CommandException(ExitCode.Negative, "nothing was deleted");

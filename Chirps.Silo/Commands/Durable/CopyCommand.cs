@@ -80,8 +80,8 @@ internal static class CopyCommand
             }
             else
             {
-                var damage = report.Damaged == 0 ? "" : $". Skipped {DisplayFormat.Count(report.Damaged)} messages that are damaged in the source";
-                await console.Output.WriteLineAsync(DisplayFormat.Line($"{channel}: copied {DisplayFormat.Count(report.Copied)} messages, and the progress of {report.Readers} readers{damage}"));
+                var damage = report.Damaged == 0 ? "" : $". Skipped {DisplayFormat.Count(report.Damaged, "message")}: damaged in the source";
+                await console.Output.WriteLineAsync(DisplayFormat.Line($"{channel}: copied {DisplayFormat.Count(report.Copied, "message")}, and the progress of {DisplayFormat.Count(report.Readers, "reader")}{damage}"));
             }
         }
 

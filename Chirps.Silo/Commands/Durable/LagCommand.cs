@@ -52,10 +52,10 @@ internal static class LagCommand
         }
 
         table.Print(output);
-        var readers = answer.Consumers.Count == 1 ? "1 reader" : $"{answer.Consumers.Count} readers";
+        var readers = DisplayFormat.Count(answer.Consumers.Count, "reader");
         output.WriteLine(answer.Consumers.Count == 0
             ? $"No reader has stored its progress in {DisplayFormat.Line(answer.Channel)}."
-            : $"{DisplayFormat.Line(answer.Channel)}: {readers}, the furthest behind by {DisplayFormat.Count(answer.Consumers.Max(one => one.Lag))} messages.");
+            : $"{DisplayFormat.Line(answer.Channel)}: {readers}, the furthest behind by {DisplayFormat.Count(answer.Consumers.Max(one => one.Lag), "message")}.");
     }
 
     private static string Number<T>(T number)

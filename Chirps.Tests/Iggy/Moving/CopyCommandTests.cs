@@ -113,7 +113,7 @@ public sealed class CopyCommandTests : IAsyncLifetime
         await SendAsync(_source, "orders", 0, 30, 5);
         await _source.StoreOffsetAsync(_billing, Stream, "orders", 0, 31);
 
-        Assert.Contains("orders: copied 30 messages, and the progress of 1 readers", await AssertCopiedAsync(SourceUrl, _target.Url), StringComparison.Ordinal);
+        Assert.Contains("orders: copied 30 messages, and the progress of 1 reader", await AssertCopiedAsync(SourceUrl, _target.Url), StringComparison.Ordinal);
         Assert.Equal(Enumerable.Range(0, 35), (await ReadAsync(_target.Client, "orders", 0)).Select(message => message.Number));
         Assert.Equal(32, await NextAsync(_target.Client, "orders", _billing));
 
@@ -185,7 +185,7 @@ public sealed class CopyCommandTests : IAsyncLifetime
         var typed = await CopyAsync(SourceUrl, _target.Url);
 
         Assert.Equal((ExitCode.Negative, ""), (typed.Code, typed.Error));
-        Assert.Contains("Skipped 1 messages", typed.Output, StringComparison.Ordinal);
+        Assert.Contains("Skipped 1 message:", typed.Output, StringComparison.Ordinal);
         Assert.Equal([1000, .. Enumerable.Range(1002, 18)], (await ReadAsync(_target.Client, "orders", 0)).Select(message => message.Number));
         Assert.Equal(1010, await NextAsync(_target.Client, "orders", _billing));
     }
