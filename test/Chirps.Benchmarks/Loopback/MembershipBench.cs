@@ -33,6 +33,8 @@ internal static class MembershipBench
         var opened = nodes.Max(node => node.Membership.Since(node.Membership.Self));
         var seen = nodes.Max(node => node.Membership.Members.Max(node.Membership.Since));
 
+        // A process that has never answered a probe gets more time.
+        await Task.Delay(TimeSpan.FromSeconds(1));
         var stopped = DateTimeOffset.UtcNow;
         await third.Node.DisposeAsync();
         MeshNode[] survivors = [first.Node, second.Node];
