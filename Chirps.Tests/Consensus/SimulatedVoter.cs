@@ -303,7 +303,7 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
         var (now, mesh) = (_clock(), world.MeshOf(this));
         var joining = _plan.Joining(Core.Configuration.Voters, mesh);
         Core.SetLearners(now, joining);
-        if (joining.All(learner => Core.HasCaughtUp(now, learner)) && _plan.Next(Core.Configuration.Voters, Core.ActiveVoters, mesh) is { } step)
+        if (_plan.Next(Core.Configuration.Voters, Core.ActiveVoters, joining.All(learner => Core.HasCaughtUp(now, learner)), mesh) is { } step)
         {
             var next = step.Joins ? Core.Configuration.With(step.Voter) : Core.Configuration.Without(step.Voter);
             if (Core.TryChange(next, out _))

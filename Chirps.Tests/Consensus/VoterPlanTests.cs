@@ -107,11 +107,20 @@ public sealed class VoterPlanTests
     public void A_single_voter_prepares_two_members_and_a_larger_group_one(string voters, string members, string joining)
         => Assert.Equal(joining, string.Join(' ', _free.Joining(MeshNotation.Voters(voters), MeshNotation.Parse(members)).Select(MeshNotation.Short)));
 
-    private static string? Next(VoterPlan plan, string voters, string members)
+    [Theory]
+    [InlineData("a#1", "a#1 b#2 c#3", null)]
+    [InlineData("a#1", "a#1,drained b#2", null)]
+    [InlineData("a#1 b#2", "a#1 b#2 c#3", "+c#3")]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,drained d#4", "+d#4")] // so a stop does not wait for the copy
+    [InlineData("a#1 b#2 c#3", "a#1 b#2,dead=10 c#3,drained d#4", null)]
+    public void A_member_that_is_still_copying_joins_only_if_the_others_are_a_majority_without_it(string voters, string members, string? next)
+        => Assert.Equal(next, Next(_free, voters, members, haveCaughtUp: false));
+
+    private static string? Next(VoterPlan plan, string voters, string members, bool haveCaughtUp = true)
     {
         var mesh = MeshNotation.Parse(members);
         var answering = mesh.Members.Where(member => member.IsAlive && !members.Contains($"{MeshNotation.Short(member.View?.Self ?? member.Node)},silent", StringComparison.Ordinal));
-        var next = plan.Next(MeshNotation.Voters(voters), answering.Select(static member => member.View?.Self ?? member.Node).ToHashSet(), mesh);
+        var next = plan.Next(MeshNotation.Voters(voters), answering.Select(static member => member.View?.Self ?? member.Node).ToHashSet(), haveCaughtUp, mesh);
         if (next is not { } change)
         {
             return null;

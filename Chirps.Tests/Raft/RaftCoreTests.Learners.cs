@@ -53,6 +53,24 @@ public sealed partial class RaftCoreTests
         Assert.Equal((false, true, false), (afterSlowRound, afterQuickRound, afterSilence));
     }
 
+    [Fact]
+    public void A_learner_that_stays_behind_while_others_write_has_caught_up_after_three_rounds()
+    {
+        var core = LeadWithLearner();
+
+        bool[] afterRounds = [SlowRound(), SlowRound(), SlowRound()];
+
+        Assert.Equal([false, false, true], afterRounds);
+
+        bool SlowRound()
+        {
+            _now += TimeSpan.FromSeconds(1);
+            core.TryPropose(new byte[] { 1 }, out var index);
+            Reply(core, _d, index - 1);
+            return core.HasCaughtUp(_now, _d);
+        }
+    }
+
     [Theory]
     [InlineData(0, 3, false)]
     [InlineData(0, 4, true)]

@@ -174,8 +174,8 @@ internal sealed partial class RaftCore
         RearmElection(now);
     }
 
-    /// <summary>This leader, and the followers that have replied since its last quorum check.</summary>
-    public IReadOnlySet<VoterId> ActiveVoters => _progress.Where(static one => one.Value.IsActive).Select(static one => one.Key).Append(Self).ToHashSet();
+    /// <summary>This leader, and the other voters that have replied since its last quorum check.</summary>
+    public IReadOnlySet<VoterId> ActiveVoters => Peers().Where(peer => _progress.GetValueOrDefault(peer)?.IsActive == true).Append(Self).ToHashSet();
 
     /// <summary>Steps down if a majority no longer replies, so that clients look for another leader.</summary>
     private void CheckQuorum(MeshInstant now)

@@ -8,6 +8,9 @@ namespace Chirps.Consensus.Raft;
 /// </content>
 internal sealed partial class RaftCore
 {
+    /// <summary>A learner with a slow disk has no quick round while others write. After this many, it gets its vote anyway, so that the group does not stay without it.</summary>
+    private const int LearnerRoundsMax = 3;
+
     /// <summary>How long a learner may stay without a reply.</summary>
     private static readonly TimeSpan _learnerSilence = TimeSpan.FromSeconds(3);
 
@@ -37,8 +40,9 @@ internal sealed partial class RaftCore
         }
     }
 
-    /// <summary>Whether a learner is behind by less than the election timeout, so that it can get a vote without delaying commits.</summary>
-    public bool HasCaughtUp(MeshInstant now, VoterId id) => _learners.Exists(learner => learner.Id == id && now - learner.CurrentAt < _settings.Election);
+    /// <summary>Whether a learner replies, and is as close to the leader as it gets.</summary>
+    public bool HasCaughtUp(MeshInstant now, VoterId id)
+        => _learners.Exists(learner => learner.Id == id && now - learner.HeardAt < _settings.Election && (learner.LastRound < _settings.Election || learner.Rounds >= LearnerRoundsMax));
 
     /// <summary>Whether a learner has stopped replying, or is too slow to catch up.</summary>
     public bool IsStalled(MeshInstant now, VoterId id)

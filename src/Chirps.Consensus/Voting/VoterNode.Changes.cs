@@ -52,14 +52,11 @@ internal sealed partial class VoterNode
         var timeout = isHandingOver ? _requestTimeout : _joinTimeout;
         var started = await Task.WhenAll(joining.Except(learners).Select(member => TryStartReplicaAsync(member, timeout))).ConfigureAwait(false);
         var learning = joining.Where(member => !_refusedAt.ContainsKey(member.Node)).ToArray();
-        if (!await HaveCaughtUpAsync(learning).ConfigureAwait(false) || started.Contains(false))
+        var haveCaughtUp = await HaveCaughtUpAsync(learning).ConfigureAwait(false);
+        if (started.Contains(false) || _plan.Next(voters, answering, haveCaughtUp, mesh) is not { } next)
         {
-            return _learnerPause;
-        }
-
-        if (_plan.Next(voters, answering, mesh) is not { } next)
-        {
-            return isHandingOver || joining.Count > 0 ? _shortPause : _pause;
+            var pause = isHandingOver ? _shortPause : _pause;
+            return joining.Count > 0 ? _learnerPause : pause;
         }
 
         var changed = await raft.ChangeAsync(Group, next.Voter, next.Joins).WaitAsync(_stopping.Token).ConfigureAwait(false);

@@ -24,9 +24,10 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
     /// <summary>Returns the next change.</summary>
     /// <param name="voters">The current voters.</param>
     /// <param name="answering">The voters that answer the leader, and the leader.</param>
+    /// <param name="haveCaughtUp">Whether the members of <see cref="Joining"/> have copied the log. Until then, the majority must not depend on them.</param>
     /// <param name="mesh">The mesh as the leader sees it.</param>
     /// <returns>The change; <see langword="null"/> if none is needed or possible now.</returns>
-    public VoterChange? Next(IReadOnlyList<VoterId> voters, IReadOnlySet<VoterId> answering, MeshSnapshot mesh)
+    public VoterChange? Next(IReadOnlyList<VoterId> voters, IReadOnlySet<VoterId> answering, bool haveCaughtUp, MeshSnapshot mesh)
     {
         if (Due(voters, mesh) is not { } next)
         {
@@ -36,11 +37,12 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
         // A leader obeys a change before it is committed, and cannot take it back. Without a majority of the new voters, the group would stop,
         // even if the removed voter returned with its disk.
         var present = voters.Count(voter => voter != next.Voter && answering.Contains(voter) && IsPresent(voter, mesh));
-        var hasMajority = next.Joins ? present + 1 > (voters.Count + 1) / 2 : present > (voters.Count - 1) / 2;
+        var withNewVoter = haveCaughtUp ? present + 1 : present;
+        var hasMajority = next.Joins ? withNewVoter > (voters.Count + 1) / 2 : present > (voters.Count - 1) / 2;
         return hasMajority ? next : null;
     }
 
-    /// <summary>Returns the members that must have copied the log before the next change is made.</summary>
+    /// <summary>Returns the members that should copy the log for the next change.</summary>
     public IReadOnlyList<VoterId> Joining(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
     {
         if (Due(voters, mesh) is not { Joins: true, Voter: var next })
