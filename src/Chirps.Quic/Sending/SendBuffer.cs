@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Chirps.Quic.Native;
 
 namespace Chirps.Quic;
@@ -12,7 +14,7 @@ internal sealed unsafe class SendBuffer
     private const int SmallWriteBytes = 1024;
 
     private readonly BlockPool _pool;
-    private readonly Lock _writeLock = new(); // taken before the other
+    private readonly Lock _writeLock = new(); // taken before the other, or only tried
     private readonly Lock _lock = new();
     private nint[] _blocks = new nint[4]; // a ring; its length is a power of two
     private int _head;
@@ -72,8 +74,13 @@ internal sealed unsafe class SendBuffer
                 return false;
             }
 
-            Copy(head);
-            Copy(body);
+            // If no block can be allocated, the next write finds its place again from the end.
+            var room = new Span<byte>(_room, _roomBytes);
+            _roomBytes = 0;
+            Copy(head, end, ref room);
+            Copy(body, end + head.Length, ref room);
+            _room = (byte*)Unsafe.AsPointer(ref MemoryMarshal.GetReference(room));
+            _roomBytes = room.Length;
             Volatile.Write(ref _end, end + length);
             return true;
         }
@@ -182,15 +189,20 @@ internal sealed unsafe class SendBuffer
             lock (_lock)
             {
                 Volatile.Write(ref _closed, true);
-                while (_count > 0)
-                {
-                    ReturnFirst();
-                }
+                ReturnAll();
             }
         }
     }
 
     private byte* Block(int index) => (byte*)_blocks[(_head + index) & (_blocks.Length - 1)];
+
+    private void ReturnAll()
+    {
+        while (_count > 0)
+        {
+            ReturnFirst();
+        }
+    }
 
     private void ReturnFirst()
     {
@@ -211,7 +223,7 @@ internal sealed unsafe class SendBuffer
 
         if (Buffered == 0)
         {
-            ReturnFirst();
+            ReturnAll();
             (_base, _roomBytes) = (_end, 0);
         }
 
@@ -239,31 +251,42 @@ internal sealed unsafe class SendBuffer
     }
 
     /// <summary>Copies data behind the written bytes, which no other thread reads or frees meanwhile.</summary>
-    private void Copy(ReadOnlySpan<byte> data)
+    private void Copy(ReadOnlySpan<byte> data, long at, ref Span<byte> room)
     {
         while (data.Length > 0)
         {
-            if (_roomBytes == 0)
+            if (room.IsEmpty)
             {
-                lock (_lock)
-                {
-                    AddBlock();
-                    _room = Block(_count - 1);
-                    _roomBytes = BlockPool.BlockSize;
-                }
-
+                room = RoomAt(at);
                 if (data.Length <= SmallWriteBytes && Buffered >= BlockPool.BlockSize)
                 {
                     // Small writes will fill this block, which another core has read last. Taking all of it into this core's cache at once is faster than waiting in each write.
-                    new Span<byte>(_room, _roomBytes).Clear();
+                    room.Clear();
                 }
             }
 
-            var take = Math.Min(data.Length, _roomBytes);
-            data[..take].CopyTo(new Span<byte>(_room, take));
+            var take = Math.Min(data.Length, room.Length);
+            data[..take].CopyTo(room);
             data = data[take..];
-            _room += take;
-            _roomBytes -= take;
+            room = room[take..];
+            at += take;
+        }
+    }
+
+    /// <summary>Returns the rest of the block at an offset, and adds the block if it is new.</summary>
+    private Span<byte> RoomAt(long at)
+    {
+        lock (_lock)
+        {
+            var offset = at - _base;
+            var index = (int)(offset / BlockPool.BlockSize);
+            var within = (int)(offset % BlockPool.BlockSize);
+            if (index == _count)
+            {
+                AddBlock();
+            }
+
+            return new Span<byte>(Block(index) + within, BlockPool.BlockSize - within);
         }
     }
 
