@@ -73,6 +73,9 @@ public sealed class MeshSubscription : IDisposable
     /// </summary>
     internal Task<bool?>? IsWanted { get; set; }
 
+    /// <summary>The queue of <see cref="Messages"/>.</summary>
+    internal MessageQueue<InboundMessage> Queue => _queue;
+
     /// <summary>Whether the reader needs each payload as an array that it can keep. A small one is then copied once instead of twice, see <see cref="InboundMessage.OwnArray"/>.</summary>
     internal bool KeepsPayloads { get; set; }
 

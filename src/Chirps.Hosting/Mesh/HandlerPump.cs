@@ -1,5 +1,5 @@
-using System.Threading.Channels;
 using Chirps.Iggy.Consumers;
+using Chirps.Node;
 
 namespace Chirps.Hosting;
 
@@ -17,15 +17,14 @@ internal static class HandlerPump
     /// <param name="concurrency">The maximum number of items handled at the same time.</param>
     /// <param name="handle">Handles an item. Must not throw.</param>
     /// <param name="cancellationToken">Stops handling, when the next item arrives or the queue is completed at the latest. Remaining items stay in the queue.</param>
-    public static async Task RunAsync<T>(ChannelReader<T> queue, int concurrency, Func<T, ValueTask> handle, CancellationToken cancellationToken)
+    public static async Task RunAsync<T>(MessageQueue<T> queue, int concurrency, Func<T, ValueTask> handle, CancellationToken cancellationToken)
     {
         concurrency = Math.Min(concurrency, ConcurrencyMax);
         using var free = new SemaphoreSlim(concurrency);
-
-        // A wait with a token would allocate.
-        while (!cancellationToken.IsCancellationRequested && await queue.WaitToReadAsync(CancellationToken.None).ConfigureAwait(false))
+        var reader = queue.Reader;
+        while (!cancellationToken.IsCancellationRequested && await queue.WaitAsync().ConfigureAwait(false))
         {
-            while (!cancellationToken.IsCancellationRequested && queue.TryRead(out var next))
+            while (!cancellationToken.IsCancellationRequested && reader.TryRead(out var next))
             {
                 // Await the handler here to preserve the order.
                 if (concurrency == 1)

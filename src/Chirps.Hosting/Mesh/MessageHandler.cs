@@ -31,7 +31,7 @@ internal sealed class MessageHandler<T> : IMeshSubscription
             subscription.Missed = sender => failures.ReportMissed(onMissed, subscription.Topic, sender);
         }
 
-        _running = Task.Run(() => HandlerPump.RunAsync(subscription.Messages, options.Concurrency, HandleAsync, _ending.Token));
+        _running = Task.Run(() => HandlerPump.RunAsync(subscription.Queue, options.Concurrency, HandleAsync, _ending.Token));
     }
 
     public string Topic => _subscription.Topic;

@@ -27,7 +27,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IMeshSubscription
         (_requests, Topic, _handler, _values, _options, _failures, _metrics) = (requests, topic, handler, values, options, failures, metrics);
         _queue = new MessageQueue<InboundRequest>(options.Capacity ?? limits.SubscriberQueue, MemoryShare.AtMost(limits.SubscriberQueueBytes));
         requests.Respond(topic, TryTake);
-        _running = Task.Run(() => HandlerPump.RunAsync(_queue.Reader, options.Concurrency, HandleAsync, CancellationToken.None));
+        _running = Task.Run(() => HandlerPump.RunAsync(_queue, options.Concurrency, HandleAsync, CancellationToken.None));
     }
 
     public string Topic { get; }

@@ -20,6 +20,8 @@ internal readonly ref struct ControlMessage
     /// <exception cref="ArgumentException">The topic is not valid.</exception>
     public ControlMessage(ReadOnlyMemory<byte> payload, string topic, Span<byte> topicBuffer, in SendSettings settings, LinkSettings defaults, bool isTraced = false, Guid? broadcastId = null)
     {
+        // Memory that was disposed of throws here, and not in a lane, which could then not settle the send.
+        _ = payload.Span;
         Payload = payload;
         Topic = topic;
         EncodedTopic = Topics.Encode(topic, topicBuffer);

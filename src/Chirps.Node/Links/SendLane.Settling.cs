@@ -216,10 +216,11 @@ internal sealed partial class SendLane
 
             _epoch = _link.NextEpoch();
             _peerHasEpoch = false;
-            foreach (var send in removed)
-            {
-                Finish(send, new SendResult(Outcome.Unknown, send.Id, FailureReason.PeerRestarted));
-            }
+        }
+
+        foreach (var send in removed)
+        {
+            Finish(send, new SendResult(Outcome.Unknown, send.Id, FailureReason.PeerRestarted));
         }
 
         (_written, _everWritten, _firstOfStream) = (0, 0, 1);
@@ -233,10 +234,11 @@ internal sealed partial class SendLane
         {
             // Their numbers stay in use, because the peer accepts no gap. WriteUnwritten sends a Skip for each one that is not on the stream yet.
             _window.Abandon(send => send.Deadline <= until, found);
-            foreach (var send in found)
-            {
-                Finish(send, new SendResult(Outcome.Unknown, send.Id, sent));
-            }
+        }
+
+        foreach (var send in found)
+        {
+            Finish(send, new SendResult(Outcome.Unknown, send.Id, sent));
         }
 
         // Stops where no later send can be due. Senders wait for this lock, and the queue of a frozen peer is long.

@@ -44,6 +44,14 @@ internal sealed class OutgoingFrame : ISendListener
     void ISendListener.Settled(int index, in SendResult result, bool isLaneLocked)
     {
         _pending?.EndSend(_number, result);
+        Return();
+    }
+
+    /// <summary>There is no result: the requester has canceled the request itself.</summary>
+    void ISendListener.Failed(int index, Exception exception) => Return();
+
+    private void Return()
+    {
         if (_buffer.Length > KeptBytesMax)
         {
             ArrayPool<byte>.Shared.Return(_buffer);
@@ -52,11 +60,6 @@ internal sealed class OutgoingFrame : ISendListener
 
         _pending = null;
         Pool<OutgoingFrame>.Return(this);
-    }
-
-    void ISendListener.Failed(int index, Exception exception)
-    {
-        // The requester has canceled the request itself.
     }
 
     private ReadOnlyMemory<byte> Write(in RequestFrame frame)

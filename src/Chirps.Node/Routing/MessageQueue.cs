@@ -13,7 +13,7 @@ internal sealed class MessageQueue<T>
 {
     private readonly Lock _gate = new();
 
-    // Holds a value while the queue is not empty. Readers wait for it, and it completes with the queue.
+    // Holds a value while the queue is not empty, or until the next read if the reader was faster than the signal. It completes with the queue.
     private readonly Channel<bool> _signal = Channel.CreateBounded<bool>(1);
 
     private readonly BatchReader _reader;
@@ -90,6 +90,10 @@ internal sealed class MessageQueue<T>
 
         return true;
     }
+
+    /// <summary>Waits for an item without allocating. Unlike the wait of <see cref="Reader"/>, it can end without one; wait again after a read has failed.</summary>
+    /// <returns><see langword="false"/> if the queue is completed and empty.</returns>
+    public ValueTask<bool> WaitAsync() => _signal.Reader.WaitToReadAsync();
 
     /// <summary>Refuses further items. The waiting ones can still be read.</summary>
     /// <returns><see langword="false"/> if it was completed before.</returns>
@@ -211,7 +215,19 @@ internal sealed class MessageQueue<T>
             }
         }
 
-        public override ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken = default) => signal.WaitToReadAsync(cancellationToken);
+        [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+        public override async ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken = default)
+        {
+            while (await signal.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+            {
+                if (TryPeek(out _))
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
 
         /// <summary>Allocates nothing, unlike the method of the base class.</summary>
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
