@@ -235,6 +235,34 @@ public sealed class EmitTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_subscription_that_began_while_a_sender_was_considered_dead_is_told_of_a_gap_when_it_returns()
+    {
+        var meshes = await _hosts.StartAsync("subscriber", "sender");
+        var told = System.Threading.Channels.Channel.CreateUnbounded<string>();
+        using var earlier = meshes[0].Subscribe<string>("prices", static (_, _, _) => default, new() { OnMissed = sender => told.Writer.TryWrite($"prices from {sender}") });
+        await MeshFixture.Eventually("the subscription is announced", () => earlier.Announced);
+        using var hold = await PauseUntilDeadAsync(meshes[1], meshes[0]);
+
+        using var later = meshes[0].Subscribe<string>("orders", static (_, _, _) => default, new() { OnMissed = sender => told.Writer.TryWrite($"orders from {sender}") });
+        hold.Release();
+
+        Assert.Equal("orders from sender", await told.Reader.ReadAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout));
+    }
+
+    [Fact]
+    public async Task A_member_that_is_considered_dead_gets_the_answer_to_its_request()
+    {
+        var meshes = await _hosts.StartAsync("responder", "paused");
+        using var responder = meshes[0].Respond<string, string>("echo", static (request, _, _) => ValueTask.FromResult(request));
+        await meshes[1].RequestAsync<string, string>(meshes[0].Self.Id, "first", "echo");
+        var closed = Node(meshes[1]).Connections.Link(Id(meshes[0])).Connection!;
+        using var hold = await PauseUntilDeadAsync(meshes[1], meshes[0]);
+        await MeshFixture.Eventually("its connection is closed", () => !closed.IsOpen);
+
+        Assert.Equal("second", await meshes[1].RequestAsync<string, string>(meshes[0].Self.Id, "second", "echo"));
+    }
+
+    [Fact]
     public async Task A_sender_that_joined_while_a_subscriber_was_dead_reports_the_gap_too()
     {
         var meshes = await _hosts.StartAsync("seed", "subscriber");

@@ -18,7 +18,7 @@ public sealed partial class MeshNode
         return SendChecked(target, payload, profile, topic, options, cancellationToken);
     }
 
-    /// <summary>Sends a Control message like <see cref="SendAsync"/>, and passes the result to a listener. If this throws, the listener is not called.</summary>
+    /// <summary>Sends a Control message like <see cref="SendAsync"/>, and passes the result to a listener. Invalid arguments and a canceled token throw instead.</summary>
     [SkipLocalsInit]
     internal void Send(MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings options, ISendListener listener, CancellationToken cancellationToken)
     {
@@ -110,14 +110,10 @@ public sealed partial class MeshNode
 
         if (target != _claim.Self)
         {
-            if (!Membership.TryGet(target, out var member))
+            var isKnown = Membership.TryGet(target, out var member);
+            if (!(isKnown && member.IsPresent) && !IsAnswerToConnected(target, topic))
             {
-                return FailureReason.UnknownNode;
-            }
-
-            if (!member.IsPresent)
-            {
-                return FailureReason.NodeDead;
+                return isKnown ? FailureReason.NodeDead : FailureReason.UnknownNode;
             }
         }
 
@@ -128,6 +124,10 @@ public sealed partial class MeshNode
 
         return options.Headers is not null && CannotReadHeaders(target) ? FailureReason.HeadersUnsupported : FailureReason.None;
     }
+
+    /// <summary>A process that returns from a pause can ask before it is a member again. Its request is handled, so it must get the answer.</summary>
+    private bool IsAnswerToConnected(MemberId target, string topic)
+        => topic is Requests.RequestFrame.AnswerTopic or Topics.CallResults && _connections.TryGetLink(target, out var link) && link.Session is { Connection.IsOpen: true };
 
     /// <summary>Sends within a new activity, whose context the message carries to its receiver.</summary>
     private async ValueTask<SendResult> SendTraced(MemberId target, ReadOnlyMemory<byte> payload, Profile profile, string topic, SendSettings options, CancellationToken cancellationToken)

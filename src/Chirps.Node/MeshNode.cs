@@ -43,6 +43,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private readonly Bootstrap _bootstrap;
     private readonly AddressDiagnostics _addressDiagnostics;
     private readonly MissedEmits _missedEmits;
+    private readonly StaleSenders _staleSenders;
     private readonly OptionsReloader _reloader;
     private AddressWatch? _addresses;
     private SeedRedial? _seedRedial;
@@ -68,6 +69,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _ = _subscribers.Take(Topics.Silent, _addressDiagnostics.ReceiveReport);
         _missedEmits = new MissedEmits(this, _logger);
         _ = _subscribers.Take(Topics.Missed, _missedEmits.Receive);
+        _staleSenders = new StaleSenders(this, _logger);
         _log = new MembershipLog(options.Limits.MembershipFeed);
         _state = new StateLog(options.State.Feed);
         _connections = new PeerConnections(self, generation.Value, options, _subscribers, _metrics, this, wallClock, loggers.CreateLogger<PeerConnections>());
@@ -82,7 +84,10 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
             var engine = new SwimEngine(
                 options.SwimSettings, options.Mesh.Cluster, self, generation, incarnation, AdvertisedAddress(), new SeededRandom(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8))), MeshLoop.Now());
             engine.UseSigner(Certificates.StateSigner);
-            _loop = new MeshLoop(engine, options.Limits.LoopInbox, _udp?.Carrier ?? _connections, _connections, _log, _state, _metrics, wallClock, loggers.CreateLogger<MeshLoop>());
+            _loop = new MeshLoop(engine, options.Limits.LoopInbox, _udp?.Carrier ?? _connections, _connections, _log, _state, _metrics, wallClock, loggers.CreateLogger<MeshLoop>())
+            {
+                DeclaredDead = _staleSenders.DeclaredDead,
+            };
             _ticker = new NodeTicker(_connections, Tick, _loop.ReportPoolDelay);
             var routes = RouteOptions.OrDefault(options.Routes);
             var isRouted = storing is not null && routes.Any(route => route.Profile == Profile.Durable && route.Backend == storing.Name);
@@ -340,6 +345,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _bootstrap.Tick(_loop);
         _addressDiagnostics.Tick(Membership);
         _missedEmits.Tick();
+        _staleSenders.Tick();
     }
 
     [LoggerMessage(2010, LogLevel.Information, "Node {Node} of cluster {Cluster} listens on {Address} ({Transport})")]

@@ -7,6 +7,9 @@ internal sealed class Announcement(InterestAnnouncer announcer, InterestKey key,
 {
     private int _isDisposed;
 
+    /// <summary>A version of the interest of this node that has the topic.</summary>
+    public ulong Version => version;
+
     /// <inheritdoc cref="InterestAnnouncer.WaitAsync" />
     public Task<bool> WaitAsync() => announcer.WaitAsync(version);
 

@@ -53,6 +53,18 @@ internal sealed class InterestAnnouncer : IThreadPoolWorkItem, IDisposable
         }
     }
 
+    /// <summary>Grows with each change of what this node wants.</summary>
+    public ulong Version
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _log.Version;
+            }
+        }
+    }
+
     /// <summary>Announces a topic or a pattern, until the result is disposed.</summary>
     public Announcement Announce(InterestKey key)
     {

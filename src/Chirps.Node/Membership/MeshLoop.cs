@@ -66,6 +66,9 @@ internal sealed partial class MeshLoop : IDisposable
         _thread = new Thread(Run) { IsBackground = true, Name = $"chirps-swim-{engine.Self.Id}" };
     }
 
+    /// <summary>Called on the loop's thread with each member that is declared dead. Must not block.</summary>
+    public Action<Member>? DeclaredDead { get; init; }
+
     /// <summary>The members after the last change.</summary>
     public MembershipView View => _view;
 
@@ -450,6 +453,11 @@ internal sealed partial class MeshLoop : IDisposable
             change.Member.Incarnation.Value,
             change.Member.Generation.Value,
             (long?)change.SinceLastAck?.TotalMilliseconds);
+        if (change.NewStatus == MemberStatus.Dead)
+        {
+            DeclaredDead?.Invoke(change.Member);
+        }
+
         // If the next process of that name is already known, the link belongs to it.
         if (IsReplaced(change.Member) || !_connections.TryGetLink(change.Member.Id, out var link))
         {

@@ -174,8 +174,16 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         return false;
     }
 
-    /// <summary>Tells all subscriptions that emitted messages of a member may be missing.</summary>
-    public void NotifyMissed(MemberId sender) => Array.ForEach(All(), subscription => subscription.Missed?.Invoke(sender));
+    /// <summary>Tells subscriptions that emitted messages of a member may be missing.</summary>
+    /// <param name="sender">The member.</param>
+    /// <param name="announcedAfter">Selects those that began after this version of the node's interest; <see langword="null"/> for all.</param>
+    public void NotifyMissed(MemberId sender, ulong? announcedAfter = null)
+    {
+        foreach (var subscription in All().Where(one => announcedAfter is null || one.Announcement?.Version > announcedAfter))
+        {
+            subscription.Missed?.Invoke(sender);
+        }
+    }
 
     /// <summary>Counts a stored message that was delivered to its subscribers, or to the first of them.</summary>
     public void CountStored(int bytes) => metrics.MessageReceived(Profile.Durable, bytes);
