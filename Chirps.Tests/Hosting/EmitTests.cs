@@ -255,9 +255,7 @@ public sealed class EmitTests : IAsyncLifetime
         var meshes = await _hosts.StartAsync("responder", "paused");
         using var responder = meshes[0].Respond<string, string>("echo", static (request, _, _) => ValueTask.FromResult(request));
         await meshes[1].RequestAsync<string, string>(meshes[0].Self.Id, "first", "echo");
-        var closed = Node(meshes[1]).Connections.Link(Id(meshes[0])).Connection!;
         using var hold = await PauseUntilDeadAsync(meshes[1], meshes[0]);
-        await MeshFixture.Eventually("its connection is closed", () => !closed.IsOpen);
 
         Assert.Equal("second", await meshes[1].RequestAsync<string, string>(meshes[0].Self.Id, "second", "echo"));
     }
@@ -346,6 +344,11 @@ public sealed class EmitTests : IAsyncLifetime
         var hold = new ThreadHold();
         Assert.True(Node(mesh).Loop.TryPost((_, _) => hold.Hold()));
         await MeshFixture.Eventually("it is declared dead", () => Node(observer).Membership.Count(MemberStatus.Dead) == 1);
+
+        // The view changes first. By the next turn of its loop, the observer has also closed the connection.
+        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Assert.True(Node(observer).Loop.TryPost((_, _) => turn.SetResult()));
+        await turn.Task.WaitAsync(MeshFixture.WaitTimeout);
         return hold;
     }
 

@@ -127,7 +127,7 @@ public sealed partial class MeshNode
 
     /// <summary>A process that returns from a pause can ask before it is a member again. Its request is handled, so it must get the answer.</summary>
     private bool IsAnswerToConnected(MemberId target, string topic)
-        => topic is Requests.RequestFrame.AnswerTopic or Topics.CallResults && _connections.TryGetLink(target, out var link) && link.Session is { Connection.IsOpen: true };
+        => topic is Requests.RequestFrame.AnswerTopic or Topics.CallResults && _connections.TryGetLink(target, out var link) && link.IsInContact;
 
     /// <summary>Sends within a new activity, whose context the message carries to its receiver.</summary>
     private async ValueTask<SendResult> SendTraced(MemberId target, ReadOnlyMemory<byte> payload, Profile profile, string topic, SendSettings options, CancellationToken cancellationToken)
