@@ -70,6 +70,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
     [Theory]
     [InlineData("0.2")]
     [InlineData("0.3")]
+    [InlineData("0.4")]
     public async Task A_named_reader_of_a_grain_resumes_where_it_stopped(string version)
     {
         await UnpackAsync(version);

@@ -48,6 +48,17 @@ public sealed class ReleasedProgramTests : IDisposable
             "consumed: 5 ann 2 0", "replayed: ann True", "stream: a echo tea", "refused: NotListening", "http: a");
     }
 
+    [Fact]
+    public async Task A_compiled_silo_with_handler_classes_headers_and_a_schedule_runs()
+    {
+        var printed = await RunAsync("Depot.dll", "--Chirps:Mesh:NodeId=a", "--urls=http://127.0.0.1:0", $"--SiloPort={FreePort.Take()}", $"--GatewayPort={FreePort.Take()}");
+
+        AssertPrinted(
+            printed,
+            "emitted: 1 0 tea for 42", "consumed: tea for 42", "postage: 126", "matched: True True gates.north open", "refused: Rejected",
+            "ready: a west depot", "replicas: a", "http: 9 to 5", "scheduled: 0 True");
+    }
+
     private static void AssertPrinted(string[] printed, params string[] expected)
         => Assert.True(!expected.Except(printed).Any(), $"missing: {string.Join(" | ", expected.Except(printed))}\n{string.Join('\n', printed)}");
 

@@ -14,18 +14,17 @@ using Microsoft.Extensions.Hosting;
 namespace Chirps.Tests.Released;
 
 /// <summary>
-/// Opens the leases, agreed values, group progress and invited certificates that 0.3.0 stored. <c>s1</c> is a single node. <c>c1</c> signs certificates with
+/// Opens the leases, agreed values, group progress and invited certificates that releases stored. <c>s1</c> is a single node. <c>c1</c> signs certificates with
 /// the authority in <c>certs</c>; <c>c2</c> and <c>c3</c> joined with an invitation, and <c>c3</c> was revoked.
 /// </summary>
 public sealed class ReleasedStateTests : IAsyncLifetime
 {
-    private const long LastFence = 1798247247774600;
-    private const long LimitsVersion = 1798247247774603;
+    private const string Archive = "data/consensus-and-certificates.tar.gz";
 
     private readonly MeshFixture _mesh = new();
     private IHost? _host;
 
-    public Task InitializeAsync() => ReleasedVersion.Of("0.3").UnpackAsync("data/consensus-and-certificates.tar.gz", _mesh.Directory);
+    public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
@@ -38,32 +37,38 @@ public sealed class ReleasedStateTests : IAsyncLifetime
         await _mesh.DisposeAsync();
     }
 
-    [Fact]
-    public async Task The_next_holder_of_a_lease_gets_a_higher_fence_from_the_stored_group()
+    [Theory]
+    [InlineData("0.3", 1798247247774600)]
+    [InlineData("0.4", 1798380268514168)]
+    public async Task The_next_holder_of_a_lease_gets_a_higher_fence_from_the_stored_group(string release, long lastFence)
     {
-        var services = await StartSingleNodeAsync();
+        var services = await StartSingleNodeAsync(release);
 
         await using var lease = await services.GetRequiredService<ILeases>().AcquireAsync("nightly").WaitAsync(MeshFixture.WaitTimeout);
 
         // A new group would begin at the current time in microseconds, far above this range.
-        Assert.InRange(lease.Fence, LastFence + 1, LastFence + 1000);
+        Assert.InRange(lease.Fence, lastFence + 1, lastFence + 1000);
     }
 
-    [Fact]
-    public async Task An_agreed_value_keeps_its_content_and_its_version()
+    [Theory]
+    [InlineData("0.3", 1798247247774603)]
+    [InlineData("0.4", 1798380268514171)]
+    public async Task An_agreed_value_keeps_its_content_and_its_version(string release, long storedVersion)
     {
-        var services = await StartSingleNodeAsync();
+        var services = await StartSingleNodeAsync(release);
 
         var (value, version) = await services.GetRequiredService<IAgreedValues>().ReadAsync("limits").WaitAsync(MeshFixture.WaitTimeout);
 
-        Assert.Equal(("""{"größe":200}""", LimitsVersion), (Encoding.UTF8.GetString(value.Span), version));
+        Assert.Equal(("""{"größe":200}""", storedVersion), (Encoding.UTF8.GetString(value.Span), version));
     }
 
     /// <summary>The group had handled 17 of 20 messages, and was stopped while it retried <c>job-7</c>.</summary>
-    [Fact]
-    public async Task A_group_gets_only_its_unfinished_messages_and_continues_to_count_attempts()
+    [Theory]
+    [InlineData("0.3")]
+    [InlineData("0.4")]
+    public async Task A_group_gets_only_its_unfinished_messages_and_continues_to_count_attempts(string release)
     {
-        var services = await StartSingleNodeAsync();
+        var services = await StartSingleNodeAsync(release);
         var handled = new ConcurrentQueue<(string Job, bool IsRetry)>();
 
         using var workers = services.GetRequiredService<IMesh>().Consume<string>("jobs", "workers", (job, message, _) =>
@@ -78,10 +83,13 @@ public sealed class ReleasedStateTests : IAsyncLifetime
         Assert.Equal([("job-7", true), ("job-12", false), ("job-17", false)], handled);
     }
 
-    [Fact]
+    [Theory]
+    [InlineData("0.3")]
+    [InlineData("0.4")]
     [Expects(2102, 2503, 2572)]
-    public async Task An_invited_node_joins_with_its_stored_certificate_and_a_revoked_one_stays_refused()
+    public async Task An_invited_node_joins_with_its_stored_certificate_and_a_revoked_one_stays_refused(string release)
     {
+        await ReleasedVersion.Of(release).UnpackAsync(Archive, _mesh.Directory);
         var signing = Options("c1");
         signing.Tls.CaKeyPath = Path.Combine(_mesh.Directory, "certs", "ca.key");
         var signer = await _mesh.StartAsync(signing);
@@ -105,8 +113,9 @@ public sealed class ReleasedStateTests : IAsyncLifetime
         return options;
     }
 
-    private async Task<IServiceProvider> StartSingleNodeAsync()
+    private async Task<IServiceProvider> StartSingleNodeAsync(string release)
     {
+        await ReleasedVersion.Of(release).UnpackAsync(Archive, _mesh.Directory);
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddChirps(Options("s1")).AddChirpsConsensus();
         _host = builder.Build();

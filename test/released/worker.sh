@@ -4,7 +4,7 @@
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-commit=22d2e36
+commit=d458cc1
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/chirps/released
 source=$cache/source-$commit
 worker=$root/test/Chirps.Faults.Worker
@@ -27,13 +27,12 @@ if [ ! -d "$built" ]; then
     mv -T "$source.new" "$source"
   fi
 
-  # As in prepare.sh, the release gets the native library of this checkout. It has its projects in the root.
+  # The release gets the native library of this checkout, which is already built.
   architecture=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
   "$root/eng/quic/build.sh" "$architecture" "$source/artifacts/natives/linux-$architecture" 9>&-
   rm -rf "$source/test" "$built.new"
   mkdir "$source/test"
   cp -r "$worker" "$source/test"
-  sed -i 's|/src/|/|' "$source"/test/*/*.csproj
   dotnet publish "$source/test/Chirps.Faults.Worker" -c Release --output "$built.new" --nologo -v quiet -p:RunAnalyzers=false -p:NuGetAudit=false >&2 9>&-
   mv -T "$built.new" "$built"
 fi

@@ -8,16 +8,15 @@ public sealed class EmitCheckerTests
 
     [Theory]
     [InlineData(149, true, "n1", "n2", 160, true)]
-    [InlineData(149, true, null, "n2", 160, true)] // a released node
     [InlineData(151, true, "n1", "n2", 160, false)] // announced later
     [InlineData(149, false, "n1", "n2", 160, false)] // not confirmed
     [InlineData(149, true, "n3", "n2", 160, false)] // the subscriber considered the sender dead
     [InlineData(149, true, "n1", "n3", 160, false)] // the receipt names the subscriber
     [InlineData(149, true, "n1", "n2", 150.5, false)] // ended before the receipt
-    public void A_message_that_an_announced_subscriber_missed_is_rejected(double announcedAt, bool isAnnounced, string? confirmedBy, string receiver, double endedAt, bool isLost)
+    public void A_message_that_an_announced_subscriber_missed_is_rejected(double announcedAt, bool isAnnounced, string confirmedBy, string receiver, double endedAt, bool isLost)
     {
         _story.Fault(Histories.FaultKind.Network, null, 140, 170)
-            .Add(Story.B, announcedAt, new Subscribed("t", 148, isAnnounced, confirmedBy is null ? null : [confirmedBy]))
+            .Add(Story.B, announcedAt, new Subscribed("t", 148, isAnnounced, [confirmedBy]))
             .Add(Story.A, 151, new Emitted(1, "t", 150, [receiver]))
             .Add(Story.B, endedAt, new Unsubscribed("t"));
 

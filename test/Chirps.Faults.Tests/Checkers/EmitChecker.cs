@@ -29,7 +29,7 @@ internal sealed class EmitChecker() : DeliveryChecker("emit", resumeSeconds: 10)
     /// <summary>Finds subscribers that a sender skipped as dead or unknown, and has not told although both processes ran to the end.</summary>
     private static IEnumerable<Finding> Unreported(History history)
     {
-        var lasting = history.Processes.Where(process => process.Ended > history.LoadEnded && !process.IsReleased).ToArray();
+        var lasting = history.Processes.Where(process => process.Ended > history.LoadEnded).ToArray();
         return from sender in lasting
                from receiver in lasting
                let skipped = history.Of<Emitted>().LastOrDefault(one => one.Process == sender.Name && one.Addressed?.Contains(receiver.Node) == false)
@@ -51,12 +51,11 @@ internal sealed class EmitChecker() : DeliveryChecker("emit", resumeSeconds: 10)
 
     protected override IEnumerable<string> Tasks(History history)
         => from sender in history.Workers
-           where !history.Processes.Exists(process => process.Name == sender && process.IsReleased)
            from node in history.Nodes
            select TaskOf(Flow.Emit, sender, node);
 
     protected override IEnumerable<Success> Successes(History history, double since) => Arrived(history, Flow.Emit, since);
 
     /// <summary>An announcement does not wait for a sender that the subscriber considers dead.</summary>
-    private static bool HasReached(Subscribed subscription, ProcessRecord sender) => subscription.Members?.Contains(sender.Node) != false || sender.Started > subscription.At;
+    private static bool HasReached(Subscribed subscription, ProcessRecord sender) => subscription.Members.Contains(sender.Node) || sender.Started > subscription.At;
 }

@@ -109,8 +109,8 @@ public sealed record Handled(Flow Flow, string Sender, long Number, string Key, 
 /// <param name="Topic">The topic that it receives.</param>
 /// <param name="Began">When the wait began.</param>
 /// <param name="IsAnnounced">Whether all members confirmed.</param>
-/// <param name="Members">The nodes that were members throughout; <see langword="null"/> for a released node, to which all others send every message.</param>
-public sealed record Subscribed(string Topic, double Began, bool IsAnnounced, string[]? Members) : Entry;
+/// <param name="Members">The nodes that were members throughout.</param>
+public sealed record Subscribed(string Topic, double Began, bool IsAnnounced, string[] Members) : Entry;
 
 /// <summary>A subscription is about to end.</summary>
 public sealed record Unsubscribed(string Topic) : Entry;

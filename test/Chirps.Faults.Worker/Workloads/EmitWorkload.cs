@@ -2,21 +2,11 @@ namespace Chirps.Faults.Workloads;
 
 /// <summary>
 /// Emits on a few topics. One has a permanent subscription on every node; the others get short subscriptions in turn, by name and by pattern.
-/// The last release cannot emit, and only has the permanent subscription.
 /// </summary>
 public sealed class EmitWorkload(Worker worker, IMesh mesh) : Workload(worker, mesh)
 {
     private const string Permanent = "emit.all";
 
-#if RELEASED
-    protected override IAsyncDisposable[] Subscribe() => [Mesh.Subscribe(Permanent, Recorder(Flow.Emit))];
-
-    protected override Task ExecuteAsync(CancellationToken stoppingToken)
-    {
-        Worker.Record(new Subscribed(Permanent, Clock.Now, IsAnnounced: true, Members: null));
-        return Task.CompletedTask;
-    }
-#else
     /// <summary>Asks all nodes to emit on a topic at once, so that messages closely follow its announcement.</summary>
     private const string Trigger = "emit.trigger";
 
@@ -91,7 +81,6 @@ public sealed class EmitWorkload(Worker worker, IMesh mesh) : Workload(worker, m
     }
 
     private string[] Present() => [.. Mesh.Members.Where(static member => member.State is MemberState.Alive or MemberState.Suspect).Select(static member => member.Id.Value)];
-#endif
 
     public override Task StopAsync(CancellationToken cancellationToken)
     {

@@ -1,0 +1,61 @@
+using Chirps.Silo.Commands;
+using Chirps.Tests.Silo;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.Tests.Released;
+
+/// <summary>Opens the headers, the record of a periodic job and the backup that 0.4.0 stored. <c>h1</c> is a single node, and <c>store.tar</c> its backup.</summary>
+public sealed class ReleasedStoreTests : IAsyncLifetime
+{
+    private static readonly (Guid, string, MessageHeaders)[] _letters =
+    [
+        (new("ddc95c1c-430c-4685-86c4-cc5ab53bc9a1"), "one", new() { ["tenant"] = "größe", ["empty"] = "", ["long"] = string.Join(',', Enumerable.Range(1, 200)) }),
+        (new("ac334d43-751a-48fe-aabc-44e53b0ffa14"), "two", MessageHeaders.Empty),
+    ];
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("chirps-released-").FullName;
+
+    private string Data => Path.Combine(_directory, "h1");
+
+    public Task InitializeAsync() => ReleasedVersion.Of("0.4").UnpackAsync("data/headers-schedules-and-backup.tar.gz", _directory);
+
+    public Task DisposeAsync()
+    {
+        Directory.Delete(_directory, recursive: true);
+        return Task.CompletedTask;
+    }
+
+    [Fact]
+    public async Task Messages_keep_their_ids_and_headers() => Assert.Equal(_letters, await ReplayAsync(Data));
+
+    [Fact]
+    public async Task A_backup_is_restored_with_all_messages()
+    {
+        var empty = Path.Combine(_directory, "empty");
+
+        var restored = await RunningSilo.TypeAsync(CancellationToken.None, "iggy", "restore", Path.Combine(_directory, "store.tar"), "--data", Path.Combine(empty, "iggy", "h1"));
+
+        Assert.Equal(ExitCode.Ok, restored.Code);
+        Assert.Equal(_letters, await ReplayAsync(empty));
+    }
+
+    [Fact]
+    [NeedsLinux]
+    public async Task A_periodic_job_that_has_run_is_skipped()
+    {
+        await using var silo = await SiloUnderTest.StartAsync("h1", Data, SiloUnderTest.NoDashboard);
+        var mark = Path.Combine(_directory, "ran");
+
+        var locked = await RunningSilo.TypeAsync(CancellationToken.None, "lock", "monthly", "--once-per", "3650d", "--node", silo.Address.ToString(), "--", "touch", mark);
+
+        Assert.Equal((ExitCode.Ok, false), (locked.Code, File.Exists(mark)));
+    }
+
+    private static async Task<(Guid, string, MessageHeaders)[]> ReplayAsync(string data)
+    {
+        await using var silo = await SiloUnderTest.StartAsync("h1", data, SiloUnderTest.NoDashboard);
+        await silo.StartDurableServerAsync();
+        var letters = await silo.Services.GetRequiredService<IMesh>().ReplayAsync<string>("letters").ToListAsync();
+        return [.. letters.OrderBy(static one => one.Value, StringComparer.Ordinal).Select(static one => (one.MessageId, one.Value, one.Headers))];
+    }
+}
