@@ -1,4 +1,13 @@
+using Chirps.Base;
 using Chirps.Silo.Commands;
 using Chirps.Silo.Commands.Leases.Guard;
 
-return args is [LockGuard.Name, _, _, _, _, _, _, ..] ? LockGuard.Run(args) : await CommandTree.RunAsync(args);
+var code = args is [LockGuard.Name, _, _, _, _, _, _, ..] ? LockGuard.Run(args) : await CommandTree.RunAsync(args);
+
+// For the commands that write files and have no log.
+if (DiskSync.TryTakeUnsupported(out var path))
+{
+    await Console.Error.WriteLineAsync($"chirps: warning: {DiskSync.UnsupportedText.Replace("{Path}", path, StringComparison.Ordinal)}");
+}
+
+return code;

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Chirps.Engine.Membership;
 using Chirps.Simulation;
@@ -28,6 +29,12 @@ public sealed class CoreRulesTests
     public void Core_sources_use_neither_locks_nor_tasks(string forbidden) => Assert.DoesNotContain(
         Repository.Sources("src/Chirps.Engine").Concat(Repository.Sources("test/Chirps.Simulation")).Concat(Repository.Sources("src/Chirps.Consensus/Raft")),
         file => File.ReadAllText(file).Contains(forbidden, StringComparison.Ordinal));
+
+    /// <summary>On Linux, both methods of .NET ignore a failed sync.</summary>
+    [Fact]
+    public void Only_DiskSync_syncs_files() => Assert.Equal(
+        ["DiskSync.cs"],
+        Repository.Sources("").Where(static file => Regex.IsMatch(File.ReadAllText(file), @"\bFlushToDisk\(|\bFlush\((true|flushToDisk)")).Select(Path.GetFileName));
 
     [Fact]
     public void A_sample_builds_on_the_packages_that_users_get()

@@ -46,7 +46,8 @@ internal sealed class SmallDisk : IDisposable
 
     public void Dispose() => Run("umount", "-l", _path);
 
-    private static bool Run(string command, params string[] arguments)
+    /// <summary>Runs a program of the system, and returns whether it succeeded.</summary>
+    internal static bool Run(string command, params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(command, arguments) { RedirectStandardError = true })!;
         process.WaitForExit();

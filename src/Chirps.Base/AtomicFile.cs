@@ -31,7 +31,7 @@ internal static class AtomicFile
         using (var stream = Create(temporary, mode))
         {
             stream.Write(Encoding.UTF8.GetBytes(text));
-            stream.Flush(flushToDisk: true);
+            DiskSync.File(stream);
         }
 
         File.Move(temporary, path, overwrite: true);

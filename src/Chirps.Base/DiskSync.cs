@@ -1,18 +1,58 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
+using Microsoft.Extensions.Logging;
 using Microsoft.Win32.SafeHandles;
 
 namespace Chirps.Base;
 
 /// <summary>Writes files and directory entries to stable storage.</summary>
+/// <remarks>
+/// On Linux, the methods of .NET 10 for this ignore a failed <c>fsync</c>, so this class calls the system directly, and no other code may use them.
+/// Never repeat a failed sync: Linux marks the pages as written, so the second one succeeds, and reads return bytes that are not on the disk.
+/// </remarks>
 internal static partial class DiskSync
 {
+    /// <summary>The warning for <see cref="TryTakeUnsupported"/>.</summary>
+    public const string UnsupportedText = "The file system of {Path} cannot sync, so a power failure can lose data that was confirmed";
+
     private const string Libc = "libc";
     private const int CloseOnExec = 0x80000;
-    private const int NotSupported = 22; // EINVAL
+    private const int Interrupted = 4; // EINTR
+    private const int Invalid = 22; // EINVAL
+    private const int NotSupported = 95; // ENOTSUP
+
+    private static string? _unsupportedPath;
+    private static bool _isUnsupportedTaken;
 
     /// <summary>Returns when everything written to a file is on stable storage.</summary>
     /// <exception cref="IOException">Some data may be lost. A later success does not mean that it was stored.</exception>
-    public static void File(SafeFileHandle file) => RandomAccess.FlushToDisk(file);
+    public static void File(SafeFileHandle file) => Sync(file, withTimes: true);
+
+    /// <inheritdoc cref="File(SafeFileHandle)" />
+    public static void File(FileStream file)
+    {
+        file.Flush();
+        File(file.SafeFileHandle);
+    }
+
+    /// <summary>As <see cref="File(SafeFileHandle)"/>, but after a failure it cuts the file, so that a later reader does not take cached bytes for stored ones.</summary>
+    /// <param name="file">The file.</param>
+    /// <param name="syncedLength">How much of the file is known to be on stable storage.</param>
+    public static void FileOrTruncate(SafeFileHandle file, long syncedLength)
+    {
+        try
+        {
+            File(file);
+        }
+        catch (IOException)
+        {
+            RandomAccess.SetLength(file, syncedLength);
+            throw;
+        }
+    }
+
+    /// <summary>As <see cref="File(SafeFileHandle)"/>, but skips the modification time, and thereby a write to the journal of the file system.</summary>
+    public static void Content(SafeFileHandle file) => Sync(file, withTimes: false);
 
     /// <summary>Creates a directory and its missing parents. Their entries are on stable storage when this returns.</summary>
     /// <param name="path">The directory.</param>
@@ -56,25 +96,70 @@ internal static partial class DiskSync
 
         // .NET cannot open directories. Opens read-only and without O_DIRECTORY: its value on x64 means O_DIRECT on arm64, which fails for directories.
         var descriptor = OpenPath(path, CloseOnExec);
-        var error = descriptor < 0 || SyncAll(descriptor) != 0 ? Marshal.GetLastPInvokeError() : 0;
-        if (descriptor >= 0)
+        if (descriptor < 0)
         {
-            _ = Close(descriptor);
+            throw Failure(path, Marshal.GetLastPInvokeError());
         }
 
-        // Some network file systems cannot sync directories.
-        if (error is not (0 or NotSupported))
+        using var directory = new SafeFileHandle(descriptor, ownsHandle: true);
+        File(directory);
+    }
+
+    /// <summary>Returns the first path whose file system cannot sync, once in the life of the process. Such a sync does not fail.</summary>
+    public static bool TryTakeUnsupported([NotNullWhen(true)] out string? path)
+    {
+        path = Volatile.Read(ref _unsupportedPath);
+        return path is not null && !Interlocked.Exchange(ref _isUnsupportedTaken, true);
+    }
+
+    /// <summary>Logs the result of <see cref="TryTakeUnsupported"/>. Cheap enough for a periodic call.</summary>
+    public static void WarnIfUnsupported(ILogger logger)
+    {
+        if (TryTakeUnsupported(out var path))
         {
-            throw new IOException($"The directory {path} cannot be written to stable storage: {Marshal.GetPInvokeErrorMessage(error)}", error);
+            LogUnsupported(logger, path);
         }
     }
+
+    private static void Sync(SafeFileHandle file, bool withTimes)
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            RandomAccess.FlushToDisk(file);
+            return;
+        }
+
+        int error;
+        do
+        {
+            var result = withTimes ? SyncAll(file) : SyncData(file);
+            error = result == 0 ? 0 : Marshal.GetLastPInvokeError();
+        }
+        while (error == Interrupted);
+
+        if (error is Invalid or NotSupported)
+        {
+            _unsupportedPath ??= PathOf(file);
+        }
+        else if (error != 0)
+        {
+            throw Failure(PathOf(file), error);
+        }
+    }
+
+    private static string PathOf(SafeFileHandle file) => new FileInfo($"/proc/self/fd/{file.DangerousGetHandle()}").LinkTarget ?? "a file";
+
+    private static IOException Failure(string path, int error) => new($"Could not sync {path} to stable storage: {Marshal.GetPInvokeErrorMessage(error)}", error);
+
+    [LoggerMessage(2049, LogLevel.Warning, UnsupportedText)]
+    private static partial void LogUnsupported(ILogger logger, string path);
 
     [LibraryImport(Libc, EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int OpenPath(string path, int flags);
 
     [LibraryImport(Libc, EntryPoint = "fsync", SetLastError = true)]
-    private static partial int SyncAll(int descriptor);
+    private static partial int SyncAll(SafeFileHandle file);
 
-    [LibraryImport(Libc, EntryPoint = "close")]
-    private static partial int Close(int descriptor);
+    [LibraryImport(Libc, EntryPoint = "fdatasync", SetLastError = true)]
+    private static partial int SyncData(SafeFileHandle file);
 }

@@ -346,6 +346,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _addressDiagnostics.Tick(Membership);
         _missedEmits.Tick();
         _staleSenders.Tick();
+        DiskSync.WarnIfUnsupported(_logger);
     }
 
     [LoggerMessage(2010, LogLevel.Information, "Node {Node} of cluster {Cluster} listens on {Address} ({Transport})")]

@@ -71,7 +71,7 @@ internal static class BackupCommands
             await using (var file = new FileStream(temporary, options))
             {
                 await node.DownloadAsync("/api/store/backup", file, cancellationToken);
-                file.Flush(flushToDisk: true);
+                Base.DiskSync.File(file);
 
                 // A proxy can end a broken response as if it were complete.
                 file.Position = 0;

@@ -37,7 +37,7 @@ internal sealed class SnapshotFiles<TState>
             Span<byte> checksum = stackalloc byte[ChecksumBytes];
             BinaryPrimitives.WriteUInt32LittleEndian(checksum, crc);
             file.Write(checksum);
-            file.Flush(flushToDisk: true);
+            DiskSync.File(file);
         }
 
         Publish(temporary, index);
@@ -140,7 +140,7 @@ internal sealed class SnapshotFiles<TState>
     {
         using (var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite))
         {
-            DiskSync.File(file);
+            DiskSync.FileOrTruncate(file, 0);
         }
 
         File.Move(path, PathOf(index), overwrite: true);

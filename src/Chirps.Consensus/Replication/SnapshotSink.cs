@@ -48,7 +48,8 @@ internal sealed class SnapshotSink<TState>(RaftNode<TState> node, Replica<TState
         _unsynced += bytes.Length;
         if (_unsynced >= SyncBytes)
         {
-            _file.Flush(flushToDisk: true);
+            await _file.FlushAsync(cancellationToken).ConfigureAwait(false);
+            DiskSync.FileOrTruncate(_file.SafeFileHandle, 0); // the next attempt continues at the end of the file
             _unsynced = 0;
         }
     }

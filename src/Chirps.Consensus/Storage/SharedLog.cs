@@ -198,7 +198,7 @@ internal sealed class SharedLog : IDisposable
     private void Write()
     {
         RandomAccess.Write(_file, _writer.Written.Span, _length);
-        DiskSync.File(_file);
+        DiskSync.FileOrTruncate(_file, _length);
         Syncs++;
         _length += _writer.Length;
         _number++;

@@ -102,6 +102,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
 
         var server = new EmbeddedIggyServer(options, storage, port, time, log);
         LogStarted(log, server.LocalEndPoint, options.DataDirectory);
+        DiskSync.WarnIfUnsupported(log);
         return server;
     }
 

@@ -21,7 +21,7 @@ internal static class DataDirectory
             Directory.CreateDirectory(full);
             using var file = new FileStream(Path.Combine(full, $".try-{Guid.NewGuid():N}"), new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.DeleteOnClose, BufferSize = 0 });
             file.Write(new byte[BytesNeeded]);
-            file.Flush(flushToDisk: true);
+            DiskSync.File(file);
             return true;
         }
         catch (IOException exception) when (DiskSpace.IsFull(exception) && NodeIdentity.IsKnown(full))

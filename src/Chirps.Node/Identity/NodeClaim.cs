@@ -106,7 +106,8 @@ internal sealed class NodeClaim : IDisposable
         var name = "node-" + RandomNumberGenerator.GetHexString(12, lowercase: true);
         file.SetLength(0);
         file.Write(Encoding.UTF8.GetBytes(name));
-        file.Flush(flushToDisk: true);
+        file.Flush();
+        DiskSync.FileOrTruncate(file.SafeFileHandle, 0);
         return MemberId.Parse(name);
     }
 }

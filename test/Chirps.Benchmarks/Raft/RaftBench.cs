@@ -64,7 +64,7 @@ internal static class RaftBench
         {
             var start = Stopwatch.GetTimestamp();
             RandomAccess.Write(file, bytes, (long)index * EntryBytes);
-            RandomAccess.FlushToDisk(file);
+            Base.DiskSync.File(file);
             ticks[index] = Stopwatch.GetTimestamp() - start;
         }
 

@@ -1,14 +1,10 @@
-using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace Chirps.Iggy.Embedded.Log;
 
 /// <summary>A file in the file system.</summary>
-internal sealed partial class DiskFile(SafeFileHandle handle) : ILogFile
+internal sealed class DiskFile(SafeFileHandle handle) : ILogFile
 {
-    private const string Libc = "libc";
-    private const int Interrupted = 4;
-
     public long Length => RandomAccess.GetLength(handle);
 
     public void Write(ReadOnlySpan<byte> bytes, long position)
@@ -42,47 +38,17 @@ internal sealed partial class DiskFile(SafeFileHandle handle) : ILogFile
 
     public void Sync()
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            RandomAccess.FlushToDisk(handle);
-            return;
-        }
-
-        // fdatasync skips the modification time, and thereby a write to the journal of the file system. .NET offers only fsync.
-        var held = false;
         try
         {
-            handle.DangerousAddRef(ref held);
-            Check((int)handle.DangerousGetHandle());
+            DiskSync.Content(handle);
         }
-        finally
+        catch (IOException exception) when (DiskSpace.IsFull(exception))
         {
-            if (held)
-            {
-                handle.DangerousRelease();
-            }
+            throw new DiskFullException(exception);
         }
     }
 
     public void Truncate(long length) => RandomAccess.SetLength(handle, length);
 
     public void Dispose() => handle.Dispose();
-
-    private static void Check(int descriptor)
-    {
-        while (SyncData(descriptor) != 0)
-        {
-            var error = Marshal.GetLastPInvokeError();
-            if (error == Interrupted)
-            {
-                continue;
-            }
-
-            var failure = new IOException($"fdatasync failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
-            throw DiskSpace.IsFull(failure) ? new DiskFullException(failure) : failure;
-        }
-    }
-
-    [LibraryImport(Libc, EntryPoint = "fdatasync", SetLastError = true)]
-    private static partial int SyncData(int descriptor);
 }
