@@ -71,7 +71,7 @@ jobs:
       - name: Check the server
         run: ./chirps iggy check "$CHIRPS_TEST_IGGY"
       - name: Test durable messages on it
-        run: dotnet test Chirps.Tests --filter Conformance=Iggy
+        run: dotnet test --filter Conformance=Iggy
       - name: Show its log
         if: failure()
         run: docker logs iggy

@@ -23,7 +23,7 @@ public sealed class MeshFixture : IAsyncDisposable
     /// <summary>The loggers of the nodes.</summary>
     public ILoggerFactory Loggers { get; }
 
-    public static TimeSpan WaitTimeout { get; } = TimeSpan.FromSeconds(60);
+    public static TimeSpan WaitTimeout => Quic.Expect.WaitTimeout;
 
     public MeshOptions Options(string name, params string[] seeds)
     {
@@ -88,22 +88,7 @@ public sealed class MeshFixture : IAsyncDisposable
     public static Task Eventually(string what, Func<bool> condition) => Eventually(what, () => Task.FromResult(condition()));
 
     /// <inheritdoc cref="Eventually(string, Func{bool})" />
-    public static async Task Eventually(string what, Func<Task<bool>> condition)
-    {
-        using var timeout = new CancellationTokenSource(WaitTimeout);
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (!await condition())
-        {
-            try
-            {
-                await timer.WaitForNextTickAsync(timeout.Token);
-            }
-            catch (OperationCanceledException)
-            {
-                throw new TimeoutException($"Timeout after {WaitTimeout.TotalSeconds} s; expected that {what}.");
-            }
-        }
-    }
+    public static Task Eventually(string what, Func<Task<bool>> condition) => Quic.Expect.Eventually(what, condition);
 
     public async ValueTask DisposeAsync()
     {

@@ -19,11 +19,11 @@ public sealed class WineHost : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    /// <summary>Runs the tests of a class of this assembly.</summary>
+    /// <summary>Runs the tests of a class.</summary>
     /// <returns>The output.</returns>
     /// <exception cref="InvalidOperationException">A test has failed; the message has the output.</exception>
-    public async Task<string> RunTestsAsync(Type tests)
-        => await RunAsync(await _prefix.Value, "wine", Path.Combine(_published, "WineHost.exe"), "--test", tests.Assembly.Location, tests.FullName!);
+    public async Task<string> RunTestsAsync(string assembly, string tests)
+        => await RunAsync(await _prefix.Value, "wine", Path.Combine(_published, "WineHost.exe"), "--test", assembly, tests);
 
     public async Task DisposeAsync()
     {

@@ -1,6 +1,5 @@
 using Chirps.Tests.Consensus;
 using Chirps.Tests.Iggy.Backend;
-using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
 using Chirps.Tests.Raft;
 
@@ -12,7 +11,6 @@ namespace Chirps.Tests.Windows;
 public sealed class WineTests(WineHost wine) : IClassFixture<WineHost>
 {
     [Theory]
-    [InlineData(typeof(RealDiskTests))]
     [InlineData(typeof(OutboxCapacityTests))]
     [InlineData(typeof(RefusedMessagesTests))]
     [InlineData(typeof(SharedLogTests))]
@@ -21,10 +19,11 @@ public sealed class WineTests(WineHost wine) : IClassFixture<WineHost>
     [InlineData(typeof(NodeIdentityTests))]
     [InlineData(typeof(WindowsFileTests))]
     [InlineData(typeof(WindowsJobTests))]
-    public async Task The_tests_of_a_class_pass_under_Wine(Type tests)
-    {
-        var output = await wine.RunTestsAsync(tests);
+    public Task The_tests_of_a_class_pass_under_Wine(Type tests) => AssertPassAsync(tests.Assembly.Location, tests.FullName!);
 
-        Assert.Matches("(?m)^[1-9][0-9]* passed, 0 failed", output);
-    }
+    [Fact]
+    public Task The_tests_of_the_embedded_store_pass_under_Wine()
+        => AssertPassAsync(typeof(WineTests).Assembly.Location.Replace("Chirps.Tests", "Chirps.Iggy.Core.Tests", StringComparison.Ordinal), "Chirps.Tests.Iggy.Embedded.RealDiskTests");
+
+    private async Task AssertPassAsync(string assembly, string tests) => Assert.Matches("(?m)^[1-9][0-9]* passed, 0 failed", await wine.RunTestsAsync(assembly, tests));
 }

@@ -1,5 +1,4 @@
 using Chirps.Iggy.Client;
-using Chirps.Node;
 using Chirps.Tests.Iggy.Embedded;
 
 namespace Chirps.Tests.Iggy;
@@ -36,9 +35,6 @@ internal sealed class TestServer : IAsyncDisposable
         var embedded = await ServerKit.StartAsync();
         return new TestServer(embedded.Url, embedded);
     }
-
-    /// <summary>Makes a node use this server and stream.</summary>
-    public void Configure(MeshOptions options) => (options.Backends.Iggy.Url, options.Backends.Iggy.Stream) = (Url, Stream);
 
     public async ValueTask DisposeAsync()
     {

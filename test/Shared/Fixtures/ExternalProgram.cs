@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Chirps.Tests.Node;
+using Chirps.Tests.Quic;
 
 namespace Chirps.Tests.Operations;
 
@@ -22,7 +22,7 @@ internal static class ExternalProgram
         using var process = Start(name, arguments);
         await process.StandardInput.WriteAsync(input);
         process.StandardInput.Close();
-        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
+        using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
         var output = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(timeout.Token), process.StandardError.ReadToEndAsync(timeout.Token));
         await process.WaitForExitAsync(timeout.Token);
         return (process.ExitCode, string.Concat(output));

@@ -1,11 +1,10 @@
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Tests.Iggy.Client;
 using Chirps.Tests.Iggy.Protocol;
-using Chirps.Tests.Node;
+using Chirps.Tests.Quic;
 
 namespace Chirps.Tests.Iggy.Embedded;
 
@@ -20,7 +19,7 @@ public sealed class ProtocolVersionTests
     public async Task Messages_offsets_and_names_go_through_every_version(string version)
     {
         await using var kit = await ServerKit.StartAsync();
-        var client = kit.Connect(IggyDialect.Auto, options => options with { VsrProtocolVersion = PackedVersion.Of(version), DetectionPatience = MeshFixture.WaitTimeout });
+        var client = kit.Connect(IggyDialect.Auto, options => options with { VsrProtocolVersion = PackedVersion.Of(version), DetectionPatience = Expect.WaitTimeout });
         await client.CreateStreamAsync("s");
         await client.CreateTopicAsync("s", "old", 2);
         await client.UpdateTopicAsync("s", "old", "t", new() { ExpiryMicroseconds = 3_600_000_000 });
@@ -47,7 +46,7 @@ public sealed class ProtocolVersionTests
         Assert.False(waiting.IsCompleted);
         await kit.Connect().SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(1));
 
-        await waiting.WaitAsync(MeshFixture.WaitTimeout);
+        await waiting.WaitAsync(Expect.WaitTimeout);
     }
 
     [Fact]
@@ -60,7 +59,7 @@ public sealed class ProtocolVersionTests
         var waiting = client.PollAndWaitAsync(IggyConsumer.Of("reader"), "s", "t", 0, from: 1, count: 1, TimeSpan.FromMinutes(5));
 
         // The server may begin the wait after a purge, so one is not enough.
-        await MeshFixture.Eventually("the poll has ended", async () =>
+        await Expect.Eventually("the poll has ended", async () =>
         {
             await client.PurgeTopicAsync("s", "t");
             return waiting.IsCompleted;
@@ -78,10 +77,10 @@ public sealed class ProtocolVersionTests
         var cut = client.PollAndWaitAsync(IggyConsumer.Of("reader"), "s", "t", 1, from: 0, count: 1, TimeSpan.FromMinutes(5));
 
         await client.DeleteTopicAsync("s", "other");
-        Assert.Equal(IggyStatus.TopicNotFound, (await Assert.ThrowsAsync<IggyException>(() => gone.WaitAsync(MeshFixture.WaitTimeout))).Status);
+        Assert.Equal(IggyStatus.TopicNotFound, (await Assert.ThrowsAsync<IggyException>(() => gone.WaitAsync(Expect.WaitTimeout))).Status);
         await kit.Server.DisposeAsync();
 
-        await Assert.ThrowsAsync<IggyException>(() => cut.WaitAsync(MeshFixture.WaitTimeout));
+        await Assert.ThrowsAsync<IggyException>(() => cut.WaitAsync(Expect.WaitTimeout));
     }
 
     [Fact]
@@ -124,20 +123,6 @@ public sealed class ProtocolVersionTests
 
         Assert.Equal(IggyStatus.PartitionsFixed, (await Assert.ThrowsAsync<IggyException>(() => client.CreatePartitionsAsync("s", "u", 1).AsTask())).Status);
         Assert.Equal(IggyStatus.PartitionsFixed, (await Assert.ThrowsAsync<IggyException>(() => client.DeletePartitionsAsync("s", "u", 1).AsTask())).Status);
-    }
-
-    [Fact]
-    public async Task A_channel_of_an_older_client_has_the_durability_of_the_server()
-    {
-        await using var kit = await ServerKit.StartAsync();
-        await kit.ConnectWithTopicAsync();
-        var client = kit.Connect(IggyDialect.Vsr);
-        await client.ConnectAsync();
-        var doubts = new List<string>();
-
-        await ChannelMaker.PartitionsAsync(client, "s", "t", 1, default, doubts.Add, null, CancellationToken.None);
-
-        Assert.Empty(doubts);
     }
 
     [Fact]

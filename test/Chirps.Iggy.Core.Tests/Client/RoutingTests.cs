@@ -1,7 +1,7 @@
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Tests.Iggy.Embedded;
-using Chirps.Tests.Node;
+using Chirps.Tests.Quic;
 
 namespace Chirps.Tests.Iggy.Client;
 
@@ -100,7 +100,7 @@ public sealed class RoutingTests : IAsyncLifetime
         await client.JoinGroupAsync("s", "t", "g");
         var partition = (uint)Array.IndexOf(await cluster.PrimariesAsync("t"), 0);
         var open = SendAsync(client, partition, 0);
-        await MeshFixture.Eventually("the server has accepted it", async () => (await cluster.StoredAsync("t")).Length == 1);
+        await Expect.Eventually("the server has accepted it", async () => (await cluster.StoredAsync("t")).Length == 1);
 
         await cluster.RunAsync("stop 0");
         await open;
@@ -121,7 +121,7 @@ public sealed class RoutingTests : IAsyncLifetime
         await SendAsync(client, 0, 0);
         await client.CreateGroupAsync("s", "t", "g");
         await client.JoinGroupAsync("s", "t", "g");
-        await MeshFixture.Eventually("the session has expired", async () => await cluster.SessionsAsync() == 0);
+        await Expect.Eventually("the session has expired", async () => await cluster.SessionsAsync() == 0);
 
         await client.GetStreamsAsync();
 
@@ -136,7 +136,7 @@ public sealed class RoutingTests : IAsyncLifetime
 
         await client.DisposeAsync();
 
-        await MeshFixture.Eventually("the logout is answered", async () => await cluster.AnswersAsync(39, 0) == 1);
+        await Expect.Eventually("the logout is answered", async () => await cluster.AnswersAsync(39, 0) == 1);
     }
 
     [IndependentServerFact]

@@ -1,4 +1,4 @@
-using Chirps.Tests.Node;
+using Chirps.Tests.Quic;
 
 namespace Chirps.Tests.Fakes;
 
@@ -9,13 +9,13 @@ internal sealed class ThreadHold : IDisposable
     private readonly TaskCompletionSource _released = new();
 
     /// <summary>Completes when the thread has called <see cref="Hold"/>.</summary>
-    public Task Held => _held.Task.WaitAsync(MeshFixture.WaitTimeout);
+    public Task Held => _held.Task.WaitAsync(Expect.WaitTimeout);
 
     /// <summary>Blocks until <see cref="Release"/> is called. Later calls return at once.</summary>
     public void Hold()
     {
         _held.TrySetResult();
-        _released.Task.Wait(MeshFixture.WaitTimeout);
+        _released.Task.Wait(Expect.WaitTimeout);
     }
 
     public void Release() => _released.TrySetResult();

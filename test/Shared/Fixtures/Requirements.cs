@@ -1,12 +1,4 @@
-using Chirps.Quic;
-
 namespace Chirps.Tests;
-
-/// <summary>Needs the native QUIC library.</summary>
-public sealed class NeedsQuicAttribute : RequirementAttribute
-{
-    public override string? Missing => QuicTransport.WhyProviderUnsupported(TransportProvider.Ngtcp2);
-}
 
 /// <summary>Needs Windows, or Wine as in the group <c>wine</c>.</summary>
 public sealed class NeedsWindowsAttribute : RequirementAttribute

@@ -3,7 +3,6 @@ using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Iggy.Protocol.Requests;
 using Chirps.Tests.Fakes;
-using Chirps.Tests.Node;
 using Chirps.Tests.Quic;
 using Microsoft.Extensions.Logging;
 
@@ -152,7 +151,7 @@ public sealed class LostConnectionTests
         await peer.ExpectEndAsync();
         Assert.Empty(log.At(LogLevel.Information));
         await server.AcceptLoginAsync();
-        await MeshFixture.Eventually("the recovery is logged", () => log.At(LogLevel.Information).Any(static line => line.EndsWith("after a failure", StringComparison.Ordinal)));
+        await Expect.Eventually(() => log.At(LogLevel.Information).Any(static line => line.EndsWith("after a failure", StringComparison.Ordinal)), "the recovery is logged");
     }
 
     [Theory]

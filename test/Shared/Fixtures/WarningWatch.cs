@@ -1,10 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using System.Text.RegularExpressions;
-using Chirps.Node;
 using Chirps.Tests.Fakes;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests;
@@ -47,7 +43,6 @@ public sealed partial class WarningWatch : ILoggerProvider
 
     private readonly ConcurrentDictionary<WarningWatch, bool> _ofCollection = _current.Value ?? throw new InvalidOperationException("Create the fixture in a test, or let xunit create it.");
     private readonly ConcurrentQueue<(string Name, string Text)> _seen = new();
-    private readonly ConcurrentDictionary<MeshNode, ConcurrentDictionary<string, string>> _counted = new();
     private readonly HashSet<string> _expected = [.. _accepted];
     private volatile bool _isTearingDown;
     private volatile bool _hasEnded;
@@ -61,13 +56,6 @@ public sealed partial class WarningWatch : ILoggerProvider
         var watches = _current.Value = new();
         return expected => [.. watches.Keys.SelectMany(watch => watch.EndTest(expected))];
     }
-
-    /// <summary>Watches the log of a host, and the loss counters of its node once it has started.</summary>
-    public void Watch(IServiceCollection services)
-        => services.AddSingleton<ILoggerProvider>(this).AddSingleton<IHostedService>(provider => new NodeStart(this, provider));
-
-    /// <summary>Watches the loss counters of a node.</summary>
-    public void Watch(MeshNode node) => _counted[node] = [];
 
     /// <summary>Returns loggers that are watched.</summary>
     /// <param name="other">Also receives the events, from the level Debug.</param>
@@ -94,10 +82,6 @@ public sealed partial class WarningWatch : ILoggerProvider
     {
     }
 
-    /// <summary>Matches the loss counters that are not zero. Packets that membership or the transport discard are no losses: their protocols repeat them.</summary>
-    [GeneratedRegex(@"^chirps_(?<counter>message_drops|raft_message_drops|udp_packets_dropped|leases_lost)_total(?:\{reason=""(?<reason>\w+)""\})? (?<count>[1-9]\d*)$", RegexOptions.Multiline)]
-    private static partial Regex Losses();
-
     private string[] EndTest(IEnumerable<object> expected)
     {
         _expected.UnionWith(expected.Select(static name => Convert.ToString(name, CultureInfo.InvariantCulture)!));
@@ -122,22 +106,8 @@ public sealed partial class WarningWatch : ILoggerProvider
 
     private bool IsExpected(string name) => _expected.Any(start => name == start || name.StartsWith($"{start}.", StringComparison.Ordinal));
 
-    private void ReadLosses()
-    {
-        foreach (var (node, counted) in _counted)
-        {
-            foreach (var loss in Losses().Matches(node.Metrics.ToPrometheusText()).Select(static match => match.Groups))
-            {
-                var (name, count) = ($"{loss["counter"]}:{loss["reason"]}".TrimEnd(':'), loss["count"].Value);
-                if (counted.GetValueOrDefault(name) != count && !_isTearingDown)
-                {
-                    _seen.Enqueue((name, $"{node.Membership.Self.Id} has counted {count}"));
-                }
-
-                counted[name] = count;
-            }
-        }
-    }
+    /// <summary>Implemented where tests have nodes.</summary>
+    partial void ReadLosses();
 
     private sealed class Logger(WarningWatch watch, string category) : ILogger
     {
@@ -157,28 +127,5 @@ public sealed partial class WarningWatch : ILoggerProvider
                 watch._seen.Enqueue((name, $"{logLevel}: {formatter(state, exception)} {exception}"));
             }
         }
-    }
-
-    private sealed class NodeStart(WarningWatch watch, IServiceProvider services) : IHostedLifecycleService
-    {
-        public Task StartedAsync(CancellationToken cancellationToken)
-        {
-            if (services.GetService<MeshNode>() is { } node)
-            {
-                watch.Watch(node);
-            }
-
-            return Task.CompletedTask;
-        }
-
-        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }
