@@ -1,40 +1,9 @@
-using System.Diagnostics;
-using System.Runtime.InteropServices;
 using Chirps.Engine.Time;
 
 namespace Chirps.Consensus.Sessions;
 
-/// <summary>A monotonic clock that includes the time while the machine was suspended. On Linux and macOS, <see cref="Stopwatch"/> excludes that time, so an expired lease would look valid.</summary>
-internal static partial class SteadyClock
+/// <summary>The clock of leases: the <see cref="BootClock"/> as an instant.</summary>
+internal static class SteadyClock
 {
-    private const int LinuxBootTime = 7;
-    private const int MacMonotonic = 6;
-
-    private static readonly int _clock = ClockOfThisSystem();
-
-    public static MeshInstant Now()
-        => _clock != 0 && GetTime(_clock, out var time) == 0
-            ? new MeshInstant((time.Seconds * 1_000_000_000) + time.Nanoseconds)
-            : new MeshInstant((long)(Stopwatch.GetTimestamp() * (1e9 / Stopwatch.Frequency)));
-
-    private static int ClockOfThisSystem()
-    {
-        if (OperatingSystem.IsLinux())
-        {
-            return LinuxBootTime;
-        }
-
-        return OperatingSystem.IsMacOS() ? MacMonotonic : 0;
-    }
-
-    [LibraryImport("libc", EntryPoint = "clock_gettime")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int GetTime(int clock, out TimeSpec time);
-
-    [StructLayout(LayoutKind.Sequential)]
-    private struct TimeSpec
-    {
-        public long Seconds;
-        public long Nanoseconds;
-    }
+    public static MeshInstant Now() => new(BootClock.Nanoseconds);
 }

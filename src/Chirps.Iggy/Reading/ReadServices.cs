@@ -44,8 +44,8 @@ internal sealed class ReadServices
     /// <summary>Held by a handler whose message may have ended a process, so that only one of them runs in this one.</summary>
     public SemaphoreSlim SuspectTurn { get; } = new(1);
 
-    /// <summary>A monotonic time in milliseconds.</summary>
-    public long Now => (long)Time.GetElapsedTime(_createdAt).TotalMilliseconds;
+    /// <summary>A monotonic time in milliseconds. It includes the time while the machine is suspended, during which claims expire, unless the application has replaced the clock.</summary>
+    public long Now => Time == TimeProvider.System ? BootClock.Milliseconds : (long)Time.GetElapsedTime(_createdAt).TotalMilliseconds;
 
     /// <summary>Completes when the server or the connection changes. Without a node, it never does.</summary>
     public Task ServerChanged => (Backend()?.Link.Changed ?? _never).Next;
