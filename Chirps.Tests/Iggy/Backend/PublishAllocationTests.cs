@@ -11,8 +11,7 @@ namespace Chirps.Tests.Iggy.Backend;
 [Trait("Group", TestGroups.Allocations)]
 public sealed class PublishAllocationTests(ITestOutputHelper output)
 {
-    private const int Messages = 8192;
-    private const int MessagesPerTurn = 16;
+    private const int Messages = 2048;
 
     /// <summary>What the client of NATS JetStream allocates for a publish.</summary>
     private const int BytesMax = 2600;
@@ -25,8 +24,9 @@ public sealed class PublishAllocationTests(ITestOutputHelper output)
         var host = await hosts.StartHostAsync("a", configure: options => options.Backends.Iggy.Url = $"iggy://iggy:{ServerKit.Password}@{server.Endpoint}");
         var mesh = host.Services.GetRequiredService<IMesh>();
         await MeshFixture.Eventually("messages are stored", async () => (await mesh.PublishAsync("orders", new byte[1])).Outcome == SendOutcome.Persisted);
+        await MeanAsync(mesh, publishers: 64); // fills the pools
 
-        var (alone, together) = (await LeastAsync(mesh, publishers: 1), await LeastAsync(mesh, publishers: 64));
+        var (alone, together) = (await MeanAsync(mesh, publishers: 1), await MeanAsync(mesh, publishers: 64));
 
         await host.StopAsync();
         output.WriteLine($"{alone} bytes one at a time, {together} with 64 publishers");
@@ -34,23 +34,17 @@ public sealed class PublishAllocationTests(ITestOutputHelper output)
         Assert.InRange(together, 0, BytesMax);
     }
 
-    /// <summary>Returns the lowest value of many short rounds, which is what the code itself needs.</summary>
-    /// <remarks>Background work adds to some rounds. So does the scheduler: the runtime pools the state of an async method per thread and core, and allocates it again after a switch.</remarks>
-    private static async Task<long> LeastAsync(IMesh mesh, int publishers)
+    /// <summary>Returns the bytes for each message, including the node's background work.</summary>
+    private static async Task<long> MeanAsync(IMesh mesh, int publishers)
     {
-        var (least, payload) = (long.MaxValue, new byte[256]);
-        for (var round = 0; round < Messages / (publishers * MessagesPerTurn); round++)
-        {
-            var before = GC.GetTotalAllocatedBytes(precise: true);
-            await Task.WhenAll(Enumerable.Range(0, publishers).Select(_ => Task.Run(PublishAsync)));
-            least = Math.Min(least, GC.GetTotalAllocatedBytes(precise: true) - before);
-        }
-
-        return least / (publishers * MessagesPerTurn);
+        var payload = new byte[256];
+        var before = GC.GetTotalAllocatedBytes(precise: true);
+        await Task.WhenAll(Enumerable.Range(0, publishers).Select(_ => Task.Run(PublishAsync)));
+        return (GC.GetTotalAllocatedBytes(precise: true) - before) / Messages;
 
         async Task PublishAsync()
         {
-            for (var number = 0; number < MessagesPerTurn; number++)
+            for (var number = 0; number < Messages / publishers; number++)
             {
                 await mesh.PublishAsync("orders", payload);
             }

@@ -46,7 +46,7 @@ internal sealed partial class ClientCore
     /// <summary>Sends a request.</summary>
     /// <returns>A successful response, which the caller must return.</returns>
     /// <exception cref="IggyException">The servers rejected the request or did not respond.</exception>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
     public async ValueTask<ResponseLease> CallAsync<TBody>(IggyCall call, TBody body, CancellationToken cancellationToken)
         where TBody : struct, IRequestBody
     {

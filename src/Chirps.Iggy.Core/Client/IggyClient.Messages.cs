@@ -168,7 +168,7 @@ public sealed partial class IggyClient
         return await _core.CallAsync(call with { IsOfMember = true }, new RequestBody<T>(request), cancellationToken).ConfigureAwait(false);
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
     private async ValueTask<SendPlace?> SendAsync(SendBody body, CancellationToken cancellationToken)
     {
         var deadline = Deadline();
@@ -187,7 +187,7 @@ public sealed partial class IggyClient
         return read ? place : throw IggyException.Malformed(IggyCommand.SendMessages);
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
     private async ValueTask<PolledMessages> PollAsync(PollRequest request, CancellationToken cancellationToken)
     {
         var call = ConsumerCall(IggyCommand.PollMessages, request.Stream, request.Topic, request.Partition) with { Commits = request.AutoCommit };

@@ -50,7 +50,7 @@ internal sealed partial class ServerLink(ServerSet servers, IggyClientOptions op
     /// <param name="cancellationToken">Stops waiting for the response.</param>
     /// <returns>A successful response, which the caller must return.</returns>
     /// <exception cref="IggyException">The server rejected the request or did not respond.</exception>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
     public async ValueTask<ResponseLease> CallAsync<TBody>(IggyConnection connection, IggyCommand command, TBody body, ulong number, long deadline, CancellationToken cancellationToken)
         where TBody : struct, IRequestBody
     {

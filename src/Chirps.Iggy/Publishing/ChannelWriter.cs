@@ -50,7 +50,7 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
     /// <param name="partition">The partition.</param>
     /// <param name="messages">The messages, at least one.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
     public async ValueTask<WriteResult> WriteAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, CancellationToken cancellationToken = default)
     {
         try
@@ -103,7 +103,7 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
         return new WriteResult([.. first.Parts, .. second.Parts.Select(part => part with { Start = half + part.Start })], second.Failure);
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
     private async ValueTask<SendPlace?> SendAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, CancellationToken cancellationToken)
     {
         var client = Client();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Client;
@@ -149,6 +150,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         }
     }
 
+    [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
     private async ValueTask<SendResult> SendAsync(OutgoingMessage message, TimeSpan timeout, CancellationToken cancellationToken)
     {
         // Counted before the check, so that DisposeAsync waits for every message that passes it.

@@ -208,7 +208,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
 
     /// <summary>Sends a batch and completes its messages.</summary>
     /// <returns>An error if the messages after the batch must not be sent now.</returns>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
     private async ValueTask<Exception?> SendAsync(string channel, uint partition, List<OutgoingMessage> batch)
     {
         var encoded = ArrayPool<IggyMessage>.Shared.Rent(batch.Count);
