@@ -145,7 +145,14 @@ internal sealed unsafe partial class QuicEndpoint
             LogCrashed(_logger, e);
         }
 
-        ShutDown();
+        try
+        {
+            ShutDown();
+        }
+        catch (Exception e)
+        {
+            LogCrashed(_logger, e);
+        }
     }
 
     private void RunIteration()

@@ -65,7 +65,7 @@ internal sealed class EventLoop : SynchronizationContext
             Sleep();
             while (RunBatch())
             {
-                _batchEnded();
+                Guard(static ended => ((Action)ended!)(), _batchEnded);
             }
         }
     }
@@ -89,16 +89,21 @@ internal sealed class EventLoop : SynchronizationContext
         var count = 0;
         for (; count < BatchMax && _queue.TryDequeue(out var item); count++)
         {
-            try
-            {
-                item.Work(item.State);
-            }
-            catch (Exception e)
-            {
-                _crashed(e);
-            }
+            Guard(item.Work, item.State);
         }
 
         return count > 0;
+    }
+
+    private void Guard(SendOrPostCallback work, object? state)
+    {
+        try
+        {
+            work(state);
+        }
+        catch (Exception e)
+        {
+            _crashed(e);
+        }
     }
 }

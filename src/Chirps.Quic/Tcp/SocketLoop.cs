@@ -70,7 +70,7 @@ internal sealed class SocketLoop : IDisposable
 
     public void Start() => _thread.Start();
 
-    /// <summary>Runs work on the loop's thread. Any thread.</summary>
+    /// <summary>Runs work on the loop's thread. After the end of the loop it is dropped. Any thread.</summary>
     public void Post(ILoopWork work)
     {
         _work.Enqueue(work);
@@ -79,7 +79,14 @@ internal sealed class SocketLoop : IDisposable
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _asleep) != 0 && Interlocked.Exchange(ref _asleep, 0) != 0)
         {
-            _alarm.Send([0], SocketFlags.None, out _); // if its buffer is full, the thread is awake
+            try
+            {
+                _alarm.Send([0], SocketFlags.None, out _); // if its buffer is full, the thread is awake
+            }
+            catch (ObjectDisposedException)
+            {
+                // The thread woke for another reason since the flag was read, and has ended.
+            }
         }
     }
 
@@ -151,7 +158,18 @@ internal sealed class SocketLoop : IDisposable
                 continue;
             }
 
-            Wait(left);
+            try
+            {
+                Wait(left);
+            }
+            catch (Exception e)
+            {
+                // Posted work and timeouts continue, so the endpoint can still close its connections and stop.
+                _crashed(e);
+                Thread.Sleep(left);
+                continue;
+            }
+
             foreach (var socket in _readable)
             {
                 // An earlier call may have ended this socket's connection.
