@@ -169,7 +169,7 @@ internal sealed class CallLinks : IDisposable
             return refusal;
         }
 
-        _ = ThreadPool.UnsafeQueueUserWorkItem(static one => one.Links.Serve(one.Message, one.Server), (Links: this, Message: message, Server: server), preferLocal: false);
+        GuardedWork.Queue(static one => one.Links.Serve(one.Message, one.Server), (Links: this, Message: message, Server: server), Node.Log);
         return null;
     }
 
@@ -183,7 +183,7 @@ internal sealed class CallLinks : IDisposable
         else
         {
             // Waking many callers on this thread would delay the connection.
-            _ = ThreadPool.UnsafeQueueUserWorkItem(static one => one.Links.ReadResults(one.Message), (Links: this, Message: message), preferLocal: false);
+            GuardedWork.Queue(static one => one.Links.ReadResults(one.Message), (Links: this, Message: message), Node.Log);
         }
 
         return null;

@@ -1,5 +1,6 @@
 using Chirps.Engine.Membership;
 using Chirps.Node;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Grains.Federation;
 
@@ -8,7 +9,7 @@ namespace Chirps.Grains.Federation;
 /// <param name="peer">The node.</param>
 /// <param name="topic"><see cref="Topics.Calls"/> or <see cref="Topics.CallResults"/>. They are separate because a node that refuses calls still accepts results.</param>
 /// <param name="deadline">How long to try to deliver a message.</param>
-internal sealed class CallOutbox(CallLinks links, MemberId peer, string topic, TimeSpan deadline) : IThreadPoolWorkItem, IDisposable
+internal sealed class CallOutbox(CallLinks links, MemberId peer, string topic, TimeSpan deadline) : IGuardedWork, IDisposable
 {
     /// <summary>The maximum length of a message with several frames. A single frame may be longer.</summary>
     private const int MessageBytes = 64 * 1024;
@@ -62,18 +63,20 @@ internal sealed class CallOutbox(CallLinks links, MemberId peer, string topic, T
 
         if (isAlone)
         {
-            Execute();
+            Run();
         }
         else
         {
             // The global queue runs this after the work that is already queued, which may add frames to the message.
-            _ = ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            GuardedWork.Queue(this);
         }
 
         return true;
     }
 
-    public void Execute()
+    ILogger IGuardedWork.Log => links.Node.Log;
+
+    public void Run()
     {
         while (true)
         {

@@ -32,7 +32,7 @@ internal sealed class ForeignCalls : IDisposable
     private readonly CallTable _table = new();
     private readonly GrainLocationCache _locations = new();
     private readonly MembershipFeed _changes;
-    private readonly Timer _sweeper;
+    private readonly GuardedTimer _sweeper;
     private readonly long _started = Environment.TickCount64;
 
     public ForeignCalls(IServiceProvider services, ClusterDirectory directory, CallLinks links, CallSerializer serializer, CallMetrics metrics, DeepCopier copier, TypeConverter types)
@@ -42,7 +42,8 @@ internal sealed class ForeignCalls : IDisposable
         metrics.Observe(() => _table.Count, () => links.Running);
         links.Caller = this;
         _changes = links.Node.WatchMembership();
-        _sweeper = new Timer(static self => ((ForeignCalls)self!).EndLateCalls(), this, _sweepPeriod, _sweepPeriod);
+        _sweeper = new GuardedTimer(EndLateCalls, links.Node.Log);
+        _sweeper.Change(_sweepPeriod, _sweepPeriod);
         _ = Task.Run(WatchNodesAsync);
     }
 
@@ -114,7 +115,7 @@ internal sealed class ForeignCalls : IDisposable
             }
             else
             {
-                _ = ThreadPool.UnsafeQueueUserWorkItem(static one => one.Self.Fail(one.Call, one.Kind, one.Body), (Self: this, Call: call, frame.Kind, Body: frame.Body.ToArray()), preferLocal: false);
+                GuardedWork.Queue(static one => one.Self.Fail(one.Call, one.Kind, one.Body), (Self: this, Call: call, frame.Kind, Body: frame.Body.ToArray()), _links.Node.Log);
             }
         }
     }

@@ -6,6 +6,16 @@ namespace Chirps.Tests.Node;
 public sealed class LoopGuardTests
 {
     [Fact]
+    public void A_loop_on_its_own_thread_runs_again_after_a_failure()
+    {
+        var runs = 0;
+
+        LoopGuard.Run("The test", () => ObjectDisposedException.ThrowIf(++runs == 1, this), new BrokenLogger());
+
+        Assert.Equal(2, runs);
+    }
+
+    [Fact]
     public async Task A_loop_that_fails_runs_again_and_one_that_ends_does_not()
     {
         var runs = 0;

@@ -1,6 +1,7 @@
 using Chirps.Engine.Membership;
 using Chirps.Node;
 using Chirps.Node.Requests;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Tests.Node;
 
@@ -10,7 +11,7 @@ public sealed class PendingRequestsTests : IDisposable
     private static readonly RequestAnswer _answered = new(RequestOutcome.Answered, true);
     private static readonly SendResult _delivered = new(Outcome.Delivered, default);
 
-    private readonly PendingRequests _pending = new();
+    private readonly PendingRequests _pending = new(NullLogger.Instance);
 
     public void Dispose() => _pending.Dispose();
 

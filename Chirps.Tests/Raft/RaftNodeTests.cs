@@ -2,6 +2,7 @@ using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
 using Chirps.Engine.Membership;
 using Chirps.Node.Raft;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Kv;
@@ -91,6 +92,28 @@ public sealed class RaftNodeTests : IAsyncLifetime
         await Task.WhenAll(Enumerable.Range(0, 300).Select(_ => AskAsync(node => node.ProposeAsync(1, Put(1)))));
 
         await MeshFixture.Eventually("the log is compacted", () => _nodes["a"].Status[0].Snapshot > 256);
+    }
+
+    [Fact]
+    public async Task An_unexpected_error_on_the_thread_stops_the_voter_and_not_the_process()
+    {
+        await StartAsync(["a"], ["a"]);
+
+        _nodes["a"].Post(1, static (_, _, _) => throw new ObjectDisposedException("the transport"));
+
+        Assert.IsType<ObjectDisposedException>(await _nodes["a"].Failure.WaitAsync(MeshFixture.WaitTimeout));
+        await MeshFixture.Eventually("it takes no more input", () => !_nodes["a"].Post(1, static (_, _, _) => { }));
+    }
+
+    [Fact]
+    public async Task Input_that_was_accepted_just_before_the_stop_does_not_fail_its_caller()
+    {
+        await StartAsync(["a"], ["a"]);
+        _nodes.Remove("a", out var node);
+        await node!.DisposeAsync();
+        PrivateField.Set(node, "_ended", false); // what a caller has read if it was preempted before it could wake the thread
+
+        Assert.Null(Record.Exception(() => node.Campaign(1)));
     }
 
     private static byte[] Put(int bytes) => new KvCommand(Guid.Empty, 0, KvOperation.Put, "key", new byte[bytes]).Encode();

@@ -35,6 +35,24 @@ internal static partial class LoopGuard
         }
     }
 
+    /// <summary>Runs a loop on this thread until it returns. If it fails, logs the failure and runs it again after a pause.</summary>
+    public static void Run(string name, Action loop, ILogger log)
+    {
+        while (true)
+        {
+            try
+            {
+                loop();
+                return;
+            }
+            catch (Exception exception)
+            {
+                LogFailed(log.Guarded(), name, exception);
+                Thread.Sleep(_pause);
+            }
+        }
+    }
+
     [LoggerMessage(2040, LogLevel.Error, "{Loop} failed; it continues after a short pause")]
     private static partial void LogFailed(ILogger logger, string loop, Exception exception);
 }

@@ -17,6 +17,9 @@ public sealed partial class MeshNode
     /// <summary>The local address of the socket that membership uses.</summary>
     private IPEndPoint MembershipEndPoint => _udp?.LocalEndPoint ?? _endpoint.LocalEndPoint;
 
+    /// <summary>The log of the parts that have no category of their own.</summary>
+    internal ILogger Log => _logger;
+
     /// <inheritdoc cref="StartAsync" />
     internal static MeshNode Start(MeshOptions options, IBackendFactory? storing, IMeterFactory meters, ILoggerFactory loggers, TimeProvider wallClock, CancellationToken cancellationToken = default)
     {
@@ -83,7 +86,7 @@ public sealed partial class MeshNode
 
     private void Begin(ILoggerFactory loggers)
     {
-        _seedRedial = new SeedRedial(_claim.Self, this, OpenSeedRedialEndpoint);
+        _seedRedial = new SeedRedial(_claim.Self, this, OpenSeedRedialEndpoint, _logger);
         _connections.Start(_endpoint, _seedRedial.Send);
 
         // Must be the first key-value, and written before the loop runs: when membership uses UDP, other nodes cannot connect to this one without it.

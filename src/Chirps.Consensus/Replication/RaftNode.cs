@@ -30,7 +30,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     private readonly SortedDictionary<ulong, Replica<TState>> _replicas = [];
     private readonly SharedLog _log;
     private readonly Lock _gate = new();
-    private readonly AutoResetEvent _wake = new(initialState: false);
+    private readonly AutoResetEvent _wake = new(initialState: false); // never disposed: a caller of Post may set it after the thread has ended
     private readonly CancellationTokenSource _stopping = new();
     private readonly FieldWriter _writer = new();
     private readonly HashSet<Replica<TState>> _touched = [];
@@ -94,7 +94,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
         }
 
         _peers = transport.WatchPeers();
-        _thread = new Thread(Run) { IsBackground = true, Name = "raft" };
+        _thread = new Thread(RunThread) { IsBackground = true, Name = "raft" };
         _thread.Start();
         _ = Task.Run(FollowHintsAsync);
     }
@@ -117,7 +117,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     /// <summary>The maximum size of a command in bytes.</summary>
     public int CommandBytesMax { get; }
 
-    /// <summary>Completes with the reason when the disk has failed. The node then stops taking part, and the other voters elect a new leader. Dispose the node.</summary>
+    /// <summary>Completes with the reason when the disk has failed, or after an unexpected error. The node then stops taking part, and the other voters elect a new leader. Dispose the node.</summary>
     public Task<Exception> Failure => _failure.Task;
 
     /// <summary>Proposes a command. Completes when the result is known, or can no longer be known by this replica.</summary>
@@ -220,7 +220,6 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
         _peers.Dispose();
         _log.Dispose();
         _stopping.Dispose();
-        _wake.Dispose();
     }
 
     /// <summary>Returns the current instant for the cores.</summary>
@@ -372,6 +371,21 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
         }
     }
 
+    private void RunThread()
+    {
+        try
+        {
+            Run();
+        }
+        catch (Exception exception)
+        {
+            // The replicas may be in the middle of a step, so they must not continue.
+            Failed(exception);
+        }
+
+        GuardedWork.TryRun(End, _logger);
+    }
+
     private void Run()
     {
         var next = Now();
@@ -407,8 +421,6 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
             _touched.Clear();
             Publish(now);
         }
-
-        End();
     }
 
     /// <summary>Ends the loop: rejects new inputs and completes all pending requests. Nothing is sent or stored afterwards.</summary>

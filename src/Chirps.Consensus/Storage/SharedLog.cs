@@ -159,7 +159,7 @@ internal sealed class SharedLog : IDisposable
                 }
             }
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (Exception exception)
         {
             _failed(exception);
         }

@@ -57,7 +57,7 @@ internal sealed partial class VoterNode
 
         if (_running?.Raft.Failure.IsCompleted == true)
         {
-            return new(CheckName, false, "the disk failed. This node does not vote until the process is restarted; see the log");
+            return new(CheckName, false, "the disk failed, or an unexpected error occurred. This node does not vote until the process is restarted; see the log");
         }
 
         if (_hasStartedOnFullDisk && _running is null && Voters.Contains(Self))

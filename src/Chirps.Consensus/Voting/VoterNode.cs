@@ -64,6 +64,9 @@ internal sealed partial class VoterNode : IAsyncDisposable
         _reconciling = Task.Run(ReconcileAsync);
     }
 
+    /// <summary>The log, which sessions use too.</summary>
+    public ILogger Log => _logger;
+
     public ConsensusOptions Options => _options;
 
     public ConsensusMetrics Metrics { get; }

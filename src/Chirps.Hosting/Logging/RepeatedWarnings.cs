@@ -23,6 +23,7 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
     /// <summary>Fields that are ignored in the comparison, because they differ each time.</summary>
     private static readonly string[] _passing = ["Attempt", "Connection", "Count", "Milliseconds", "{OriginalFormat}"];
 
+    private readonly ILogger _log = loggers.CreateLogger<RepeatedWarnings>();
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Category, string Warning), Repetition> _repetitions = [];
 
@@ -47,7 +48,9 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
 
             if (_repetitions.Count < KindsMax)
             {
-                _repetitions[key] = new Repetition(report, clock.GetTimestamp(), clock.CreateTimer(_ => Turn(key), null, Window, Window));
+                var timer = new GuardedTimer(() => Turn(key), _log, clock);
+                _repetitions[key] = new Repetition(report, clock.GetTimestamp(), timer);
+                timer.Change(Window, Window);
             }
 
             return true;
@@ -106,7 +109,7 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
 
     private static string Alike(object? value) => Numbers().Replace(Convert.ToString(value, CultureInfo.InvariantCulture) ?? "", "#");
 
-    private sealed class Repetition(Action<int, TimeSpan> report, long since, ITimer timer)
+    private sealed class Repetition(Action<int, TimeSpan> report, long since, GuardedTimer timer)
     {
         public int Count { get; set; }
 
@@ -114,7 +117,7 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
 
         public long Since { get; set; } = since;
 
-        public ITimer Timer { get; } = timer;
+        public GuardedTimer Timer { get; } = timer;
     }
 
     private sealed class Counting(RepeatedWarnings owner, string category, ILogger inner) : ILogger

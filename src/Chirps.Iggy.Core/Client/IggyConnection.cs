@@ -18,7 +18,7 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
     private readonly PendingRequests _pending = new();
     private readonly TaskCompletionSource<Exception> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stop = new();
-    private readonly ITimer _timer;
+    private readonly GuardedTimer _timer;
     private Task _receiving = Task.CompletedTask;
     private WireBuffer _filling = new(); // two buffers: requests are encoded into one while the other is written, so callers never wait for the socket
     private WireBuffer _writing = new();
@@ -42,7 +42,7 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
         _options = options;
         _pool = pool;
         _lastProgress = options.Time.GetTimestamp();
-        _timer = options.Time.CreateTimer(static state => ((IggyConnection)state!).CheckDeadlines(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = new GuardedTimer(CheckDeadlines, options.Logger, options.Time);
     }
 
     /// <summary>The dialect of the connection.</summary>

@@ -33,7 +33,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     private readonly ChangeSignal _attemptEnded = new();
     private readonly OlderConsumers _older;
     private readonly GroupMember _member;
-    private readonly ITimer _timer;
+    private readonly GuardedTimer _timer;
     private readonly Lazy<Task> _ending;
 
     /// <summary>A message that may have ended a process. It runs alone, so that no other message is blamed for the next crash.</summary>
@@ -49,7 +49,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     {
         (_node, _backend, _services, _settings, _log) = (node, backend, backend.Reading, settings, log);
         _older = new OlderConsumers(node, requests, settings.Channel, settings.Group);
-        _timer = _services.Time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = new GuardedTimer(OnTimer, log, _services.Time);
         _ending = new Lazy<Task>(LeaveAsync);
         _older.Member = _member = new GroupMember(_services, settings.Channel, settings.Group, node.Membership.Self.Id.ToString(), _older.ExistAsync, ConsumeAsync)
         {

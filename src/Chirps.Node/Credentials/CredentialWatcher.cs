@@ -56,7 +56,7 @@ internal sealed partial class CredentialWatcher : IDisposable
         metrics.ObserveCertificate(() => (long)(_alarm.Lifetime.Until - _clock.GetUtcNow()).TotalSeconds, () => (long)(_alarm.Lifetime.Until - _alarm.Lifetime.From).TotalSeconds);
         WarnOfExpiry();
         WarnOfAuthority();
-        _watch = new DebouncedWatch(source.Directories, interval, _settleTime, Check, clock);
+        _watch = new DebouncedWatch(source.Directories, interval, _settleTime, Check, clock, _logger);
     }
 
     /// <summary>When the authority of the certificate in use expires; <see langword="null"/> if that is unknown, and for development certificates.</summary>

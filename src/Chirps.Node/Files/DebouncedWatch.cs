@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Chirps.Node.Credentials;
 
 /// <summary>
@@ -11,7 +13,7 @@ internal sealed class DebouncedWatch : IDisposable
     private readonly TimeSpan _interval;
     private readonly TimeSpan _settleTime;
     private readonly Func<bool> _check;
-    private readonly ITimer _timer;
+    private readonly GuardedTimer _timer;
     private readonly DirectoryWatch _directories;
     private bool _soon;
     private bool _disposed;
@@ -20,14 +22,16 @@ internal sealed class DebouncedWatch : IDisposable
     /// <param name="directories">The directories of the files.</param>
     /// <param name="interval">How often to check if no change is reported.</param>
     /// <param name="settleTime">How long after a change to check again.</param>
-    /// <param name="check">Checks the files, and returns whether it found a change. Must not throw: an exception on a timer ends the process.</param>
+    /// <param name="check">Checks the files, and returns whether it found a change.</param>
     /// <param name="clock">The clock of the timer.</param>
-    public DebouncedWatch(IEnumerable<string> directories, TimeSpan interval, TimeSpan settleTime, Func<bool> check, TimeProvider clock)
+    /// <param name="log">Receives the failures of a check.</param>
+    public DebouncedWatch(IEnumerable<string> directories, TimeSpan interval, TimeSpan settleTime, Func<bool> check, TimeProvider clock, ILogger log)
     {
         _interval = interval;
         _settleTime = settleTime < interval ? settleTime : interval;
         _check = check;
-        _timer = clock.CreateTimer(static state => ((DebouncedWatch)state!).Check(), this, interval, Timeout.InfiniteTimeSpan);
+        _timer = new GuardedTimer(Check, log, clock);
+        _timer.Change(interval, Timeout.InfiniteTimeSpan);
         _directories = new DirectoryWatch(directories, CheckSoon);
     }
 

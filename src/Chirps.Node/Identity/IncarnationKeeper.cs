@@ -15,7 +15,7 @@ internal sealed partial class IncarnationKeeper(string directory, MemberId node,
     public void Save(Member self)
     {
         Volatile.Write(ref _newest, self);
-        ThreadPool.UnsafeQueueUserWorkItem(static keeper => keeper.Write(), this, preferLocal: false);
+        GuardedWork.Queue(static keeper => keeper.Write(), this, logger);
     }
 
     /// <summary>Stores the incarnation before returning: a generation must be on disk before other nodes learn of it.</summary>

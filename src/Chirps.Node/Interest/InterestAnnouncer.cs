@@ -3,11 +3,12 @@ using System.Diagnostics;
 using Chirps.Engine.Interest;
 using Chirps.Engine.Messaging;
 using Chirps.Node.Links;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Interest;
 
 /// <summary>Tells the connected peers which topics this node wants, and waits for their acknowledgments. Thread-safe.</summary>
-internal sealed class InterestAnnouncer : IThreadPoolWorkItem, IDisposable
+internal sealed class InterestAnnouncer : IGuardedWork, IDisposable
 {
     /// <summary>The longest wait for the members.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(5);
@@ -19,7 +20,7 @@ internal sealed class InterestAnnouncer : IThreadPoolWorkItem, IDisposable
 
     private readonly MeshNode _node;
     private readonly MeshMetrics _metrics;
-    private readonly Timer _timer;
+    private readonly GuardedTimer _timer;
 
     // Two locks, taken in this order:
     //   _running  held for a whole run: guards the streams
@@ -38,7 +39,7 @@ internal sealed class InterestAnnouncer : IThreadPoolWorkItem, IDisposable
     public InterestAnnouncer(MeshNode node, MeshMetrics metrics)
     {
         (_node, _metrics) = (node, metrics);
-        _timer = new Timer(static state => ((IThreadPoolWorkItem)state!).Execute(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = new GuardedTimer(Run, node.Log);
     }
 
     /// <summary>The number of different topics and patterns that this node wants.</summary>
@@ -117,7 +118,7 @@ internal sealed class InterestAnnouncer : IThreadPoolWorkItem, IDisposable
         Interlocked.MemoryBarrier();
         if ((_hasWaiters || !_isTimerSet) && Interlocked.Exchange(ref _queued, 1) == 0)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            GuardedWork.Queue(this);
         }
     }
 
@@ -132,7 +133,11 @@ internal sealed class InterestAnnouncer : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    void IThreadPoolWorkItem.Execute()
+    ILogger IGuardedWork.Log => _node.Log;
+
+    void IGuardedWork.Run() => Run();
+
+    private void Run()
     {
         lock (_running)
         {

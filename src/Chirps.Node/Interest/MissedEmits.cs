@@ -71,7 +71,7 @@ internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
         if (isAboutThisProcess && node.Interest.Count > 0)
         {
             node.Counters.EmitsMissed();
-            ThreadPool.UnsafeQueueUserWorkItem(Notify, report.From, preferLocal: false);
+            GuardedWork.Queue(Notify, report.From, logger);
         }
 
         return null;

@@ -36,7 +36,7 @@ internal sealed partial class StaleSenders(MeshNode node, ILogger logger)
             {
                 // Only now, so that what a subscriber reloads is not outdated by another skipped message.
                 node.Counters.EmitsMissed();
-                ThreadPool.UnsafeQueueUserWorkItem(Notify, (id, stale.Known), preferLocal: false);
+                GuardedWork.Queue(Notify, (id, stale.Known), logger);
             }
         }
     }

@@ -1,3 +1,6 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
 namespace Chirps.Node.Links;
 
 /// <summary>Settings and counters that all links of a node share.</summary>
@@ -26,6 +29,9 @@ internal sealed record LinkSettings(ulong Generation, int DataLanes, LimitOption
 
     /// <summary>Called when a link has chosen the connection for its messages.</summary>
     public Action Admitted { get; init; } = static () => { };
+
+    /// <summary>Receives the failures of work on the thread pool.</summary>
+    public ILogger Log { get; init; } = NullLogger.Instance;
 
     /// <summary>The wall clock.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;

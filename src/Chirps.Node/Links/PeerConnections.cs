@@ -61,7 +61,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         _monitor = new LinkMonitor(_dialer, options, events, metrics, wallClock, logger);
         _hellos = new HelloWatch(options.Backends.Quic.HandshakeTimeout);
         _duplicates = new DuplicateNameWatch(wallClock, WarnOfDuplicateName);
-        _settings = new LinkSettings(generation, options.Backends.Quic.DataLanes, options.Limits, metrics, link => _dialer.Connect(link)) { Waits = events.SendWaits, Admitted = events.SessionAdmitted, Clock = wallClock };
+        _settings = new LinkSettings(generation, options.Backends.Quic.DataLanes, options.Limits, metrics, link => _dialer.Connect(link)) { Waits = events.SendWaits, Admitted = events.SessionAdmitted, Clock = wallClock, Log = logger };
         _wallClock = wallClock;
         _options = options;
         _subscribers = subscribers;
@@ -71,6 +71,9 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     }
 
     public int Count => Volatile.Read(ref _connections);
+
+    /// <inheritdoc cref="LinkSettings.Log"/>
+    public ILogger Log => _settings.Log;
 
     /// <summary>All links, in no particular order.</summary>
     public IEnumerable<PeerLink> Links => _links.Values;

@@ -6,6 +6,7 @@ using Chirps.Engine.Interest;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Quic;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Links;
 
@@ -251,6 +252,9 @@ internal sealed class PeerLink
 
     /// <summary>Returns a number above all epochs that this node has used.</summary>
     public ulong NextEpoch() => _settings.NextEpoch();
+
+    /// <inheritdoc cref="LinkSettings.Log"/>
+    public ILogger Log => _settings.Log;
 
     /// <summary>Connects to the peer unless it is already connected.</summary>
     public void Dial() => _settings.Dial(this);

@@ -1,5 +1,6 @@
 using Chirps.Engine.Membership;
 using Chirps.Quic;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Links;
 
@@ -7,7 +8,7 @@ namespace Chirps.Node.Links;
 /// Contacts a seed from another source port than the node's own. If an address stands for several nodes, a load balancer may map each source port to the same node
 /// forever: a node that reached itself, or a dead one, would never reach another. The answer contains the real addresses of the members. One attempt at a time.
 /// </summary>
-internal sealed class SeedRedial(MemberId self, IPeerEvents events, Func<ITransportHandler, ITransportEndpoint> open) : IDisposable
+internal sealed class SeedRedial(MemberId self, IPeerEvents events, Func<ITransportHandler, ITransportEndpoint> open, ILogger log) : IDisposable
 {
     /// <summary>Time for a handshake and an answer.</summary>
     private static readonly TimeSpan _lifetime = TimeSpan.FromSeconds(3);
@@ -27,7 +28,7 @@ internal sealed class SeedRedial(MemberId self, IPeerEvents events, Func<ITransp
             }
 
             _attempt?.Dispose();
-            _attempt = new Attempt(self, events, datagram);
+            _attempt = new Attempt(self, events, datagram, log);
             _attempt.Begin(open, seed);
         }
     }
@@ -41,10 +42,10 @@ internal sealed class SeedRedial(MemberId self, IPeerEvents events, Func<ITransp
         }
     }
 
-    private sealed class Attempt(MemberId self, IPeerEvents events, byte[] datagram) : ITransportHandler, IDisposable
+    private sealed class Attempt(MemberId self, IPeerEvents events, byte[] datagram, ILogger log) : ITransportHandler, IDisposable
     {
         private ITransportEndpoint? _endpoint;
-        private Timer? _end;
+        private GuardedTimer? _end;
         private volatile bool _isOver;
 
         public bool IsOver => _isOver;
@@ -54,7 +55,8 @@ internal sealed class SeedRedial(MemberId self, IPeerEvents events, Func<ITransp
             try
             {
                 _endpoint = open(this);
-                _end = new Timer(_ => Dispose(), null, _lifetime, Timeout.InfiniteTimeSpan);
+                _end = new GuardedTimer(Dispose, log);
+                _end.Change(_lifetime, Timeout.InfiniteTimeSpan);
                 _endpoint.Connect(seed.ToIPEndPoint(), expectedNode: null);
             }
             catch (Exception exception) when (exception is System.Net.Sockets.SocketException or ArgumentException or ObjectDisposedException or TlsMaterialException)

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Chirps.Engine.Messaging;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Links;
 
@@ -12,7 +13,7 @@ namespace Chirps.Node.Links;
 /// and the window of numbered sends, whose outcome only an acknowledgement tells. Writers share one lock per lane and
 /// peer. Acknowledgements come from the transport's thread and share only the short lock of the window with writers.
 /// </remarks>
-internal sealed partial class SendLane : IThreadPoolWorkItem
+internal sealed partial class SendLane : IGuardedWork
 {
     private readonly PeerLink _link;
     private readonly int _lane;
@@ -230,11 +231,13 @@ internal sealed partial class SendLane : IThreadPoolWorkItem
     {
         if (Interlocked.Exchange(ref _pumping, 1) == 0)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            GuardedWork.Queue(this);
         }
     }
 
-    void IThreadPoolWorkItem.Execute()
+    ILogger IGuardedWork.Log => _link.Log;
+
+    void IGuardedWork.Run()
     {
         // Cleared before the queues are read: a send that is added from here on starts another run. Clearing it afterwards could leave a send behind.
         Volatile.Write(ref _pumping, 0);

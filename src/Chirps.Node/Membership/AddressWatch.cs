@@ -17,7 +17,7 @@ internal sealed partial class AddressWatch : IDisposable
     private readonly Func<IEnumerable<IPEndPoint>> _others;
     private readonly Action<IPAddress> _moved;
     private readonly ILogger _logger;
-    private readonly Timer? _timer;
+    private readonly GuardedTimer? _timer;
     private IPAddress _present;
     private int _changes; // that the system has reported
     private bool _warned;
@@ -39,7 +39,7 @@ internal sealed partial class AddressWatch : IDisposable
         {
             if (!IPAddress.IsLoopback(advertised) && OfMachine().Contains(advertised))
             {
-                _timer = new Timer(_ => Check());
+                _timer = new GuardedTimer(Check, logger);
                 NetworkChange.NetworkAddressChanged += Changed;
             }
         }
@@ -83,14 +83,7 @@ internal sealed partial class AddressWatch : IDisposable
     private void Changed(object? sender, EventArgs arguments)
     {
         Interlocked.Increment(ref _changes);
-        try
-        {
-            _timer!.Change(TimeSpan.Zero, _pause);
-        }
-        catch (ObjectDisposedException)
-        {
-            // The node is stopping. An exception on the system's thread would end the process.
-        }
+        _timer!.Change(TimeSpan.Zero, _pause);
     }
 
     private void Check()

@@ -19,7 +19,7 @@ internal sealed class NodeTicker : IAsyncDisposable
     private readonly Action _tick;
     private readonly Action<TimeSpan> _reportPoolDelay;
     private readonly Lock _gate = new();
-    private readonly Timer _timer;
+    private readonly GuardedTimer _timer;
     private TimeSpan _period = _busyPeriod;
     private long _last = Stopwatch.GetTimestamp();
     private int _ticking;
@@ -31,7 +31,7 @@ internal sealed class NodeTicker : IAsyncDisposable
     public NodeTicker(PeerConnections connections, Action tick, Action<TimeSpan> reportPoolDelay)
     {
         (_connections, _tick, _reportPoolDelay) = (connections, tick, reportPoolDelay);
-        _timer = new Timer(static state => ((NodeTicker)state!).Tick(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = new GuardedTimer(Tick, connections.Log);
     }
 
     public void Start() => SetPeriod(_busyPeriod);
@@ -64,6 +64,20 @@ internal sealed class NodeTicker : IAsyncDisposable
             return;
         }
 
+        try
+        {
+            ReportDelay();
+            _tick();
+            AdaptPeriod();
+        }
+        finally
+        {
+            Volatile.Write(ref _ticking, 0);
+        }
+    }
+
+    private void ReportDelay()
+    {
         TimeSpan late;
         lock (_gate)
         {
@@ -76,10 +90,6 @@ internal sealed class NodeTicker : IAsyncDisposable
         {
             _reportPoolDelay(late);
         }
-
-        _tick();
-        AdaptPeriod();
-        Volatile.Write(ref _ticking, 0);
     }
 
     private void AdaptPeriod()
@@ -106,13 +116,6 @@ internal sealed class NodeTicker : IAsyncDisposable
     private void SetPeriod(TimeSpan period)
     {
         (_period, _last) = (period, Stopwatch.GetTimestamp());
-        try
-        {
-            _timer.Change(period, period);
-        }
-        catch (ObjectDisposedException)
-        {
-            // The node is stopping.
-        }
+        _timer.Change(period, period);
     }
 }

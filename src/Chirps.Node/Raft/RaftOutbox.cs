@@ -1,6 +1,7 @@
 using System.Buffers;
 using Chirps.Engine.Membership;
 using Chirps.Node.Links;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Raft;
 
@@ -8,7 +9,7 @@ namespace Chirps.Node.Raft;
 /// The queue of messages to one peer on one lane, from all groups. Messages that arrive while earlier writes are in progress are sent in one write.
 /// No message is delayed to fill a write.
 /// </summary>
-internal sealed class RaftOutbox(IMeshNode node, MemberId peer, RaftMessageClass messageClass, RaftOptions options, int messageBytesMax, RaftMetrics metrics, RaftRequests requests) : IThreadPoolWorkItem
+internal sealed class RaftOutbox(IMeshNode node, MemberId peer, RaftMessageClass messageClass, RaftOptions options, int messageBytesMax, RaftMetrics metrics, RaftRequests requests, ILogger log) : IGuardedWork
 {
     private readonly Lock _gate = new();
     private readonly Queue<Batch> _batches = [];
@@ -63,13 +64,15 @@ internal sealed class RaftOutbox(IMeshNode node, MemberId peer, RaftMessageClass
         }
         else
         {
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            GuardedWork.Queue(this);
         }
 
         return RaftSend.Taken;
     }
 
-    void IThreadPoolWorkItem.Execute() => Write();
+    ILogger IGuardedWork.Log => log;
+
+    void IGuardedWork.Run() => Write();
 
     private void Write()
     {
@@ -125,7 +128,7 @@ internal sealed class RaftOutbox(IMeshNode node, MemberId peer, RaftMessageClass
             _isScheduled = true;
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        GuardedWork.Queue(this);
     }
 
     /// <summary>The bytes of one write.</summary>

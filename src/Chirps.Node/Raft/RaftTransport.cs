@@ -111,7 +111,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         }
 
         _outboxes.RemoveForgotten(_node.Membership, static key => key.Peer);
-        return _outboxes.GetOrAdd((peer, messageClass), new RaftOutbox(_node, peer, messageClass, Options, _messageBytesMax, Metrics, Requests));
+        return _outboxes.GetOrAdd((peer, messageClass), new RaftOutbox(_node, peer, messageClass, Options, _messageBytesMax, Metrics, Requests, Log));
     }
 
     private async Task PumpAsync(MeshSubscription subscription, RaftMessageClass messageClass)

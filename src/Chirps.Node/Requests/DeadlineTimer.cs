@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Chirps.Node.Requests;
 
 /// <summary>One timer for many deadlines, set to the earliest. Most requests end long before their deadline, so a timer for each would be created only to be disposed.</summary>
@@ -10,14 +12,15 @@ internal sealed class DeadlineTimer : IDisposable
     /// <summary>The owner checks all its deadlines when the timer fires. This pause limits that work while many of them pass.</summary>
     private const long PauseMilliseconds = 5;
 
-    private readonly Timer _timer;
+    private readonly GuardedTimer _timer;
     private long _due = Never;
 
     /// <param name="fired">Called on the thread pool. Must call <see cref="Restart"/>.</param>
-    public DeadlineTimer(Action fired)
+    /// <param name="log">Receives its failures.</param>
+    public DeadlineTimer(Action fired, ILogger log)
     {
         using var flow = ExecutionContext.SuppressFlow();
-        _timer = new Timer(static fired => ((Action)fired!)(), fired, Timeout.Infinite, Timeout.Infinite);
+        _timer = new GuardedTimer(fired, log);
     }
 
     /// <summary>Returns the deadline that passes after a time.</summary>
@@ -29,7 +32,7 @@ internal sealed class DeadlineTimer : IDisposable
         if (deadline < _due)
         {
             _due = deadline;
-            _timer.Change(Math.Max(0, deadline - Environment.TickCount64), Timeout.Infinite);
+            _timer.Change(TimeSpan.FromMilliseconds(Math.Max(0, deadline - Environment.TickCount64)), Timeout.InfiniteTimeSpan);
         }
     }
 

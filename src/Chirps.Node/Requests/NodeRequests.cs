@@ -27,8 +27,8 @@ internal sealed class NodeRequests : IAsyncDisposable
     private static readonly TimeSpan _deadlineMax = TimeSpan.FromMilliseconds(int.MaxValue);
 
     private readonly MeshNode _node;
-    private readonly PendingRequests _pending = new();
-    private readonly OpenRequests _open = new();
+    private readonly PendingRequests _pending;
+    private readonly OpenRequests _open;
     private readonly ConcurrentDictionary<string, Func<InboundRequest, bool>> _responders = new(StringComparer.Ordinal);
 
     /// <summary>For each member, the last generation that was found to support requests. Saves each request a search of the key-values.</summary>
@@ -44,7 +44,7 @@ internal sealed class NodeRequests : IAsyncDisposable
 
     public NodeRequests(MeshNode node)
     {
-        _node = node;
+        (_node, _pending, _open) = (node, new PendingRequests(node.Log), new OpenRequests(node.Log));
         _asks = node.Subscribers.Take(RequestFrame.AskTopic, TakeAsk);
         _answers = node.Subscribers.Take(RequestFrame.AnswerTopic, TakeAnswer);
         _changes = node.WatchMembership();

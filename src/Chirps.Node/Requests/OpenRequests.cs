@@ -1,4 +1,5 @@
 using Chirps.Engine.Membership;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Requests;
 
@@ -9,7 +10,7 @@ internal sealed class OpenRequests : IDisposable
     private readonly Dictionary<(MemberId From, ulong Correlation), InboundRequest> _requests = [];
     private readonly DeadlineTimer _timer;
 
-    public OpenRequests() => _timer = new DeadlineTimer(Expire);
+    public OpenRequests(ILogger log) => _timer = new DeadlineTimer(Expire, log);
 
     public void Add(InboundRequest request)
     {

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Chirps.Engine.Membership;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Requests;
 
@@ -21,7 +22,7 @@ internal sealed class PendingRequests : IDisposable
     private readonly DeadlineTimer _timer;
     private bool _isDisposed;
 
-    public PendingRequests() => _timer = new DeadlineTimer(Expire);
+    public PendingRequests(ILogger log) => _timer = new DeadlineTimer(Expire, log);
 
     private enum Stage : byte
     {

@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using System.Net;
 using Chirps.Engine.Membership;
 using Chirps.Quic;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Streams;
 
@@ -12,7 +13,7 @@ namespace Chirps.Node.Streams;
 /// The peer gets credit as bytes are read, so at most a window of the stream waits here. A write waits while the send limit is used up. The bytes can be read and written as a
 /// <see cref="Stream"/>, or without a copy as a pipe, but not as both.
 /// </remarks>
-internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
+internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
 {
     /// <summary>The first code of applications. Lower ones are those of <see cref="StreamFailure"/>.</summary>
     public const ulong ApplicationCodes = 256;
@@ -32,6 +33,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
     private readonly ITransportStream _stream;
     private readonly StreamConnection _connection;
     private readonly MeshMetrics _metrics;
+    private readonly ILogger _log;
 
     // No threshold: flow-control credit limits the size.
     private readonly Pipe _arrived = new(new PipeOptions(pauseWriterThreshold: 0, minimumSegmentSize: 16384, useSynchronizationContext: false));
@@ -53,8 +55,9 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
     private bool _isComplete;
     private bool _isReaderDue;
 
-    public NodeStream(ITransportStream stream, StreamConnection connection, string service, bool isIncoming, MeshMetrics metrics)
+    public NodeStream(ITransportStream stream, StreamConnection connection, string service, bool isIncoming, MeshMetrics metrics, ILogger log)
     {
+        _log = log;
         (_stream, _connection, Service, IsIncoming, _metrics) = (stream, connection, service, isIncoming, metrics);
         stream.AutoCredit = false;
         if (connection.Count >= SendLimit.ManyStreams)
@@ -157,7 +160,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
         // Many small writes in a row, such as the answers of HTTP/2, share packets: a thread of the pool sends what has gathered until it runs.
         if (!isAlone && Interlocked.Exchange(ref _isFlushDue, 1) == 0)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            GuardedWork.Queue(this);
         }
 
         Sent(buffer.Length);
@@ -182,7 +185,9 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IThreadPoolWorkItem
 
     public override void SetLength(long value) => throw new NotSupportedException();
 
-    void IThreadPoolWorkItem.Execute()
+    ILogger IGuardedWork.Log => _log;
+
+    void IGuardedWork.Run()
     {
         Interlocked.Exchange(ref _isFlushDue, 0);
         _stream.Flush();

@@ -132,7 +132,7 @@ internal sealed partial class NodeStreams : ITransportHandler
             return Refuse(stream, StreamFailure.TooMany, $"{_self} accepts {AcceptedMax} streams '{service}' of one node at a time.");
         }
 
-        var made = new NodeStream(stream, connection, service, isIncoming: true, _metrics);
+        var made = new NodeStream(stream, connection, service, isIncoming: true, _metrics, _node.Log);
         connection.Add(made);
 
         // The answer must precede everything that the program writes.
@@ -177,6 +177,18 @@ internal sealed partial class NodeStreams : ITransportHandler
             return;
         }
 
+        try
+        {
+            CheckConnections();
+        }
+        finally
+        {
+            Volatile.Write(ref _isInTick, 0);
+        }
+    }
+
+    private void CheckConnections()
+    {
         lock (_opening)
         {
             SetTicking(Connections > 0); // a node without streams is not woken
@@ -220,7 +232,5 @@ internal sealed partial class NodeStreams : ITransportHandler
                 }
             }
         }
-
-        Volatile.Write(ref _isInTick, 0);
     }
 }

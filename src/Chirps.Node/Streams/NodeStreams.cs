@@ -39,7 +39,7 @@ internal sealed partial class NodeStreams : IDisposable
     private readonly ConcurrentDictionary<string, Func<NodeStream, bool>> _listeners = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<MemberId, StreamPeer> _peers = new();
     private readonly Lock _opening = new();
-    private readonly Timer _timer;
+    private readonly GuardedTimer _timer;
     private ITransportEndpoint? _endpoint;
     private bool _stopped;
 
@@ -53,7 +53,7 @@ internal sealed partial class NodeStreams : IDisposable
         MeshNode node, MemberId self, SubscriberTable subscribers, MeshMetrics metrics, TimeProvider wallClock, Func<ITransportHandler, Func<QuicEndpointOptions, QuicEndpointOptions>, ITransportEndpoint?> open)
     {
         (_node, _self, _subscribers, _metrics, _wallClock, _open) = (node, self, subscribers, metrics, wallClock, open);
-        _timer = new Timer(static state => ((NodeStreams)state!).Tick(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = new GuardedTimer(Tick, node.Log);
         _ = subscribers.Take(Topics.Dial, DialForPeer);
     }
 
@@ -172,7 +172,7 @@ internal sealed partial class NodeStreams : IDisposable
     private async Task<NodeStream?> TryOpenAsync(StreamConnection connection, byte[] opening, string service, CancellationToken cancellationToken)
     {
         var transport = connection.Transport.OpenStream(priority: 3);
-        var stream = new NodeStream(transport, connection, service, isIncoming: false, _metrics);
+        var stream = new NodeStream(transport, connection, service, isIncoming: false, _metrics, _node.Log);
         transport.State = stream;
         connection.Add(stream);
         if (!transport.TryWrite(opening, default))

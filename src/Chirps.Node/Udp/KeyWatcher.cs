@@ -38,7 +38,7 @@ internal sealed partial class KeyWatcher : IDisposable
         _logger = logger;
         _inForce = _seen = inForce.ToText();
         _metrics.KeyInUse(inForce.Current);
-        _watch = new DebouncedWatch([Path.GetDirectoryName(Path.GetFullPath(path))!], interval, _settleTime, Check, clock);
+        _watch = new DebouncedWatch([Path.GetDirectoryName(Path.GetFullPath(path))!], interval, _settleTime, Check, clock, _logger);
     }
 
     public void Dispose() => _watch.Dispose();

@@ -75,10 +75,25 @@ internal sealed class LogCommitter : IDisposable
     {
         foreach (var log in _ready.GetConsumingEnumerable())
         {
-            if (RunOnce(log))
+            var hasMore = RunOnce(log);
+            while (hasMore && !TryPost(log))
             {
-                _ready.Add(log);
+                hasMore = RunOnce(log);
             }
+        }
+    }
+
+    /// <returns><see langword="false"/> if the committer is being disposed.</returns>
+    private bool TryPost(PartitionLog log)
+    {
+        try
+        {
+            Post(log);
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            return false;
         }
     }
 
