@@ -17,7 +17,7 @@ internal sealed class CallOutbox(CallLinks links, MemberId peer, string topic, T
     /// <summary>The limit for bytes that have not been passed to the transport yet. The transport has its own limits, in section <c>Chirps:Limits</c>.</summary>
     private const int WaitingBytesMax = 16 << 20;
 
-    private readonly SendSettings _settings = new(deadline) { ContinuesInline = true };
+    private readonly SendSettings _settings = new(deadline) { ContinuesInline = true, IsAnswer = topic == Topics.CallResults };
     private readonly Lock _gate = new();
     private readonly Queue<PooledBytes> _closed = new();
     private PooledBytes? _open;

@@ -48,7 +48,7 @@ internal sealed class LargeFrames : IDisposable
         var isSent = false;
         try
         {
-            using var stream = await _node.Streams.OpenAsync(node, topic, limit.Token).ConfigureAwait(false);
+            using var stream = await _node.Streams.OpenAsync(node, topic, isAnswer: topic == Topics.CallResults, limit.Token).ConfigureAwait(false);
             var answer = new byte[4];
             BinaryPrimitives.WriteInt32BigEndian(answer, message.Length);
             await stream.WriteAsync(answer, limit.Token).ConfigureAwait(false);

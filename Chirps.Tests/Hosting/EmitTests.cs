@@ -338,19 +338,7 @@ public sealed class EmitTests : IAsyncLifetime
         return freeze;
     }
 
-    /// <summary>Blocks the membership loop of a node, until another one has declared it dead. Its transport still works.</summary>
-    private static async Task<ThreadHold> PauseUntilDeadAsync(IMesh mesh, IMesh observer)
-    {
-        var hold = new ThreadHold();
-        Assert.True(Node(mesh).Loop.TryPost((_, _) => hold.Hold()));
-        await MeshFixture.Eventually("it is declared dead", () => Node(observer).Membership.Count(MemberStatus.Dead) == 1);
-
-        // The view changes first. By the next turn of its loop, the observer has also closed the connection.
-        var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Assert.True(Node(observer).Loop.TryPost((_, _) => turn.SetResult()));
-        await turn.Task.WaitAsync(MeshFixture.WaitTimeout);
-        return hold;
-    }
+    private static Task<ThreadHold> PauseUntilDeadAsync(IMesh mesh, IMesh observer) => MembershipPause.UntilDeadAsync(Node(mesh), Node(observer));
 
     private async Task<IMesh[]> StartAsync(int count, Action<LimitOptions>? limits = null, int first = 0)
     {

@@ -108,10 +108,10 @@ public sealed partial class MeshNode
             return FailureReason.Stopping;
         }
 
-        if (target != _claim.Self)
+        if (target != _claim.Self && !options.IsAnswer)
         {
             var isKnown = Membership.TryGet(target, out var member);
-            if (!(isKnown && member.IsPresent) && !IsAnswerToConnected(target, topic))
+            if (!isKnown || !member.IsPresent)
             {
                 return isKnown ? FailureReason.NodeDead : FailureReason.UnknownNode;
             }
@@ -124,10 +124,6 @@ public sealed partial class MeshNode
 
         return options.Headers is not null && CannotReadHeaders(target) ? FailureReason.HeadersUnsupported : FailureReason.None;
     }
-
-    /// <summary>A process that returns from a pause can ask before it is a member again. Its request is handled, so it must get the answer.</summary>
-    private bool IsAnswerToConnected(MemberId target, string topic)
-        => topic is Requests.RequestFrame.AnswerTopic or Topics.CallResults && _connections.TryGetLink(target, out var link) && link.IsInContact;
 
     /// <summary>Sends within a new activity, whose context the message carries to its receiver.</summary>
     private async ValueTask<SendResult> SendTraced(MemberId target, ReadOnlyMemory<byte> payload, Profile profile, string topic, SendSettings options, CancellationToken cancellationToken)

@@ -127,6 +127,9 @@ public readonly record struct SendSettings(TimeSpan? Deadline = null, bool NoWai
     /// <summary>The id of a broadcast or an emitted message, which is the same at all nodes; set by the node.</summary>
     internal Guid? BroadcastId { get; init; }
 
+    /// <summary>Whether the target has asked for the message, and so need not be a present member. A process that starts, or returns from a pause, can ask before it is one.</summary>
+    internal bool IsAnswer { get; init; }
+
     /// <summary>Control: whether the code that awaits the send continues on the transport's thread, where the acknowledgement arrives, instead of the thread pool.</summary>
     /// <remarks>Saves a thread switch, which on a busy machine takes longer than the message. All connections of the node wait for that code, so it must be short and never block.</remarks>
     public bool ContinuesInline { get; init; }

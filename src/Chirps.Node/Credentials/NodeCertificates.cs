@@ -340,7 +340,7 @@ internal sealed partial class NodeCertificates : IAsyncDisposable
             }
             else if (isVerified && _issuer?.Renew(from, bytes, CertificateText.Split(trusted)) is { } answer)
             {
-                _ = _node.SendAsync(from, InvitationProtocol.Encode(answer), Profile.Control, Topics.Certificates).AsTask();
+                _ = _node.SendAsync(from, InvitationProtocol.Encode(answer), Profile.Control, Topics.Certificates, new SendSettings { IsAnswer = true }).AsTask();
             }
         };
     }

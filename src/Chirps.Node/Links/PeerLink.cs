@@ -30,8 +30,6 @@ internal sealed class PeerLink
     /// <summary>How many ids of repeatable messages are remembered for each peer.</summary>
     public const int RepeatableIds = 4096;
 
-    private static readonly TimeSpan _reconnectTime = TimeSpan.FromSeconds(1);
-
     private readonly MemberId _self;
     private readonly LinkSettings _settings;
     private readonly ConcurrentQueue<Decision> _decisions = new();
@@ -110,9 +108,6 @@ internal sealed class PeerLink
 
     /// <summary>When the link last gained or lost a connection, in <see cref="Stopwatch"/> ticks. What it knows of the peer is kept for a while after that.</summary>
     public long LastChange { get; private set; } = Stopwatch.GetTimestamp();
-
-    /// <summary>Whether the peer is connected, or was a moment ago, as between two connections when both nodes have dialed.</summary>
-    public bool IsInContact => Connection is { IsOpen: true } || Stopwatch.GetElapsedTime(LastChange) < _reconnectTime;
 
     /// <summary>Whether the link was never used. Its peer may not exist.</summary>
     public bool IsUnused => _known.Generation == 0 && _receiverGeneration == 0 && Array.TrueForAll(_lanes, static lane => lane is null);
@@ -422,10 +417,6 @@ internal sealed class PeerLink
     public LaneReceiver? Receiver(in LaneOpening opening, bool confirmed, out LaneContinuation continuation)
     {
         continuation = LaneContinuation.Lost;
-        if (!confirmed)
-        {
-            LastChange = Stopwatch.GetTimestamp(); // early data arrives before its connection is reported
-        }
 
         // Messages for an earlier process of this node must not reach this one: the earlier process may have received them already.
         var means = opening.PeerGeneration == 0 || opening.PeerGeneration == Generation;

@@ -172,7 +172,7 @@ internal sealed class NodeRequests : IAsyncDisposable
         }
 
         var frame = new RequestFrame(kind, request.Key.Correlation, default, "", body);
-        OutgoingFrame.Send(_node, request.Message.From, frame, SettingsFor(request.Topic), pending: null, CancellationToken.None);
+        OutgoingFrame.Send(_node, request.Message.From, frame, SettingsFor(request.Topic) with { IsAnswer = true }, pending: null, CancellationToken.None);
         request.Dispose();
     }
 

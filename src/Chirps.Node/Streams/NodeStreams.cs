@@ -112,7 +112,10 @@ internal sealed partial class NodeStreams : IDisposable
     }
 
     /// <summary>Opens a stream. Completes when the peer has accepted it.</summary>
-    public async Task<NodeStream> OpenAsync(MemberId target, string service, CancellationToken cancellationToken)
+    public Task<NodeStream> OpenAsync(MemberId target, string service, CancellationToken cancellationToken) => OpenAsync(target, service, isAnswer: false, cancellationToken);
+
+    /// <summary>Opens a stream, which may carry an answer; see <see cref="SendSettings.IsAnswer"/>.</summary>
+    public async Task<NodeStream> OpenAsync(MemberId target, string service, bool isAnswer, CancellationToken cancellationToken)
     {
         var opening = StreamOpening.Write(service);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -121,7 +124,7 @@ internal sealed partial class NodeStreams : IDisposable
         {
             while (true)
             {
-                var connection = await ConnectAsync(target, mayAsk: true).WaitAsync(timeout.Token).ConfigureAwait(false);
+                var connection = await ConnectAsync(target, mayAsk: true, isAnswer).WaitAsync(timeout.Token).ConfigureAwait(false);
                 if (await TryOpenAsync(connection, opening, service, timeout.Token).ConfigureAwait(false) is { } stream)
                 {
                     return stream;
@@ -211,7 +214,8 @@ internal sealed partial class NodeStreams : IDisposable
     /// <summary>Returns a connection for a new stream: an existing one, or the next one.</summary>
     /// <param name="target">The node.</param>
     /// <param name="mayAsk">Whether the node may be asked to dial.</param>
-    private Task<StreamConnection> ConnectAsync(MemberId target, bool mayAsk)
+    /// <param name="isAnswer">Whether to dial even if the node is considered dead.</param>
+    private Task<StreamConnection> ConnectAsync(MemberId target, bool mayAsk, bool isAnswer = false)
     {
         if (_peers.GetValueOrDefault(target)?.Current(_wallClock.GetUtcNow()) is { } known)
         {
@@ -223,7 +227,7 @@ internal sealed partial class NodeStreams : IDisposable
             return Task.FromException<StreamConnection>(Error(StreamFailure.UnknownNode, $"No node of this mesh is named '{target}'."));
         }
 
-        if (!IsPresent(target))
+        if (!isAnswer && !IsPresent(target))
         {
             return Task.FromException<StreamConnection>(Error(StreamFailure.NodeGone, $"{target} is dead or has left."));
         }

@@ -50,7 +50,7 @@ internal sealed class RevocationTransfer(MeshNode node, RevocationList list)
         var lines = Encoding.UTF8.GetString(message).Split('\n');
         if (lines[0].StartsWith(Request, StringComparison.Ordinal))
         {
-            _ = node.SendAsync(from, PageAfter(lines[0][Request.Length..]), Profile.Control, Topics.Revocations).AsTask();
+            _ = node.SendAsync(from, PageAfter(lines[0][Request.Length..]), Profile.Control, Topics.Revocations, new SendSettings { IsAnswer = true }).AsTask();
         }
         else if (_pending is { } pending && pending.Member == from && lines[0] == Answer + pending.After)
         {
