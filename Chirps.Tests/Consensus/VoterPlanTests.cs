@@ -75,6 +75,13 @@ public sealed class VoterPlanTests
     [InlineData(false, "a#1 b#2 c#3", "a#1 b#2,left c#3,drained", false)]
     [InlineData(false, "a#1 b#2 c#3", "a#1,drained b#2,drained c#3,drained d#4,draining", false)] // d still needs the voters
     [InlineData(false, "a#1 b#2 c#3", "a#1,drained b#2,drained c#3,drained d#4,drained", true)]
+    [InlineData(false, "c#3", "c#3,drained d#4,refused", false)] // d is slow, and the only successor
+    [InlineData(false, "c#3", "c#3,drained d#4,suspect", false)]
+    [InlineData(false, "c#3", "c#3,drained d,starting", false)]
+    [InlineData(false, "c#3 d#4", "c#3,drained d#4,suspect", false)]
+    [InlineData(false, "c#3", "c#3,drained d#4,dead=1 e", true)]
+    [InlineData(false, "a#1 b#2 c#3", "a#1 b#2 c#3,drained d#4,refused", true)] // a and b are a majority
+    [InlineData(true, "c#3", "c#3,drained d#4,suspect", true)]
     [InlineData(true, "a#1 b#2 c#3", "a#1 b#2,left c#3,drained d#4", true)]
     [InlineData(true, "a#1 b#2 c#3", "a#1,draining b#2,left c#3,drained", false)]
     public void The_leader_releases_voter_c_when_the_others_can_do_without_it(bool isNamed, string voters, string members, bool mayStop)
@@ -82,6 +89,8 @@ public sealed class VoterPlanTests
 
     [Theory]
     [InlineData("a#1,drained b#2 c#3", true)]
+    [InlineData("a#1,drained b#2,suspect c#3,left", true)]
+    [InlineData("a#1,drained b#2,drained c#3,drained d,starting", true)]
     [InlineData("a#1,drained b#2,dead=5 c#3,left d#4", false)]
     [InlineData("a#1,drained b#2,drained c#3,drained d", false)]
     public void A_stopping_voter_does_not_wait_for_a_leader_that_cannot_help(string members, bool waits)

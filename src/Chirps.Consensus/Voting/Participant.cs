@@ -26,6 +26,9 @@ internal sealed record Participant(MemberId Node, MemberStatus Status, TimeSpan 
     /// <summary>Whether it has the service, but has not read its disk yet.</summary>
     public bool IsStarting { get; init; }
 
+    /// <summary>Whether key-values of its current process have arrived. Until then, it is unknown whether it has the service.</summary>
+    public bool HasKeyValues { get; init; } = true;
+
     /// <summary>Whether it has recently failed to start a replica when it was asked to.</summary>
     public bool HasRefusedToJoin { get; init; }
 
@@ -38,6 +41,10 @@ internal sealed record Participant(MemberId Node, MemberStatus Status, TimeSpan 
     public TimeSpan StoppingFor { get; init; }
 
     public bool IsAlive => Status == MemberStatus.Alive;
+
+    /// <summary>Whether it may be running with the service, even if it is slow or still starting.</summary>
+    public bool MayRunService => Status is MemberStatus.Alive or MemberStatus.Suspect
+        && (View is not null || IsStarting || (!HasKeyValues && StatusFor < FoundingPlan.ServiceTimeout));
 
     /// <summary>Whether it is alive, and its disk is known and not the voter's.</summary>
     public bool HasOtherDisk(VoterId voter) => IsAlive && View is not null && View.Self != voter;

@@ -48,6 +48,13 @@ internal sealed partial class VoterNode
         }
 
         var mesh = Observe(_known.Own);
+        if (isHandingOver && _plan.AwaitsSuccessor(voters, mesh))
+        {
+            // Passing over a slow member helps only if there is another one.
+            _refusedAt.Clear();
+            return _shortPause;
+        }
+
         var joining = _plan.Joining(voters, mesh);
         var timeout = isHandingOver ? _requestTimeout : _joinTimeout;
         var started = await Task.WhenAll(joining.Except(learners).Select(member => TryStartReplicaAsync(member, timeout))).ConfigureAwait(false);

@@ -154,6 +154,7 @@ internal sealed partial class VoterNode
             {
                 Zone = zone,
                 IsStarting = hasPublished && view is null,
+                HasKeyValues = published.ByOwner.GetValueOrDefault(member.Id)?.Generation == member.Generation,
                 HasRefusedToJoin = _refusedAt.ContainsKey(member.Id),
             };
             return WithStop(participant, member);

@@ -19,7 +19,7 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
 
     /// <summary>Whether a node that has drained gains anything by asking the leader before it stops.</summary>
     public static bool NeedsLeaderToStop(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
-        => mesh.Self.IsAlive && mesh.HasMajority(voters) && mesh.Members.Any(static member => member.IsAlive && member.View is not null && member.Stop != StopPhase.Drained);
+        => mesh.Self.IsAlive && mesh.HasMajority(voters) && mesh.Members.Any(static member => member.MayRunService && member.Stop != StopPhase.Drained);
 
     /// <summary>Returns the next change.</summary>
     /// <param name="voters">The current voters.</param>
@@ -66,7 +66,7 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
             return true;
         }
 
-        if (named.Count == 0 && Wanted(voters, mesh) is not null)
+        if ((named.Count == 0 && Wanted(voters, mesh) is not null) || AwaitsSuccessor(voters, mesh))
         {
             return false;
         }
@@ -74,6 +74,13 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
         // If the group ends with this voter, it first serves the other nodes that are stopping: they release their leases, and silos record their end.
         return Staying(voters, mesh) > voters.Count / 2 || !mesh.Members.Any(static member => member.IsAlive && member.Stop == StopPhase.Draining);
     }
+
+    /// <summary>Whether the group would end with its stopping voters, and the only members that stay cannot take over yet: they are suspect, starting, or were too slow to join.</summary>
+    public bool AwaitsSuccessor(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
+        => named.Count == 0
+            && Staying(voters, mesh) <= voters.Count / 2
+            && Wanted(voters, mesh) is null
+            && mesh.Members.Any(static member => member.MayRunService && member.Stop == StopPhase.None);
 
     private static bool IsPresent(VoterId voter, MeshSnapshot mesh) => mesh.Find(voter.Node) is { IsAlive: true } member && member.View?.Self == voter;
 
