@@ -97,6 +97,7 @@ public sealed partial class MeshNode
         _loop.GenerationTaken = Renew;
         _bootstrap.Load();
         Certificates.Start(MembershipEndPoint, _bootstrap.IsFirstNode);
+        DialFormerMembersOfSigner();
         _bootstrap.Start(_loop, _wallClock);
         _loop.Start();
         _ticker.Start();
@@ -110,6 +111,21 @@ public sealed partial class MeshNode
         }
 
         LogStarted(Membership.Self.Id.ToString(), _options.Mesh.Cluster, _endpoint.LocalEndPoint.ToString(), _endpoint.Provider);
+    }
+
+    /// <summary>A node that signs is often its own seed. It would then have no peer to ask for revocations until a member calls it, which takes seconds.</summary>
+    private void DialFormerMembersOfSigner()
+    {
+        // With membership over UDP, the stored addresses accept no connections.
+        if (_options.Tls.CaKeyPath.Length == 0 || _udp is not null)
+        {
+            return;
+        }
+
+        foreach (var address in _bootstrap.Former.Where(address => address != Membership.Self.Address).Take(EarlyRevocationFetch.PeersMax))
+        {
+            _connections.Connect(address);
+        }
     }
 
     /// <summary>Switches to a new generation, taken because other members knew a later process of this name. Called on the loop's thread before it sends anything under that generation.</summary>

@@ -69,6 +69,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _ = _subscribers.Take(Topics.Silent, _addressDiagnostics.ReceiveReport);
         _missedEmits = new MissedEmits(this, _logger);
         _ = _subscribers.Take(Topics.Missed, _missedEmits.Receive);
+        _ = _subscribers.Take(Topics.Revocations, Certificates.ReceiveRevocations);
         _staleSenders = new StaleSenders(this, _logger);
         _log = new MembershipLog(options.Limits.MembershipFeed);
         _state = new StateLog(options.State.Feed);
@@ -335,7 +336,11 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         }
     }
 
-    void IPeerEvents.SessionAdmitted() => Interest.Wake();
+    void IPeerEvents.SessionAdmitted()
+    {
+        Interest.Wake();
+        Certificates.PeerConnected();
+    }
 
     void IPeerEvents.SendWaits() => _ticker.SpeedUp();
 

@@ -45,6 +45,25 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Expects(2322)]
+    public async Task A_restored_signer_gets_the_revocations_from_a_seed_or_a_former_member_before_it_has_joined(bool isSeed)
+    {
+        var member = await StartMemberAsync(Revocation.OfNode(_laptop));
+        var address = member.Membership.Self.Address.ToString();
+        PrivateFile.Write(Path.Combine(_mesh.DirectoryOf("node-1"), "members-node-1"), isSeed ? "" : address);
+        var options = MeshFixture.Reserved(_mesh.Options("node-1", options => options.Tls.CaKeyPath = _mesh.KeyPath));
+        options.Mesh.Seeds.Nodes = [isSeed ? address : options.Mesh.ListenAddress];
+        using var pause = await MembershipPause.BeginAsync(member);
+
+        var signer = await _mesh.Mesh.StartAsync(options);
+
+        await MeshFixture.Eventually("the signer refuses the laptop", () => signer.Material.Revoked.ContainsKey("laptop"));
+        Assert.Single(signer.Membership.Members);
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     [Expects(2102, 2322, 2327, 2328, 2503, 2572)]
@@ -80,6 +99,31 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Equal(2000, File.ReadAllLines(Path.Combine(_mesh.DirectoryOf("new"), "revoked-new")).Length);
         await MeshFixture.Eventually("it is logged", () => _mesh.Log.At(LogLevel.Warning).Any(static line => line.StartsWith("Applied", StringComparison.Ordinal)));
         Assert.EndsWith("and 1997 more", Assert.Single(_mesh.Log.At(LogLevel.Warning), static line => line.StartsWith("Applied", StringComparison.Ordinal)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Expects(2322, 2327)]
+    public async Task A_node_is_not_ready_from_the_moment_that_it_knows_of_its_revocation()
+    {
+        var signer = await _mesh.StartSignerAsync("node-1");
+        var member = await StartMemberAsync();
+        await MeshFixture.Eventually("it is ready", () => member.Health().IsReady);
+
+        member.Certificates.TakeRevocation(signer.Membership.Self.Id, signer.Certificates.SignRevocation(member.Membership.Self.Id));
+
+        Assert.Contains(member.Health().Checks, static check => check is { Name: "revocations", IsGood: false });
+    }
+
+    [Fact]
+    [Expects(2322)]
+    public async Task A_node_with_a_certificate_from_after_its_revocation_is_ready()
+    {
+        var member = await StartMemberAsync(Revocation.OfNode(_laptop));
+        _mesh.StoreCertificate("laptop", age: 0, days: 30);
+
+        var laptop = await _mesh.StartAsync("laptop", static _ => { }, member.Membership.Self.Address.ToString());
+
+        await MeshFixture.Eventually("it knows of its revocation and is ready", () => File.Exists(Path.Combine(_mesh.DirectoryOf("laptop"), "revoked-laptop")) && laptop.Health().IsReady);
     }
 
     [Fact]

@@ -78,11 +78,11 @@ internal sealed class CertificateProvider(MeshOptions options, MemberId self, Ti
             return $"{Path}: the certificate of this node expired at {stored.Lifetime.Until:u}, while it could not be renewed";
         }
 
-        return IsRevoked(stored, revoked) ? $"{Path}: the certificate of this node was revoked at {revoked:u}" : null;
+        return IsRevoked(stored.Material, revoked) ? $"{Path}: the certificate of this node was revoked at {revoked:u}" : null;
     }
 
     /// <summary>Returns whether a revocation concerns the stored certificate.</summary>
-    public static bool IsRevoked(StoredFile stored, DateTimeOffset? revoked) => revoked is not null && CertificateText.Validity(stored.Material.CertificatePem).From < revoked;
+    public static bool IsRevoked(TlsMaterial material, DateTimeOffset? revoked) => revoked is not null && CertificateText.Validity(material.CertificatePem).From < revoked;
 
     /// <summary>Returns whether the node is configured to end its trust in a stored authority.</summary>
     public bool IsAuthorityReplaced(StoredFile stored)

@@ -133,7 +133,7 @@ internal sealed partial class CertificateRenewal : IDisposable
         if (_provider.SignsItself)
         {
             // Signing again at once would undo the revocation, so that takes a restart.
-            var isLockedOut = revoked >= _startedAt && CertificateProvider.IsRevoked(stored, revoked) && !_provider.IsAuthorityReplaced(stored);
+            var isLockedOut = revoked >= _startedAt && CertificateProvider.IsRevoked(stored.Material, revoked) && !_provider.IsAuthorityReplaced(stored);
             if (!isLockedOut && (problem is not null || isMissing || IsDue(stored, signers)))
             {
                 SignOwn();

@@ -37,6 +37,7 @@ internal sealed partial class NodeCertificates : IAsyncDisposable
     private readonly DateTimeOffset _startedAt;
     private readonly Channel<(MemberId From, Action Process)> _messages = Channel.CreateBounded<(MemberId, Action)>(MessagesMax);
     private readonly Lock _replacing = new();
+    private readonly ChangeSignal _peerConnected = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Task> _loops = [];
     private volatile TlsMaterial _material;
@@ -97,16 +98,29 @@ internal sealed partial class NodeCertificates : IAsyncDisposable
         }
 
         _ = _node.Subscribers.Take(Topics.Certificates, message => Enqueue(message, CertificateHandlerFor(message.From)));
-        _ = _node.Subscribers.Take(Topics.Revocations, message => Enqueue(message, sync.Transfer.Take));
         Run("Processing certificate messages", ProcessMessagesAsync);
         Run("Watching for revoked nodes", sync.WatchAsync);
         Run("Exchanging revocations", sync.RunAsync);
+        if (_credentials.Source is not DevelopmentCredentials)
+        {
+            Run("Fetching the first revocations", new EarlyRevocationFetch(_node.Connections, _peerConnected, sync.Transfer, Apply).RunAsync);
+        }
     }
+
+    /// <summary>Called when a connection has begun to carry the messages of a peer.</summary>
+    public void PeerConnected() => _peerConnected.Raise();
+
+    /// <summary>Takes a message of <see cref="Topics.Revocations"/>. Peers ask as soon as they are connected, so it may have to wait for <see cref="Start"/>.</summary>
+    public RefusalReason? ReceiveRevocations(InboundMessage message) => Enqueue(message, (from, bytes) => _sync!.Transfer.Take(from, bytes));
 
     /// <summary>Returns the checks that have something to report.</summary>
     public IEnumerable<HealthCheck> Health()
     {
-        if (_node.Joined.IsCompleted && _sync?.HasCaughtUp() == false)
+        if (CertificateProvider.IsRevoked(_material, _revocations.TimeOf(_self)))
+        {
+            yield return new("revocations", false, "the certificate of this node was revoked");
+        }
+        else if (_node.Joined.IsCompleted && _sync?.HasCaughtUp() == false)
         {
             yield return new("revocations", false, "the node is still learning from the other members which certificates are revoked");
         }

@@ -46,6 +46,9 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
         }
     }
 
+    /// <summary>Connects to the node at an address, whatever its name is.</summary>
+    public void ConnectTo(MemberAddress address) => Begin(address, link: null);
+
     /// <summary>Dials a peer even if it is connected. The new connection replaces the old one.</summary>
     /// <inheritdoc cref="Connect" />
     public void Redial(PeerLink link, bool early = true)

@@ -256,6 +256,9 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         return _dialer.TrySend(address, link, datagram, urgent: false) || TrySendNow(link.Connection, datagram, urgent: false);
     }
 
+    /// <inheritdoc cref="Dialer.ConnectTo" />
+    public void Connect(MemberAddress address) => _dialer.ConnectTo(address);
+
     /// <summary>Dials a peer even if it is connected. The new connection replaces the old one.</summary>
     public void Redial(MemberId peer) => _dialer.Redial(Link(peer));
 

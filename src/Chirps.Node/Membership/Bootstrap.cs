@@ -19,6 +19,9 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     /// <summary>Whether the node has neither seeds nor former members, and therefore begins a mesh. Valid between <see cref="Load"/> and <see cref="Start"/>.</summary>
     public bool IsFirstNode => options.Mesh.Seeds.Nodes.Count == 0 && _former.Count == 0;
 
+    /// <summary>The addresses of the members that the previous process knew, alive ones first. Valid between <see cref="Load"/> and <see cref="Start"/>.</summary>
+    public IReadOnlyList<MemberAddress> Former => _former;
+
     /// <summary>Reads the addresses that the previous process has stored.</summary>
     public void Load() => _former = _known.Read();
 

@@ -1,10 +1,11 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Chirps.Engine.Membership;
 
 namespace Chirps.Node.Credentials;
 
 /// <summary>Fetches the revocations of a member page by page, and serves those of this node. Documented in <c>docs/reference/wire-format.md</c>.</summary>
-/// <remarks>One fetch at a time; messages arrive on any thread.</remarks>
+/// <remarks>Thread-safe.</remarks>
 internal sealed class RevocationTransfer(MeshNode node, RevocationList list)
 {
     /// <summary>The maximum length of a page.</summary>
@@ -15,9 +16,9 @@ internal sealed class RevocationTransfer(MeshNode node, RevocationList list)
 
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
-    private volatile PendingPage? _pending;
+    private readonly ConcurrentDictionary<PendingPage, bool> _pending = new();
 
-    /// <summary>Fetches the revocations of a member. They are not verified.</summary>
+    /// <summary>Fetches the revocations of a peer, which need not be a member yet. They are not verified.</summary>
     /// <returns>Those that have arrived in time, and whether they are all.</returns>
     public async Task<(IReadOnlyList<Revocation> Revocations, bool IsComplete)> FetchAsync(MemberId member, CancellationToken stopping)
     {
@@ -51,8 +52,10 @@ internal sealed class RevocationTransfer(MeshNode node, RevocationList list)
         if (lines[0].StartsWith(Request, StringComparison.Ordinal))
         {
             _ = node.SendAsync(from, PageAfter(lines[0][Request.Length..]), Profile.Control, Topics.Revocations, new SendSettings { IsAnswer = true }).AsTask();
+            return;
         }
-        else if (_pending is { } pending && pending.Member == from && lines[0] == Answer + pending.After)
+
+        foreach (var pending in _pending.Keys.Where(pending => pending.Member == from && lines[0] == Answer + pending.After))
         {
             pending.Page.TrySetResult([.. Revocation.Parse(lines.Skip(1))]);
         }
@@ -61,9 +64,17 @@ internal sealed class RevocationTransfer(MeshNode node, RevocationList list)
     /// <returns><see langword="null"/> if the request was not delivered.</returns>
     private async Task<Revocation[]?> FetchPageAsync(MemberId member, string after, CancellationToken cancellationToken)
     {
-        var pending = _pending = new PendingPage(member, after);
-        var sent = await node.SendAsync(member, Encoding.UTF8.GetBytes(Request + after), Profile.Control, Topics.Revocations, cancellationToken: cancellationToken).ConfigureAwait(false);
-        return sent.Outcome == Outcome.Delivered ? await pending.Page.Task.WaitAsync(cancellationToken).ConfigureAwait(false) : null;
+        var pending = new PendingPage(member, after);
+        _pending[pending] = true;
+        try
+        {
+            var sent = await node.Connections.Link(member).Send(Encoding.UTF8.GetBytes(Request + after), Topics.Revocations, default(SendSettings), cancellationToken).ConfigureAwait(false);
+            return sent.Outcome == Outcome.Delivered ? await pending.Page.Task.WaitAsync(cancellationToken).ConfigureAwait(false) : null;
+        }
+        finally
+        {
+            _pending.TryRemove(pending, out _);
+        }
     }
 
     private byte[] PageAfter(string after)
