@@ -34,6 +34,7 @@ public sealed class RevocationReportTests : IAsyncLifetime
         var next = await a.RevokeNodeAsync(MemberId.Parse("d"), CancellationToken.None);
         Assert.Equal((true, "b"), (next.IsDone, Assert.Single(next.Confirmed)));
         Assert.Empty(next.Problems);
+        Assert.Equal((false, true), (done.IsUnknownNode, next.IsUnknownNode));
 
         await _hosts.KillAsync(b);
         await MeshFixture.Eventually("the others are dead to it", () => a.Members.Count(static member => member.State == MemberState.Dead) == 2);

@@ -46,6 +46,11 @@ internal static class RevokeCommand
                 call.WriteLine(reply.Node is { } revoked ? OfNode(revoked, reply) : OfInvitation(reply));
             }
 
+            if (reply.IsUnknownNode)
+            {
+                await call.Error.WriteLineAsync($"chirps: warning: this node knows no member named '{reply.Node}', and remembers none. The name is revoked anyway; check its spelling with 'chirps members'.");
+            }
+
             return reply.IsDone ? ExitCode.Ok : ExitCode.Negative;
         });
     }

@@ -13,7 +13,7 @@ internal static class CertificateEndpoints
         api.MapPost("/certificates/revoke", static (RevokeRequest request, Mesh mesh, CancellationToken cancellationToken) => SignAsync(async () =>
         {
             var result = await (request.Node is { } name ? mesh.RevokeNodeAsync(MemberId.Parse(name), cancellationToken) : mesh.RevokeInvitationAsync(request.Invitation!, cancellationToken));
-            return new RevokeReply(request.Node, request.Invitation, result.IsDone, result.Confirmed, result.Problems);
+            return new RevokeReply(request.Node, request.Invitation, result.IsDone, result.Confirmed, result.Problems, result.IsUnknownNode);
         }));
     }
 
@@ -108,4 +108,5 @@ internal sealed record RevokeRequest(string? Node = null, string? Invitation = n
 /// <param name="IsDone">See <see cref="RevokeResult"/>.</param>
 /// <param name="Confirmed">The same.</param>
 /// <param name="Problems">The same.</param>
-internal sealed record RevokeReply(string? Node, string? Invitation, bool IsDone, IReadOnlyList<string> Confirmed, IReadOnlyList<RevokeProblem> Problems);
+/// <param name="IsUnknownNode">The same. Nodes before 0.5 omit it.</param>
+internal sealed record RevokeReply(string? Node, string? Invitation, bool IsDone, IReadOnlyList<string> Confirmed, IReadOnlyList<RevokeProblem> Problems, bool IsUnknownNode = false);

@@ -23,7 +23,10 @@ internal sealed partial class Mesh
             (await _requests.AskAsync(node, RevocationsTopic, Encode(revocation), _notifyTimeout, CancellationToken.None).ConfigureAwait(false)).Dispose();
         }
 
-        return await RevokeAsync(revocation, member => member != node, cancellationToken).ConfigureAwait(false);
+        // A link is kept for longer than its member.
+        var isKnown = _node.Membership.TryGet(node, out _) || _node.Link(node) is not null;
+        var result = await RevokeAsync(revocation, member => member != node, cancellationToken).ConfigureAwait(false);
+        return result with { IsUnknownNode = !isKnown };
     }
 
     /// <summary>Revokes an invitation. Only members that sign certificates have to confirm it.</summary>
@@ -65,7 +68,11 @@ internal sealed partial class Mesh
 /// <param name="IsDone">Whether all members that are alive have confirmed it. <see langword="false"/> if all others are dead: this node may have lost the mesh.</param>
 /// <param name="Confirmed">The other members that have confirmed it.</param>
 /// <param name="Problems">The members that have not, with the reason.</param>
-internal sealed record RevokeResult(bool IsDone, IReadOnlyList<string> Confirmed, IReadOnlyList<RevokeProblem> Problems);
+internal sealed record RevokeResult(bool IsDone, IReadOnlyList<string> Confirmed, IReadOnlyList<RevokeProblem> Problems)
+{
+    /// <summary>Whether this node knows no current or recent member with the revoked name, which may be mistyped.</summary>
+    public bool IsUnknownNode { get; init; }
+}
 
 /// <summary>Why a member has not confirmed a revocation.</summary>
 /// <param name="Member">The member.</param>
