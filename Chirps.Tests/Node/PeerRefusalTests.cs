@@ -1,6 +1,7 @@
 using Chirps.Engine.Membership;
 using Chirps.Node;
 using Chirps.Node.Credentials;
+using Chirps.Quic;
 using Chirps.Tests.Fakes;
 using Microsoft.Extensions.Logging;
 
@@ -67,6 +68,30 @@ public sealed class PeerRefusalTests : IAsyncLifetime
         await MeshFixture.Eventually("a refusal is told", () => Told(LogLevel.Warning, "Refused a peer at "));
 
         Assert.False(Told(LogLevel.Warning, ": refused the peer at "));
+    }
+
+    [Theory]
+    [InlineData(TransportProvider.Auto)]
+    [InlineData(TransportProvider.Tcp)]
+    public async Task A_new_name_at_the_address_of_a_dead_member_causes_no_warning(TransportProvider provider)
+    {
+        var (first, old, next) = (_mesh.Options("a"), MeshFixture.Reserved(_mesh.Options("old")), _mesh.Options("new"));
+        first.Backends.Quic.Provider = old.Backends.Quic.Provider = next.Backends.Quic.Provider = provider;
+        next.Mesh.ListenAddress = old.Mesh.ListenAddress;
+        var nodes = await _mesh.StartAsync(first, old);
+        await nodes[1].DisposeAsync();
+        await MeshFixture.Eventually("the old one is dead", () => nodes[0].Membership.Count(MemberStatus.Dead) == 1);
+
+        await _mesh.StartAsync(next);
+
+        await MeshFixture.Eventually("a has called the old one twice", () =>
+        {
+            nodes[0].Connections.Redial(MemberId.Parse("old"));
+            return _log.At(LogLevel.Debug).Count(static line => line.Contains(": PeerRefused, WrongNode", StringComparison.Ordinal)) >= 2;
+        });
+        Assert.False(Told(LogLevel.Warning, "WrongNode"));
+        Assert.Equal(0, Refused(nodes[0], "wrong_node"));
+        Assert.DoesNotContain(nodes[0].Health().Checks, static check => check is { Name: "peers", IsGood: false });
     }
 
     [Fact]

@@ -100,6 +100,9 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
 
     public bool IsDialing(MemberAddress address) => _dials.ContainsKey(address);
 
+    /// <summary>Returns whether a dial of <see cref="TryBeginCheck"/> is in progress.</summary>
+    public bool IsChecking(MemberAddress address) => _dials.GetValueOrDefault(address) is { IsCheck: true };
+
     /// <summary>Ends the dial of a connection that is up, and sends what waited for it.</summary>
     public void Connected(ITransportConnection connection, MemberAddress address)
     {
@@ -127,7 +130,7 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
         if (dial.Link is { } link)
         {
             Delay(link);
-            link.DialRefusal = info.Refusal == PeerRefusal.None ? null : (info.Kind, info.Refusal);
+            link.DialRefusal = info.Refusal is PeerRefusal.None or PeerRefusal.WrongNode ? null : (info.Kind, info.Refusal);
 
             // A proxy without a node behind it accepts the connection, and then closes it.
             if (info.Kind == CloseKind.HandshakeTimeout || (dial.IsCheck && info.Kind == CloseKind.Transport))

@@ -367,7 +367,10 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         }
 
         _duplicates.Closed(connection, info);
-        if (info.Refusal != PeerRefusal.None && info.Kind == CloseKind.PeerRefused)
+
+        // Another node at a member's address is a fault only if that member still runs and announces the address.
+        var isAddressReused = info.Refusal == PeerRefusal.WrongNode && !_dialer.IsChecking(address);
+        if (info.Refusal != PeerRefusal.None && info.Kind == CloseKind.PeerRefused && !isAddressReused)
         {
             _metrics.PeerRefused(info.Refusal);
             LogPeerRefused(address.ToString(), info.Refusal, info.ClaimedPeer?.Cluster, info.ClaimedPeer?.Node, info.Reason);

@@ -20,7 +20,7 @@ internal sealed partial class QuicEndpoint
             case CloseKind.PeerRefused:
                 LogPeerRefused(_logger, connection.Id, connection.RemoteEndPoint, info.Refusal, info.ClaimedPeer, info.Reason);
                 break;
-            case CloseKind.PeerRefusedUs:
+            case CloseKind.PeerRefusedUs when !info.IsMisdirected:
                 LogRefusedByPeer(_logger, connection.Id, connection.RemoteEndPoint, info.Refusal, info.Reason);
                 break;
             default:

@@ -13,7 +13,7 @@ internal sealed partial class TcpEndpoint
     /// <summary>Logs the end of a connection. A refusal by the peer is a warning, because an operator must act. If this side refuses a peer, the handler logs the warning.</summary>
     internal void LogEnd(TcpConnection connection, in CloseInfo info)
     {
-        if (info.Kind == CloseKind.PeerRefusedUs)
+        if (info.Kind == CloseKind.PeerRefusedUs && !info.IsMisdirected)
         {
             LogRefusedByPeer(_logger, connection.Id, connection.RemoteEndPoint, info.Refusal, info.Reason);
         }
