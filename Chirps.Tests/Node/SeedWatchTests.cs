@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Chirps.Engine.Membership;
+using Chirps.Hosting;
 using Chirps.Node;
 using Chirps.Tests.Fakes;
 using Microsoft.Extensions.Logging;
@@ -145,6 +146,25 @@ public sealed class SeedWatchTests
         await Advance(watch, TimeSpan.FromMilliseconds(500));
 
         await MeshFixture.Eventually("the seed is handed over", () => !_joins.IsEmpty);
+    }
+
+    [Fact]
+    public async Task No_warning_follows_after_a_name_has_an_address_again()
+    {
+        var logClock = new FakeTimeProvider();
+        using var recording = new LoggerFactory([new SingleLoggerProvider(_logger)]);
+        using var loggers = new RepeatedWarnings(recording, logClock);
+        using var watch = new SeedWatch(_named, Resolve, TimeSpan.FromSeconds(60), Join, () => _alone, _clock, loggers.CreateLogger<SeedWatch>());
+        await Asked(watch, 1);
+        await Advance(watch, TimeSpan.FromMilliseconds(500));
+        _answer = ["10.0.0.1"];
+        await Advance(watch, TimeSpan.FromSeconds(1));
+        var untilRecovery = _logger.At(LogLevel.Warning);
+
+        logClock.Advance(RepeatedWarnings.Window);
+
+        Assert.Equal(untilRecovery, _logger.At(LogLevel.Warning));
+        Assert.Single(_logger.At(LogLevel.Information));
     }
 
     [Fact]

@@ -21,6 +21,7 @@ internal sealed partial class SeedWatch : IDisposable
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
     private HashSet<MemberAddress> _joinedSeeds = [];
+    private bool _hasProblem;
 
     /// <summary>Starts the look-ups.</summary>
     /// <param name="seeds"><c>host:port</c> each.</param>
@@ -80,11 +81,7 @@ internal sealed partial class SeedWatch : IDisposable
         try
         {
             var (found, problem) = await _names.ResolveAsync(stopping).ConfigureAwait(false);
-            if (problem is not null)
-            {
-                LogUnknown(problem);
-            }
-
+            Report(problem);
             if (!_joinedSeeds.SetEquals(found))
             {
                 if (!_join(found))
@@ -99,11 +96,29 @@ internal sealed partial class SeedWatch : IDisposable
         }
         catch (Exception exception) when (!stopping.IsCancellationRequested)
         {
-            LogUnknown(exception.Message);
+            Report(exception.Message);
             return false;
         }
     }
 
+    /// <summary>Logs a problem, or its end. The end also flushes the count of repeated warnings, which would otherwise follow up to a minute later.</summary>
+    private void Report(string? problem)
+    {
+        if (problem is not null)
+        {
+            LogUnknown(problem);
+        }
+        else if (_hasProblem)
+        {
+            LogResolved();
+        }
+
+        _hasProblem = problem is not null;
+    }
+
     [LoggerMessage(2030, LogLevel.Warning, "{Problem}; trying again")]
     private partial void LogUnknown(string problem);
+
+    [LoggerMessage(2037, LogLevel.Information, "All seeds have an address now")]
+    private partial void LogResolved();
 }
