@@ -112,6 +112,21 @@ public sealed class CertificateIssuerTests : IDisposable
         Assert.NotNull(Ask(Secret(), "worker-2", Request()).Certificate);
     }
 
+    [Theory]
+    [InlineData(14, 0)]
+    [InlineData(15, 1)]
+    [InlineData(600, 0)] // another wait
+    public void A_name_in_use_is_a_warning_only_if_the_node_has_to_wait_long(int seconds, int warnings)
+    {
+        _present.Add("worker-1");
+        Ask(Secret(), "worker-1", Request());
+
+        _clock.Now += TimeSpan.FromSeconds(seconds);
+        Ask(Secret(), "worker-1", Request());
+
+        Assert.Equal(warnings, _log.At(LogLevel.Warning).Count);
+    }
+
     [Fact]
     public void A_revoked_node_needs_an_invitation_that_was_made_later()
     {
@@ -237,8 +252,9 @@ public sealed class CertificateIssuerTests : IDisposable
     {
         Assert.Equal((refusal, null), (answer.Refusal, answer.Certificate));
         Assert.Contains(words, answer.Problem, StringComparison.Ordinal);
-        Assert.Contains($"at 10.0.0.7 ({refusal}, invitation ", _log.At(LogLevel.Warning)[^1], StringComparison.Ordinal);
-        Assert.EndsWith(answer.Problem, _log.At(LogLevel.Warning)[^1], StringComparison.Ordinal);
+        var logged = _log.At(answer.IsTemporary ? LogLevel.Information : LogLevel.Warning)[^1];
+        Assert.Contains($"at 10.0.0.7 ({refusal}, invitation ", logged, StringComparison.Ordinal);
+        Assert.EndsWith(answer.Problem, logged, StringComparison.Ordinal);
     }
 
     private sealed class StepClock : TimeProvider

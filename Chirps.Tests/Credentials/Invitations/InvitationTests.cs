@@ -55,7 +55,7 @@ public sealed class InvitationTests : IAsyncLifetime
             "worker-1",
             options => (options.Tls.Invitation, options.Mesh.DataDirectory) = (invitation, _mesh.DirectoryOf("other")),
             signer.Membership.Self.Address.ToString()));
-        await MeshFixture.Eventually("the refusal is logged", () => _mesh.Log.At(LogLevel.Warning).Any(static line => line.Contains("(NameInUse,", StringComparison.Ordinal)));
+        await MeshFixture.Eventually("the refusal is logged", () => _mesh.Log.At(LogLevel.Information).Any(static line => line.Contains("(NameInUse,", StringComparison.Ordinal)));
         Assert.False(second.IsCompleted);
 
         // The first node has left, like a pod that lost its volume, so its name is free.

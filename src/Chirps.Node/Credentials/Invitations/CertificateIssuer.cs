@@ -24,6 +24,7 @@ internal sealed partial class CertificateIssuer
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
     private readonly InvitationUses _uses;
+    private readonly CertificateWaits _waits;
     private readonly Dictionary<MemberId, (string Key, long At)> _reserved = [];
     private readonly Dictionary<MemberId, long> _renewed = [];
     private readonly HashSet<Grant> _grants = [];
@@ -40,6 +41,7 @@ internal sealed partial class CertificateIssuer
     {
         (_options, _self, _isPresent, _isUpToDate, _revocations, _metrics, _clock, _logger) = (options, self, isPresent, isUpToDate, revocations, metrics, clock, logger);
         _uses = new InvitationUses(options.Mesh.DataDirectory, self);
+        _waits = new CertificateWaits(clock);
     }
 
     /// <summary>The authority of this node.</summary>
@@ -57,6 +59,7 @@ internal sealed partial class CertificateIssuer
         _metrics.CertificateAsked(answer.Refusal);
         if (answer.Refusal == CertificateRefusal.None)
         {
+            _waits.End(request.Node);
             LogInvited(id, request.Node, address, CertificateText.Validity(answer.Certificate!).Until);
         }
         else if (isStarting && answer.Refusal == CertificateRefusal.Unavailable)
@@ -66,7 +69,10 @@ internal sealed partial class CertificateIssuer
         else
         {
             // The name is logged only if it is a valid one: anyone can send a request.
-            LogRefused(MemberId.TryParse(request.Node, out var node) ? node.ToString() : "?", address, answer.Refusal, id, answer.Problem);
+            var name = MemberId.TryParse(request.Node, out var node) ? node.ToString() : "?";
+            var isUsualWait = answer.IsTemporary && _waits.TryExtend(name);
+            Action<string, string, CertificateRefusal, string, string> log = isUsualWait ? LogNotYet : LogRefused;
+            log(name, address, answer.Refusal, id, answer.Problem);
         }
 
         return answer;
@@ -301,6 +307,9 @@ internal sealed partial class CertificateIssuer
 
     [LoggerMessage(2326, LogLevel.Debug, "The node at {Address} must ask for its certificate again: {Problem}")]
     private partial void LogPostponed(string address, string problem);
+
+    [LoggerMessage(2330, LogLevel.Information, "No certificate yet for {Node} at {Address} ({Refusal}, invitation {Invitation}): {Problem}")]
+    private partial void LogNotYet(string node, string address, CertificateRefusal refusal, string invitation, string problem);
 
     /// <summary>Why a node got a certificate.</summary>
     /// <param name="Node">The node.</param>

@@ -13,9 +13,6 @@ namespace Chirps.Node.Credentials;
 /// <summary>Obtains one certificate with an invitation, in as many attempts as that takes. The private key is created here and never leaves the node.</summary>
 internal sealed partial class InvitationClient(MeshOptions options, MemberId self, TimeProvider clock, ILogger logger) : IDisposable
 {
-    /// <summary>When nodes start together, the one that signs needs some seconds. Only a longer wait is a warning.</summary>
-    private static readonly TimeSpan _usualWait = TimeSpan.FromSeconds(15);
-
     private readonly TransportIdentity _identity = new(options.Mesh.Cluster, self.ToString());
     private readonly long _started = clock.GetTimestamp();
 
@@ -67,7 +64,7 @@ internal sealed partial class InvitationClient(MeshOptions options, MemberId sel
 
     private void Report(string problem)
     {
-        var isLate = clock.GetElapsedTime(_started) >= _usualWait;
+        var isLate = clock.GetElapsedTime(_started) >= CertificateWaits.Usual;
         if (_logged != (isLate, problem))
         {
             Action<string> log = isLate ? LogWaiting : LogStarting;
