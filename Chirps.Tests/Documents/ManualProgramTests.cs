@@ -92,7 +92,7 @@ public sealed class ManualProgramTests(ManualPrograms programs) : IClassFixture<
         await step.PrintsAsync("Billed joe for mate", "a", "b");
 
         await step.StopAsync("a");
-        await step.PrintsAsync("Could not connect to iggy", "b");
+        await step.PrintsAsync("node_status_change a (alive|suspect) -> left", "b");
         await step.RunAsync("curl -X POST localhost:5002");
 
         await step.StartAsync("a");

@@ -143,6 +143,9 @@ public sealed record IggyClientOptions
     /// <summary>Whether the server is an embedded one. It reports individual offsets if messages are not stored consecutively.</summary>
     internal bool IsEmbedded { get; init; }
 
+    /// <summary>Gets the time since the connection was lost, and returns whether a planned stop may explain that. Warnings wait until it returns <see langword="false"/>.</summary>
+    internal Func<TimeSpan, bool>? MayBePlannedOutage { get; init; }
+
     /// <summary>Called with the servers of the cluster, each <c>host:port</c>, whenever a server has listed them; with none for a standalone server. It must not throw.</summary>
     internal Action<string[]>? ServersListed { get; init; }
 

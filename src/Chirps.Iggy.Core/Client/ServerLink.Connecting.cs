@@ -21,6 +21,9 @@ internal sealed partial class ServerLink
     // The dialect of the last login, to avoid detecting it again. Cleared after a failure, because another server version may have started.
     private IIggyDialect? _known;
 
+    // The loss of the last connection, while it may be planned and has caused no warning.
+    private (string Reason, long At)? _plannedLoss;
+
     /// <summary>The version offered first: the configured one, or the layout of the newest version if the configured one is unknown.</summary>
     private IIggyDialect Offered => VsrDialect.Of(options.VsrProtocolVersion) ?? VsrDialect.Latest;
 
@@ -53,9 +56,9 @@ internal sealed partial class ServerLink
         {
             _known = null;
             var reason = await ExplainAsync(failure, stopping).ConfigureAwait(false) is { } why ? new IOException(why, failure) : failure;
-            if (reason.Message != _failure?.Message && !servers.IsClosed)
+            if (!servers.IsClosed)
             {
-                LogFailed(options.Logger, options, reason.Message);
+                ReportFailure(reason.Message);
             }
 
             _failure = reason;
@@ -80,10 +83,45 @@ internal sealed partial class ServerLink
         servers.OnLost(loss);
         if (!servers.IsClosed)
         {
-            LogLost(options.Logger, options, loss.Message);
+            ReportLoss(loss.Message);
         }
 
         return true;
+    }
+
+    private void ReportLoss(string reason)
+    {
+        if (options.MayBePlannedOutage?.Invoke(TimeSpan.Zero) == true)
+        {
+            _plannedLoss = (reason, options.Time.GetTimestamp());
+            LogAway(options.Logger, options, reason);
+        }
+        else
+        {
+            _plannedLoss = null;
+            LogLost(options.Logger, options, reason);
+        }
+    }
+
+    /// <summary>Warns of a failed attempt, unless it repeats the last one or the outage may still be planned.</summary>
+    private void ReportFailure(string reason)
+    {
+        var isNew = reason != _failure?.Message;
+        if (_plannedLoss is { } loss)
+        {
+            if (options.MayBePlannedOutage!(options.Time.GetElapsedTime(loss.At)))
+            {
+                return;
+            }
+
+            (_plannedLoss, isNew) = (null, true);
+            LogLost(options.Logger, options, loss.Reason);
+        }
+
+        if (isNew)
+        {
+            LogFailed(options.Logger, options, reason);
+        }
     }
 
     private async Task<IggyConnection> OpenAsync(CancellationToken stopping)
@@ -225,6 +263,9 @@ internal sealed partial class ServerLink
 
     [LoggerMessage(3007, LogLevel.Information, "Connected to {Server} after a failure")]
     private static partial void LogRecovered(ILogger logger, IggyClientOptions server);
+
+    [LoggerMessage(3008, LogLevel.Information, "Waiting for {Server}, whose connection has ended: {Reason}")]
+    private static partial void LogAway(ILogger logger, IggyClientOptions server, string reason);
 
     [LoggerMessage(3004, LogLevel.Warning, "Could not rejoin consumer group {Group}: {Status}")]
     private static partial void LogNotJoined(ILogger logger, IggyIdentifier group, IggyStatus status);

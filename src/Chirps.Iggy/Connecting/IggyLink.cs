@@ -38,6 +38,9 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     /// <summary>How long a refusal is shown if no later message goes to its channel. Queued messages are sent again sooner.</summary>
     private static readonly TimeSpan _refusalAge = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long a restart of the host, or a move of its store, may interrupt the server without a warning.</summary>
+    private static readonly TimeSpan _plannedOutageMax = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan _reconnectMax = TimeSpan.FromSeconds(1);
 
     private readonly Lock _replaced = new();
@@ -493,6 +496,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             // Servers of version 0.1 support only the older protocol. The newer one reports new messages, which avoids polling.
             Dialect = found.Since is null ? IggyDialect.Classic : IggyDialect.Vsr,
             IsEmbedded = true,
+            MayBePlannedOutage = duration => duration < _plannedOutageMax && !HasCrashed(found.Host),
             ReconnectDelayMax = _reconnectMax,
             ConnectionChanged = Changed.Raise,
             Time = _time,
@@ -503,6 +507,20 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
 
     /// <summary>Whether the node that hosts the server is not a live member.</summary>
     private bool IsLost(Server server) => !server.Host.IsDefault && (!_node.Membership.TryGet(server.Host, out var host) || host.Status is MemberStatus.Dead or MemberStatus.Left);
+
+    /// <summary>Whether the mesh has declared a host dead. One that stops gracefully has left instead, and one that moves its store stays alive.</summary>
+    private bool HasCrashed(MemberId host) => _node.Membership.TryGet(host, out var member) && member.Status == MemberStatus.Dead;
+
+    /// <summary>Returns the node that has a server which this node cannot use yet; the default value if there is none.</summary>
+    private MemberId StartingHost()
+    {
+        if (_isHeld || _own is not null)
+        {
+            return _node.Membership.Self.Id;
+        }
+
+        return MeshHosting.StatesOf(_node).Select(AnnouncedServer.Read).FirstOrDefault(static server => server is not null)?.Host ?? default;
+    }
 
     private string Explain(Server server)
     {
@@ -521,6 +539,11 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
 
     private string ExplainNone()
     {
+        if (StartingHost() is { IsDefault: false } starting)
+        {
+            return starting == _node.Membership.Self.Id ? "this node is starting one" : $"{starting} is starting one";
+        }
+
         if (!_awaited.IsDefault)
         {
             return $"waiting for {_awaited}, which hosts the messages";
@@ -545,15 +568,20 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     /// <summary>Logs a warning if there is no server after the time in which a mesh normally starts. A node that has not used durable messages has none that wait.</summary>
     private async Task WarnAsync()
     {
-        do
+        for (var waited = HostTimeout; ; waited += HostTimeout)
         {
             await Task.Delay(HostTimeout, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-        while (!_isUsed && _server is null && !_stopping.IsCancellationRequested);
+            if (_stopping.IsCancellationRequested || _server is not null)
+            {
+                return;
+            }
 
-        if (!_stopping.IsCancellationRequested && _server is null)
-        {
-            LogNoHost(_log, ExplainNone());
+            var isOpeningStore = waited < _plannedOutageMax && !StartingHost().IsDefault;
+            if (_isUsed && !isOpeningStore)
+            {
+                LogNoHost(_log, ExplainNone());
+                return;
+            }
         }
     }
 
