@@ -11,7 +11,8 @@ internal sealed class SubscriptionTable(TimeProvider time)
     private static readonly TimeSpan _clearedRetention = TimeSpan.FromHours(1);
 
     private readonly Lock _writing = new();
-    private readonly PriorityQueue<SubscriptionEntry, DateTimeOffset> _cleared = new();
+    private readonly PriorityQueue<string, DateTimeOffset> _cleared = new();
+    private readonly HashSet<string> _queued = new(StringComparer.Ordinal); // the keys in _cleared
     private readonly ConcurrentDictionary<string, SubscriptionEntry> _entries = new(StringComparer.Ordinal);
 
     /// <summary>Raised when a stream of the mesh has more or fewer subscriptions than before, before the subscriber's call returns.</summary>
@@ -61,13 +62,35 @@ internal sealed class SubscriptionTable(TimeProvider time)
         if (entry.State is null)
         {
             entry = entry with { ClearedAt = entry.ClearedAt ?? now };
-            _cleared.Enqueue(entry, entry.ClearedAt.Value);
+            QueueRemoval(entry.Key, entry.ClearedAt.Value);
         }
 
         _entries[entry.Key] = entry;
-        while (_cleared.TryPeek(out var oldest, out var clearedAt) && now - clearedAt > _clearedRetention)
+        while (_cleared.TryPeek(out var key, out var queuedAt) && now - queuedAt > _clearedRetention)
         {
-            _entries.TryRemove(KeyValuePair.Create(oldest.Key, _cleared.Dequeue()));
+            _queued.Remove(_cleared.Dequeue());
+            if (_entries[key] is not { State: null, ClearedAt: { } clearedAt })
+            {
+                continue;
+            }
+
+            if (clearedAt > queuedAt)
+            {
+                QueueRemoval(key, clearedAt);
+            }
+            else
+            {
+                _entries.TryRemove(key, out _);
+            }
+        }
+    }
+
+    /// <summary>Queues each key once: a stream without subscribers is cleared and written again whenever its producer moves to another silo.</summary>
+    private void QueueRemoval(string key, DateTimeOffset clearedAt)
+    {
+        if (_queued.Add(key))
+        {
+            _cleared.Enqueue(key, clearedAt);
         }
     }
 }

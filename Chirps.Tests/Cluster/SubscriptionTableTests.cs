@@ -1,4 +1,5 @@
 using Chirps.Grains.Cluster;
+using Chirps.Tests.Fakes;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Chirps.Tests.Cluster;
@@ -60,6 +61,37 @@ public sealed class SubscriptionTableTests
         table.Put(late);
 
         Assert.Equal(0, table.Find("ended")?.Consumers);
+    }
+
+    [Fact]
+    public void A_stream_that_ends_repeatedly_waits_for_its_removal_only_once()
+    {
+        var table = new SubscriptionTable(_time);
+
+        Clear(table, "again");
+        Subscribe(table, "again");
+        Clear(table, "again");
+
+        var waiting = PrivateField.Get<object>(table, "_cleared");
+        Assert.Equal(1, waiting.GetType().GetProperty("Count")!.GetValue(waiting));
+    }
+
+    [Fact]
+    public void A_stream_that_ends_repeatedly_is_forgotten_an_hour_after_the_last_time()
+    {
+        var table = new SubscriptionTable(_time);
+        Clear(table, "again");
+        _time.Advance(TimeSpan.FromMinutes(40));
+        Clear(table, "again");
+
+        _time.Advance(TimeSpan.FromMinutes(40));
+        Subscribe(table, "next");
+        var early = table.Find("again");
+        _time.Advance(TimeSpan.FromMinutes(40));
+        Subscribe(table, "next");
+
+        Assert.NotNull(early);
+        Assert.Null(table.Find("again"));
     }
 
     private static SubscriptionEntry Subscribe(SubscriptionTable table, string key) => Change(table, key, consumers: 1, state: [1]);
