@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text;
 using Chirps.Grains.Federation;
-using Chirps.Hosting;
 
 namespace Chirps.Tests.Federation;
 
