@@ -1,33 +1,73 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Chirps.Payloads;
 
 namespace Chirps;
 
 /// <summary>Serializes messages as JSON, which <c>chirps replay</c>, the status page and programs in other languages can read.</summary>
 /// <remarks>In trimmed and Native AOT programs, pass the options of your <c>JsonSerializerContext</c>.</remarks>
-/// <param name="options">The JSON options; <see langword="null"/> for <see cref="JsonSerializerOptions.Web"/>: camel case names, matched case-insensitively.</param>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Trimmed programs have no reflection for JSON. There, the options need a TypeInfoResolver, and JsonSerializer says so.")]
 [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Trimmed programs have no reflection for JSON. There, the options need a TypeInfoResolver, and JsonSerializer says so.")]
-public sealed class JsonMeshSerializer(JsonSerializerOptions? options = null) : IMeshSerializer
+public sealed class JsonMeshSerializer : IMeshSerializer
 {
-    [ThreadStatic]
-    private static Utf8JsonWriter? _writer;
+    private readonly JsonSerializerOptions _writing;
+    private readonly JsonSerializerOptions _reading;
+    private readonly ExpectedShapes _shapes;
 
-    private readonly JsonSerializerOptions _options = options ?? JsonSerializerOptions.Web;
+    /// <summary><see langword="null"/> with the default contracts, which report omissions while they write.</summary>
+    private readonly PredictedOmissions? _predicted;
 
-    /// <inheritdoc />
-    public void Write<T>(T value, IBufferWriter<byte> output)
+    /// <summary>Creates a serializer.</summary>
+    /// <param name="options">
+    /// The JSON options, which are used unchanged. With <see langword="null"/>, names are in camel case and matched case-insensitively, as in <see cref="JsonSerializerOptions.Web"/>, and a message
+    /// also has its public fields, the discriminator that a polymorphic base declares, and the members of the run-time type where the declared type is an interface or abstract.
+    /// </param>
+    public JsonMeshSerializer(JsonSerializerOptions? options = null)
     {
-        var writer = _writer ??= new Utf8JsonWriter(output);
-        _writer = null; // a converter may serialize a message itself, and needs another writer then
-        writer.Reset(output);
-        JsonSerializer.Serialize(writer, value, _options);
-        writer.Flush();
-        writer.Reset(Stream.Null);
-        _writer = writer;
+        if (JsonSerializer.IsReflectionEnabledByDefault && RuntimeFeature.IsDynamicCodeSupported && options is null)
+        {
+            (_writing, _reading) = (DefaultContracts.ByRuntimeType, DefaultContracts.ByDeclaredType);
+        }
+        else
+        {
+            _writing = _reading = options ?? JsonSerializerOptions.Web;
+            _predicted = new PredictedOmissions(_writing);
+        }
+
+        _shapes = new ExpectedShapes(_reading);
     }
 
     /// <inheritdoc />
-    public T Read<T>(ReadOnlySpan<byte> bytes) => JsonSerializer.Deserialize<T>(bytes, _options)!;
+    /// <exception cref="NotSupportedException">The value has state, and the default options would write none of it.</exception>
+    public void Write<T>(T value, IBufferWriter<byte> output)
+    {
+        using var buffer = new PooledBytes();
+        WriteChecked(value, buffer);
+        output.Write(buffer.Written.Span);
+    }
+
+    /// <inheritdoc />
+    /// <exception cref="JsonException">The bytes are not valid, or are an object that shares no member with <typeparamref name="T"/>.</exception>
+    public T Read<T>(ReadOnlySpan<byte> bytes) => ReadChecked<T>(bytes, out _);
+
+    /// <summary>Serializes a value into an empty buffer, and returns what was left out.</summary>
+    internal Omission[] WriteChecked<T>(T value, PooledBytes output)
+    {
+        var omissions = WriteSession.Write(value, output, _writing);
+        return _predicted?.Of(value) ?? omissions;
+    }
+
+    /// <summary>Deserializes a value, and tells how the message differs from its type.</summary>
+    internal T ReadChecked<T>(ReadOnlySpan<byte> bytes, out Mismatch mismatch)
+    {
+        var value = JsonSerializer.Deserialize<T>(bytes, _reading)!;
+        var shape = _shapes.Of(typeof(T));
+        mismatch = shape is null || ExactMatch.IsMatch(bytes, shape) ? Mismatch.None : ShapeComparison.Compare(bytes, shape);
+        return value;
+    }
+
+    /// <summary>Names the members in which a readable message differs from a type.</summary>
+    internal string DescribeMismatch(ReadOnlySpan<byte> bytes, Type type) => ShapeComparison.Describe(bytes, _shapes.Of(type));
 }

@@ -1,0 +1,180 @@
+using System.Text;
+using System.Text.Json;
+
+namespace Chirps.Tests.Payloads;
+
+public sealed class JsonWritingTests
+{
+    [Fact]
+    public void Public_fields_are_written_as_their_attributes_say()
+    {
+        Assert.Equal("{'price':5}", Write(new Bid { Price = 5 }));
+        Assert.Equal("{'item1':1,'item2':'a'}", Write((1, "a")));
+        Assert.Equal("{'week_day':'Monday'}", Write(new Attributed { Day = DayOfWeek.Monday }));
+        Assert.Equal("{'number':1,'content':{'value':2}}", Write(new Holder<Reading> { Content = new(2) }));
+    }
+
+    [Fact]
+    public void A_property_wins_over_a_field_with_its_name() => Assert.Equal("{'count':2,'other':3}", Write(new SameName()));
+
+    [Fact]
+    public void A_field_that_cannot_be_written_or_read_back_is_left_out_and_named()
+    {
+        Check<Action>(static () => { });
+        Check(typeof(int));
+        Check<nint>(1);
+        Check(CancellationToken.None);
+        Check(Stream.Null);
+        Check(new int[1, 1]);
+        Check(new StringBuilder("a"));
+        Check(System.Net.IPAddress.Loopback);
+        Check(new TaskCompletionSource<int>().Task);
+        Check<object>(new TaskCompletionSource<int>().Task);
+        Check<object>(typeof(int));
+        Check<List<IMarker>>([new Deposited(1)]);
+        Check(new Dictionary<Point, int> { [default] = 1 });
+
+        static void Check<T>(T content) => Assert.Equal("{'number':1} without Content", Write(new Holder<T> { Content = content }));
+    }
+
+    [Fact]
+    public void A_field_that_closes_a_cycle_is_left_out_of_that_message_only()
+    {
+        var root = new Tree();
+        root.Children.Add(new Tree { Parent = root });
+
+        Assert.Equal("{'parent':null,'children':[{'children':[]}]} without Parent", Write(root));
+        Assert.Equal("{'parent':{'parent':null,'children':[]},'children':[]}", Write(new Tree { Parent = new Tree() }));
+    }
+
+    [Fact]
+    public void A_cycle_of_run_time_types_does_not_overflow_a_small_stack()
+    {
+        var (link, written) = (new Link(), "");
+        link.Next = link;
+        var thread = new Thread(() => written = Write(new Envelope<IMarker>(1, link)), maxStackSize: 512 << 10);
+
+        thread.Start();
+        thread.Join();
+
+        Assert.Equal("{'number':1,'content':{}} without Next", written);
+    }
+
+    [Fact]
+    public void Interfaces_and_abstract_classes_are_written_as_their_run_time_type_at_any_depth()
+    {
+        Assert.Equal("{'number':1,'work':2}", Write<Command>(new Run<int>(1, 2)));
+        Assert.Equal("{'number':1,'content':[{'work':{'price':0},'number':2},null]}", Write(new Envelope<IMarker?[]>(1, [new Run<Bid>(2, new Bid()), null])));
+    }
+
+    [Fact]
+    public void The_members_and_attributes_of_a_declared_interface_still_apply() => Assert.Equal("{'no':7,'seat':'a'}", Write<INumbered>(new Ticket("a", "b")));
+
+    [Fact]
+    public void A_run_time_type_that_cannot_be_serialized_is_written_as_declared()
+        => Assert.Equal("[{'number':1,'work':2},{'number':3}] without Work", Write<Command[]>([new Run<int>(1, 2), new Run<Type>(3, typeof(int))]));
+
+    [Fact]
+    public void A_concrete_base_class_limits_what_is_written()
+    {
+        Assert.Equal("{'name':'a'} without Password", Write<User>(new StoredUser("a", "b")));
+        Assert.Equal("[{'name':'a'}] without Password", Write<List<User>>([new StoredUser("a", "b")]));
+        Assert.Equal("{'name':'a'}", Write(new User("a")));
+    }
+
+    [Fact]
+    public void The_discriminator_is_written_once_whatever_the_declared_type_is()
+    {
+        const string Expected = "{'$type':'deposited','amount':1}";
+
+        Assert.Equal(Expected, Write(new Deposited(1)));
+        Assert.Equal(Expected, Write<AccountEvent>(new Deposited(1)));
+        Assert.Equal(Expected, Write<IMarker>(new Deposited(1)));
+        Assert.Equal(Expected, Write<object>(new Deposited(1)));
+        Assert.Equal($"[{Expected}]", Write<Deposited[]>([new(1)]));
+        Assert.Equal("{'kind':1,'radius':2}", Write(new Circle { Radius = 2 }));
+        Assert.Equal("{'frame':{'kind':1,'radius':0}}", Write(new Drawing()));
+    }
+
+    [Fact]
+    public void A_value_with_extension_data_is_forwarded_unchanged()
+    {
+        var received = new JsonMeshSerializer().Read<Extended>("""{"$type":"extended","number":1,"more":2}"""u8);
+
+        Assert.Equal("{'$type':'extended','number':1,'more':2}", Write(received));
+    }
+
+    [Fact]
+    public void What_the_web_defaults_write_whole_has_the_same_bytes()
+    {
+        Check(new Signal());
+        Check(new object());
+        Check<IMarker?>(null);
+        Check<Point?>(new Point(1, 2));
+        Check(new { Text = "<ä>", Pair = KeyValuePair.Create(1, 2), Tuple = Tuple.Create(1), Items = Enumerable.Range(0, 2).Select(static one => one) });
+        Check<IReadOnlyList<int>>([1, 2]);
+        Check(new Dictionary<string, object?> { ["A"] = 1, ["b"] = null, ["c"] = new Deposited(1) });
+        Check(new Dictionary<object, int> { ["a"] = 1, [2] = 2 });
+        Check(new Account());
+        Check(new Exact(1));
+        Check<ExactEvent>(new Exact(1));
+        Check<object[]>([new Exact(1)]);
+
+        static void Check<T>(T value) => Assert.Equal(JsonSerializer.Serialize(value, JsonSerializerOptions.Web).Replace('"', '\''), Write(value));
+    }
+
+    [Fact]
+    public void The_web_defaults_read_messages_with_the_additions()
+    {
+        Assert.Equal(new Deposited(1), Read<Deposited>(Write(new Deposited(1))));
+        Assert.Equal(new Deposited(1), Read<AccountEvent>(Write(new Deposited(1))));
+        Assert.Equal(2, Read<Holder<int>>(Write(new Holder<int> { Number = 2 })).Number);
+        Assert.Equal(double.NaN, Read<double>(Write(double.NaN)));
+
+        static T Read<T>(string json) => JsonSerializer.Deserialize<T>(json.Replace('\'', '"'), JsonSerializerOptions.Web)!;
+    }
+
+    [Fact]
+    public void What_the_web_defaults_refuse_still_throws()
+    {
+        Assert.Throws<NotSupportedException>(static () => Write<AccountEvent>(new Unlisted(1)));
+        Assert.Throws<NotSupportedException>(static () => Write(new Envelope<Type>(1, typeof(int))));
+    }
+
+    [Fact]
+    public void A_value_of_which_nothing_would_be_written_is_refused()
+    {
+        var refusal = Assert.Throws<NotSupportedException>(static () => Write(new Hidden()));
+
+        Assert.Matches(@"Hidden.*_balance.*\[JsonInclude\]", refusal.Message);
+        Assert.Throws<NotSupportedException>(static () => Write<IMarker>(new Run<Type>(1, typeof(int))));
+        Assert.Throws<NotSupportedException>(static () => Write(new ValueTuple<object>(typeof(int))));
+    }
+
+    [Fact]
+    public void A_part_that_is_left_out_is_named()
+    {
+        Assert.Equal("{'number':0,'isFirst':true} without _balance", Write(new PartlyHidden()));
+        Assert.Equal("{'number':1,'content':{}} without _balance", Write(new Envelope<Hidden>(1, new Hidden())));
+        Assert.Equal("[1] without Total", Write(new Paged { 1 }));
+        Assert.StartsWith("[2,1] without the order", Write(new Stack<int>([1, 2])), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_options_of_a_user_are_used_unchanged_and_their_omissions_are_named()
+    {
+        Assert.Equal("{} without Price", Write(new Bid(), new JsonSerializerOptions()));
+        Assert.Equal("{'Price':0}", Write(new Bid(), new JsonSerializerOptions { IncludeFields = true }));
+        Assert.Equal("{'amount':1}", Write(new Deposited(1), JsonSerializerOptions.Web));
+        Assert.Equal("{'number':1,'content':{}} without Price", Write(new Envelope<Bid>(1, new Bid()), GeneratedTypes.Default.Options));
+        Assert.Equal("{'Customer':'a','Amount':1}", Write(new Payment("a", 1), WriteOnlyTypes.Default.Options));
+    }
+
+    /// <summary>Returns the JSON with single quotes, followed by the omissions.</summary>
+    private static string Write<T>(T value, JsonSerializerOptions? options = null)
+    {
+        using var output = new PooledBytes();
+        var omissions = new JsonMeshSerializer(options).WriteChecked(value, output);
+        return Encoding.UTF8.GetString(output.Written.Span).Replace('"', '\'') + string.Concat(omissions.Select(static omission => $" without {omission.Members}"));
+    }
+}

@@ -1,0 +1,46 @@
+using System.Collections;
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using ClrMember = System.Reflection.MemberInfo;
+
+namespace Chirps.Payloads;
+
+/// <summary>Questions about JSON contracts that senders and receivers share.</summary>
+internal static class ContractExtensions
+{
+    /// <summary>Returns whether the type is written member by member.</summary>
+    public static bool IsObject(this JsonTypeInfo contract) => contract is { Kind: JsonTypeInfoKind.Object, ElementType: null };
+
+    /// <summary>Returns whether a receiver of the type fails on a member that it does not know. Nothing may be added to such messages.</summary>
+    public static bool RefusesUnknownMembers(this JsonTypeInfo contract) => contract.UnmappedMemberHandling == JsonUnmappedMemberHandling.Disallow;
+
+    /// <summary>Returns the property with a JSON name, in any case.</summary>
+    public static JsonPropertyInfo? Find(this JsonTypeInfo contract, string name)
+        => contract.Properties.FirstOrDefault(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Returns the name of a property in the source code.</summary>
+    public static string SourceName(this JsonPropertyInfo property) => (property.AttributeProvider as ClrMember)?.Name ?? property.Name;
+
+    /// <summary>Returns the type within a <see cref="Nullable{T}"/> or an option of F#, which have the JSON of their value.</summary>
+    public static Type Unwrapped(this Type type)
+        => type.Name is "Nullable`1" or "FSharpOption`1" or "FSharpValueOption`1" ? type.GenericTypeArguments[0].Unwrapped() : type;
+
+    public static bool IsCollection(this Type type) => type != typeof(string) && type.IsAssignableTo(typeof(IEnumerable));
+
+    /// <summary>Returns whether a type is part of .NET, so that users cannot change it.</summary>
+    public static bool IsOfFramework(this Type type) => type.Namespace?.Split('.')[0] is "System" or "Microsoft";
+
+    /// <summary>Returns a type, its base classes, and then its interfaces.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "No message is read as an interface that was trimmed.")]
+    public static IEnumerable<Type> WithAncestors(this Type type) => type.WithBases().Concat(type.GetInterfaces());
+
+    /// <summary>Returns a class and its base classes, nearest first.</summary>
+    public static IEnumerable<Type> WithBases(this Type type)
+    {
+        for (var next = type; next is not null; next = next.BaseType)
+        {
+            yield return next;
+        }
+    }
+}

@@ -1,0 +1,135 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using ClrMember = System.Reflection.MemberInfo;
+
+namespace Chirps.Payloads;
+
+/// <summary>The shapes of all types that are read with some options. Thread-safe.</summary>
+internal sealed class ExpectedShapes(JsonSerializerOptions options)
+{
+    private readonly JsonSerializerOptions _options = options;
+    private readonly ConcurrentDictionary<Type, ExpectedShape?> _known = new();
+
+    /// <summary>Returns <see langword="null"/> for a type that a converter reads, because only the converter knows what it expects.</summary>
+    public ExpectedShape? Of(Type type) => _known.GetOrAdd(type, static (type, self) => self.Create(type), this);
+
+    private ExpectedShape? Create(Type type)
+        => _options.TryGetTypeInfo(type.Unwrapped(), out var contract) && contract.Kind != JsonTypeInfoKind.None ? new ExpectedShape(contract, this) : null;
+}
+
+/// <summary>A member that a type knows.</summary>
+/// <param name="Name">Its JSON name.</param>
+/// <param name="IsDropped">Whether it has state that the serializer cannot set.</param>
+/// <param name="IsNeeded">Whether it is a constructor parameter that every message should have.</param>
+/// <param name="Shape">The shape of its value; <see langword="null"/> if the value is not compared.</param>
+internal sealed record ExpectedMember(string Name, bool IsDropped, bool IsNeeded, Lazy<ExpectedShape?> Shape)
+{
+    public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(Name);
+
+    /// <summary>The JSON before the value, such as <c>"price":</c>.</summary>
+    public byte[] Label { get; } = Encoding.UTF8.GetBytes($"\"{JsonEncodedText.Encode(Name)}\":");
+}
+
+/// <summary>What an object or a collection takes from a message. Inner shapes are lazy, because a type can contain itself.</summary>
+internal sealed class ExpectedShape
+{
+    public ExpectedShape(JsonTypeInfo contract, ExpectedShapes shapes)
+    {
+        Contract = contract;
+        Items = ShapeOf(contract.ElementType);
+        var own = Discriminator.InheritedBy(contract.Type);
+        DiscriminatorName = contract.PolymorphismOptions?.TypeDiscriminatorPropertyName ?? own?.Name;
+        Named =
+        [
+            .. from derived in contract.PolymorphismOptions?.DerivedTypes ?? []
+               where derived.TypeDiscriminator is not null
+               select (new Discriminator(DiscriminatorName!, derived.TypeDiscriminator!), ShapeOf(derived.DerivedType)),
+        ];
+        if (own is not null)
+        {
+            Named = [.. Named, (own, new Lazy<ExpectedShape?>(this))];
+        }
+
+        var unset = StateMember.NotIn(contract.Properties.Where(IsRead), contract.Type);
+        Members = [.. contract.Properties.Where(static property => !property.IsExtensionData).Select(ToMember)];
+        var hasMembers = contract.Properties.Any(IsRead) || Array.Exists(Members, static member => member.IsDropped) || unset.Exists(static member => member.IsData);
+        AcceptsAnyMember = !hasMembers || contract.Properties.Any(static property => property.IsExtensionData);
+
+        Lazy<ExpectedShape?> ShapeOf(Type? type) => new(() => type is null ? null : shapes.Of(type));
+
+        ExpectedMember ToMember(JsonPropertyInfo property)
+        {
+            var compared = IsRead(property) && property.CustomConverter is null ? property.PropertyType : null;
+            return new ExpectedMember(property.Name, !IsRead(property) && HasState(property, unset), IsNeeded(property), ShapeOf(compared));
+        }
+    }
+
+    public JsonTypeInfo Contract { get; }
+
+    public ExpectedMember[] Members { get; }
+
+    /// <summary>Whether the type has extension data, or is a signal without members.</summary>
+    public bool AcceptsAnyMember { get; }
+
+    /// <summary>The shape of the items of a collection, or of the values of a dictionary.</summary>
+    public Lazy<ExpectedShape?> Items { get; }
+
+    public string? DiscriminatorName { get; }
+
+    /// <summary>The discriminators that fit: that of the type, and those of its derived types if it is a polymorphic base.</summary>
+    public (Discriminator Discriminator, Lazy<ExpectedShape?> Shape)[] Named { get; }
+
+    private bool IsRead(JsonPropertyInfo property) => property.Set is not null || property.AssociatedParameter is not null || IsPopulated(property);
+
+    private bool IsPopulated(JsonPropertyInfo property)
+    {
+        var handling = property.ObjectCreationHandling ?? Contract.PreferredPropertyObjectCreationHandling ?? Contract.Options.PreferredObjectCreationHandling;
+        return handling == JsonObjectCreationHandling.Populate
+            && property is { Get: not null, PropertyType.IsValueType: false }
+            && Contract.Options.TryGetTypeInfo(property.PropertyType, out var value)
+            && value.CreateObject is not null
+            && value.Kind != JsonTypeInfoKind.None;
+    }
+
+    /// <summary>Tells a property that loses its value from one that is ignored on purpose, or computed from others.</summary>
+    private bool HasState(JsonPropertyInfo property, List<StateMember> unset)
+    {
+        if (property.Get is null || IgnoreCondition(property) == JsonIgnoreCondition.WhenReading)
+        {
+            return false;
+        }
+
+        return property.AttributeProvider is PropertyInfo { CanWrite: true } || unset.Exists(member => member.IsNamedLike(property.SourceName()) || MayBeBehind(member));
+
+        bool MayBeBehind(StateMember member) => member is { Member: FieldInfo, IsCallback: false }
+            && (member.Field.FieldType == property.PropertyType || (member.Field.FieldType.IsCollection() && property.PropertyType.IsCollection()) || !Contract.Properties.Any(IsRead));
+    }
+
+    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A constructor that was trimmed only prevents a warning.")]
+    private bool IsNeeded(JsonPropertyInfo property)
+    {
+        var isAlwaysWritten = (IgnoreCondition(property) ?? Contract.Options.DefaultIgnoreCondition) switch
+        {
+            JsonIgnoreCondition.Never => property.Get is not null,
+            JsonIgnoreCondition.WhenWritingNull => !property.IsGetNullable,
+            _ => false,
+        };
+        if (property.AssociatedParameter is { IsMemberInitializer: false } parameter)
+        {
+            return isAlwaysWritten && !parameter.HasDefaultValue;
+        }
+
+        // A record struct or a tuple is read through its setters, but is declared with parameters too.
+        return isAlwaysWritten
+            && Contract.Type.IsValueType
+            && Contract.Type.GetConstructors() is [var constructor]
+            && Array.Exists(constructor.GetParameters(), one => !one.IsOptional && property.SourceName().Equals(one.Name, StringComparison.OrdinalIgnoreCase));
+    }
+
+    private static JsonIgnoreCondition? IgnoreCondition(JsonPropertyInfo property) => (property.AttributeProvider as ClrMember)?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
+}
