@@ -83,7 +83,8 @@ public static class ChirpsServiceCollectionExtensions
         services.AddSingleton<IMeshNode>(provider => provider.GetRequiredService<MeshNode>());
         services.AddSingleton<GrainMeter>();
         services.TryAddSingleton<IMeshSerializer>(new JsonMeshSerializer());
-        services.AddSingleton(provider => new MessageValues(provider.GetRequiredService<IMeshSerializer>(), SerializersByTopic(services, provider)));
+        services.AddSingleton(provider => new TypeWarnings(options.Mesh.StrictTypes, provider.GetRequiredService<MeshNode>().Counters, provider.GetRequiredService<ILogger<Mesh>>()));
+        services.AddSingleton(provider => new MessageValues(provider.GetRequiredService<IMeshSerializer>(), SerializersByTopic(services, provider), provider.GetRequiredService<TypeWarnings>()));
         services.AddSingleton<HandlerClasses>();
         services.AddSingleton<Mesh>();
         services.AddSingleton<IMesh>(static provider => provider.GetRequiredService<Mesh>());

@@ -73,7 +73,7 @@ internal sealed partial class Mesh
             MeshMessage<T> read;
             try
             {
-                read = ToMessage(channel, message.Header, _values.Read<T>(channel, message.Payload), message.Partition, message.Offset, message.StoredAt) with { Attempt = attempt };
+                read = ToMessage(channel, message.Header, _values.ReadMessage<T>(channel, message.Payload), message.Partition, message.Offset, message.StoredAt) with { Attempt = attempt };
             }
             catch (Exception exception)
             {
@@ -126,7 +126,7 @@ internal sealed partial class Mesh
             MeshMessage<T> read;
             try
             {
-                read = ToMessage(channel, item.Header, _values.Read<T>(channel, item.Payload), item.Partition, item.Offset, item.StoredAt);
+                read = ToMessage(channel, item.Header, _values.ReadMessage<T>(channel, item.Payload), item.Partition, item.Offset, item.StoredAt);
             }
             catch (Exception exception)
             {

@@ -76,7 +76,7 @@ internal sealed partial class Mesh
             MeshMessage<T> read;
             try
             {
-                read = message.ToMessage(_values.Read<T>(message.Topic, message.Payload));
+                read = message.ToMessage(_values.ReadMessage<T>(message.Topic, message.Payload));
             }
             catch (Exception exception)
             {

@@ -59,7 +59,7 @@ internal sealed class MessageHandler<T> : IMeshSubscription
         MeshMessage<T> read;
         try
         {
-            read = message.ToMessage(_values.Read<T>(message));
+            read = message.ToMessage(_values.ReadMessage<T>(message));
         }
         catch (Exception exception)
         {

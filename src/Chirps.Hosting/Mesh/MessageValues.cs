@@ -1,13 +1,15 @@
 using System.Collections.Frozen;
 using System.Text;
 using Chirps.Node;
+using Chirps.Payloads;
 
 namespace Chirps.Hosting;
 
 /// <summary>Converts messages to bytes and back: bytes and text directly, everything else with the serializer of the topic.</summary>
 /// <param name="common">The default serializer.</param>
 /// <param name="byTopic">The serializers for single topics.</param>
-internal sealed class MessageValues(IMeshSerializer common, IReadOnlyDictionary<string, IMeshSerializer> byTopic)
+/// <param name="warnings">Reports what is lost on the way.</param>
+internal sealed class MessageValues(IMeshSerializer common, IReadOnlyDictionary<string, IMeshSerializer> byTopic, TypeWarnings warnings)
 {
     private static readonly UTF8Encoding _text = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
@@ -50,13 +52,13 @@ internal sealed class MessageValues(IMeshSerializer common, IReadOnlyDictionary<
         }
         else
         {
-            Of(topic).Write(value, output);
+            Serialize(topic, value, output);
         }
 
         return new EncodedValue(output.Written, output);
     }
 
-    /// <summary>Deserializes a message. Any exception means that the bytes are not valid.</summary>
+    /// <summary>Deserializes a request, a reply or a key-value, for which <see langword="null"/> is an ordinary value. Any exception means that the bytes are not valid.</summary>
     public T Read<T>(string topic, ReadOnlyMemory<byte> bytes)
     {
         if (IsBytes<T>())
@@ -64,11 +66,56 @@ internal sealed class MessageValues(IMeshSerializer common, IReadOnlyDictionary<
             return Wrap<T>(bytes.ToArray());
         }
 
-        return typeof(T) == typeof(string) ? (T)(object)_text.GetString(bytes.Span) : Of(topic).Read<T>(bytes.Span);
+        return typeof(T) == typeof(string) ? (T)(object)_text.GetString(bytes.Span) : Deserialize<T>(topic, bytes.Span);
     }
 
-    /// <inheritdoc cref="Read{T}(string, ReadOnlyMemory{byte})" />
-    public T Read<T>(InboundMessage message) => IsBytes<T>() && message.OwnArray is { } own ? Wrap<T>(own) : Read<T>(message.Topic, message.Payload);
+    /// <summary>Deserializes a message of a topic or a channel. Any exception means that the bytes are not valid.</summary>
+    public T ReadMessage<T>(string topic, ReadOnlyMemory<byte> bytes)
+    {
+        var value = Read<T>(topic, bytes);
+        if (!typeof(T).IsValueType && value is null && typeof(T).Unwrapped() == typeof(T))
+        {
+            warnings.ReportNull(topic, typeof(T));
+        }
+
+        return value;
+    }
+
+    /// <inheritdoc cref="ReadMessage{T}(string, ReadOnlyMemory{byte})" />
+    public T ReadMessage<T>(InboundMessage message) => IsBytes<T>() && message.OwnArray is { } own ? Wrap<T>(own) : ReadMessage<T>(message.Topic, message.Payload);
+
+    private void Serialize<T>(string topic, T value, PooledBytes output)
+    {
+        var serializer = Of(topic);
+        if (serializer is not JsonMeshSerializer json)
+        {
+            serializer.Write(value, output);
+            return;
+        }
+
+        foreach (var omission in json.WriteChecked(value, output))
+        {
+            warnings.ReportOmission(topic, omission);
+        }
+    }
+
+    private T Deserialize<T>(string topic, ReadOnlySpan<byte> bytes)
+    {
+        var serializer = Of(topic);
+        var json = serializer as JsonMeshSerializer ?? (serializer as IReadsJson)?.JsonReaderOf(bytes);
+        if (json is null)
+        {
+            return serializer.Read<T>(bytes);
+        }
+
+        var value = json.ReadChecked<T>(bytes, out var mismatch);
+        if (mismatch != Mismatch.None)
+        {
+            warnings.ReportMismatch(topic, typeof(T), mismatch, json, bytes);
+        }
+
+        return value;
+    }
 
     private static T Wrap<T>(byte[] bytes)
     {

@@ -49,6 +49,12 @@ public sealed class NodeOptions
     /// <value>Empty by default; otherwise a name, as for <see cref="Cluster"/>.</value>
     public string Zone { get; set; } = "";
 
+    /// <summary>Whether a message is unreadable if it does not fit the type that this node reads it as.</summary>
+    /// <remarks>That is a message with a member that the type drops, one that lacks a constructor parameter, and null for a subscriber or consumer. Otherwise such messages are delivered with a
+    /// warning, so that nodes with different versions of a type work together.</remarks>
+    /// <value><c>false</c> by default.</value>
+    public bool StrictTypes { get; set; }
+
     /// <summary>The members through which this node joins the cluster.</summary>
     public SeedOptions Seeds { get; set; } = new();
 

@@ -20,6 +20,14 @@ internal enum LossReason
     TooLarge,
 }
 
+/// <summary>How a message differs from the type that it was read as.</summary>
+internal enum TypeMismatch
+{
+    Dropped,
+    Missing,
+    Null,
+}
+
 /// <summary>Why a handler failed.</summary>
 internal enum HandlerFailure
 {
@@ -50,6 +58,7 @@ internal sealed class MeshMetrics : IDisposable
     private readonly CounterFamily _emitGaps;
     private readonly CounterFamily _interestUpdates;
     private readonly CounterFamily _handlers;
+    private readonly CounterFamily _mismatches;
     private readonly CounterFamily _connected;
     private readonly CounterFamily _handshakes;
     private readonly CounterFamily _retransmits;
@@ -95,6 +104,7 @@ internal sealed class MeshMetrics : IDisposable
         _emitGaps = Table.Counter("chirps.emit.gaps", "{report}", "Reports of members that emitted messages while they considered this node dead or did not know it. Subscribers here may have missed some.");
         _interestUpdates = Table.Counter("chirps.interest.updates", "{update}", "Updates of this node's subscriptions that were sent to a peer: a snapshot for each connection, then changes.", "kind", "snapshot", "changes");
         _handlers = Table.Counter("chirps.handler.failures", "{message}", "Messages and requests whose handler threw, or that could not be read as the type that it expects.", MetricLabels.Of<HandlerFailure>("reason"));
+        _mismatches = Table.Counter("chirps.message.mismatches", "{message}", "Times a message was read as a type that it does not fit: a constructor parameter is missing, or else a member is dropped, or the message is null.", MetricLabels.Of<TypeMismatch>("reason"));
         _connected = Table.Counter("chirps.transport.connections.opened", "{connection}", "Connections established, by the side that dialed.", "direction", "outgoing", "incoming");
         _handshakes = Table.Counter("chirps.transport.handshakes", "{handshake}", "Handshakes that led to a connection: full, resumed, resumed with early data (0-RTT), or over TCP.", MetricLabels.Of<HandshakeKind>("kind"));
         _conflicts = Table.Counter("swim.identity.conflicts", "{event}", "Times another process claimed a member's name and generation.");
@@ -123,6 +133,8 @@ internal sealed class MeshMetrics : IDisposable
     public MetricTable Table { get; }
 
     public void HandlerFailed(HandlerFailure failure) => _handlers.Add((int)failure);
+
+    public void MessageMismatched(TypeMismatch mismatch) => _mismatches.Add((int)mismatch);
 
     /// <summary>Measures how long a handler takes, until the result is disposed of.</summary>
     public HandlerTiming TimeHandler(HandlerCall call) => new(_handling, call);
