@@ -32,7 +32,7 @@ internal sealed class SharedWork(ILeases leases, IMesh mesh, string name, int sh
 
             for (var known = -1L; ;)
             {
-                var view = new OwnerView(mesh.Members.Where(member => OwnerView.IsIn(member) && mesh.TryGetState<int>(member.Id, Key, out _)).Select(static member => member.Id));
+                var view = new OwnerView(mesh.Members.Where(member => OwnerView.IsIn(member) && mesh.TryGetState<byte[]>(member.Id, Key, out _)).Select(static member => member.Id));
                 if (view.Number != known)
                 {
                     known = view.Number;
