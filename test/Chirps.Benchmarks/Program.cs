@@ -11,10 +11,11 @@ using Chirps.Benchmarks.Network;
 using Chirps.Benchmarks.Raft;
 using Chirps.Benchmarks.Streams;
 using Chirps.Benchmarks.Transport;
+using Chirps.Benchmarks.Typed;
 
 // Without arguments: the whole path. `transport`: QUIC alone. `membership`: the goals of the membership. `network`: failing links.
 // `links`: long and lossy links. `durable`: messages on disk. `streams`: HTTP over the mesh. `idle`: the cost of an idle node. `clusters`: calls between Orleans clusters.
-// `emit`: publish and subscribe. `micro`: BenchmarkDotNet on single classes. `peer`, `network-node`, `crowd-node`, `emit-node`, `halves-silo`,
+// `emit`: publish and subscribe. `typed`: the cost of the default serializer. `micro`: BenchmarkDotNet on single classes. `peer`, `network-node`, `crowd-node`, `emit-node`, `halves-silo`,
 // `transport-peer`, `transport-client`, `transport-figures`, `streams-node`, `streams-silo`, `cluster-silo` and `transport-idle` are the other processes of a run.
 return args switch
 {
@@ -58,6 +59,7 @@ return args switch
     ["emit-node", var directory, var name, .. var seeds] => await EmitNode.RunAsync(directory, name, seeds),
     ["emit", "quick", .. var sections] => await EmitBench.RunAsync(quick: true, sections),
     ["emit", .. var sections] => await EmitBench.RunAsync(quick: false, sections),
+    ["typed"] => await TypedBench.RunAsync(),
     ["idle-host", var directory, var name, .. var seeds] => await IdleHost.RunAsync(directory, name, seeds),
     ["idle"] => await IdleBench.RunAsync(quick: false),
     ["idle", "quick"] => await IdleBench.RunAsync(quick: true),
@@ -76,6 +78,6 @@ static int Micro(string[] args)
 
 static int Usage()
 {
-    Console.Error.WriteLine("bench [rivals [quick] [ROW...] | loopback | quick [latency messages lanes topics members] | transport [quick] [latency messages bulk urgent handshakes flood memory many] | transport against Chirps.Quic.dll [echo echo1 messages bulk ethernet connect early memory urgent] | transport peers [echo1 echo messages bulk ethernet connect loss1 loss3 loss10] | membership [quick] [simulator crash growth loss pause spread survivors traffic partition newcomer flood real] | network [fault | crowd] | network halves [seconds] [shared firstsilo] | links [distance loss fairness] | durable [quick | topics | reading | groups] | emit [quick] [ways frozen subscriptions members] | idle [quick | traffic] | leases [quick] [locks idle takeover] | leases loads [NAME...] | leases silos | clusters [quick] | raft [quick] [one many snapshot] | streams [quick] [messages failures links orleans http1 http2 grpc bulk] | micro [BenchmarkDotNet options]]");
+    Console.Error.WriteLine("bench [rivals [quick] [ROW...] | loopback | quick [latency messages lanes topics members] | transport [quick] [latency messages bulk urgent handshakes flood memory many] | transport against Chirps.Quic.dll [echo echo1 messages bulk ethernet connect early memory urgent] | transport peers [echo1 echo messages bulk ethernet connect loss1 loss3 loss10] | membership [quick] [simulator crash growth loss pause spread survivors traffic partition newcomer flood real] | network [fault | crowd] | network halves [seconds] [shared firstsilo] | links [distance loss fairness] | durable [quick | topics | reading | groups] | emit [quick] [ways frozen subscriptions members] | typed | idle [quick | traffic] | leases [quick] [locks idle takeover] | leases loads [NAME...] | leases silos | clusters [quick] | raft [quick] [one many snapshot] | streams [quick] [messages failures links orleans http1 http2 grpc bulk] | micro [BenchmarkDotNet options]]");
     return 2;
 }
