@@ -12,7 +12,7 @@ namespace Chirps.Tests.Documents;
 internal sealed partial class Messages : JsonSerializerContext;
 // </sample>
 
-/// <summary>The examples of docs/reference/programming.md.</summary>
+/// <summary>The examples of docs/reference/programming.md and serialization.md.</summary>
 internal static class MeshExample
 {
     public static void Configure(HostApplicationBuilder builder)
