@@ -79,6 +79,11 @@ internal static class CommandTree
         var isStray = parsed.UnmatchedTokens.Count > 0 && parsed.CommandResult.Command.TreatUnmatchedTokensAsErrors;
         if (parsed.Action is not ParseErrorAction && (!isStray || parsed.Action is HelpText))
         {
+            foreach (var warning in CommandWarnings.Of(parsed))
+            {
+                configuration.Error.Warn(warning);
+            }
+
             return await InvokeAsync(parsed, configuration, cancellationToken);
         }
 

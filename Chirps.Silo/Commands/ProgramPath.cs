@@ -1,5 +1,3 @@
-using Chirps.Silo.Commands.Display;
-
 namespace Chirps.Silo.Commands;
 
 /// <summary>Finds the file of a program that the user has named. <c>Process.Start</c> would prefer a file in the working directory, which another user may have put there.</summary>
@@ -25,9 +23,12 @@ internal static class ProgramPath
         }
 
         var local = FilesIn(".", program).FirstOrDefault(IsProgram) ?? throw new CommandException(ExitCode.Usage, $"{program}: no such program in PATH or in the working directory");
-        error.WriteLine(DisplayFormat.Line($"chirps: warning: {program} is not in PATH, so {local} is used"));
+        error.Warn($"{program} is not in PATH, so {local} is used");
         return local;
     }
+
+    /// <summary>Whether a path that <see cref="Find"/> has returned is that of an executable file.</summary>
+    public static bool CanRun(string path) => FilesIn(".", path).Any(IsProgram);
 
     private static string[] FilesIn(string directory, string program)
     {

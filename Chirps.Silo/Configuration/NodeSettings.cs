@@ -60,8 +60,14 @@ internal sealed record NodeSettings(IReadOnlyDictionary<string, Setting> Setting
 
     /// <summary>Settings that look like options of Chirps but have no effect, with what to use instead.</summary>
     public IEnumerable<(string Key, string Problem)> Unused
-        => UnusedSettings.Find(Settings.Select(static one => KeyValuePair.Create(one.Key, (string?)one.Value.Value)), ConfigurationLayers.Options)
+        => UnusedSettings.Find(Texts, ConfigurationLayers.Options)
             .Concat(EmptyFiles.Select(static file => ("--config", $"has no effect: {file} has no setting")));
+
+    /// <summary>The settings without effect, and misleading durations that are not errors.</summary>
+    public IEnumerable<(string Key, string Problem)> Warnings
+        => Unused.Concat(DurationText.Warnings(Texts, ConfigurationLayers.Options).ExceptBy(Problems.Select(static one => one.Key), static one => one.Key, StringComparer.OrdinalIgnoreCase));
+
+    private IEnumerable<KeyValuePair<string, string?>> Texts => Settings.Select(static one => KeyValuePair.Create(one.Key, (string?)one.Value.Value));
 
     private IReadOnlyList<string> EmptyFiles { get; init; } = [];
 

@@ -16,7 +16,7 @@ internal sealed class ProgramSettings(ConfigurationLayers layers, LiveConfigurat
 
     public string Fingerprint() => string.Join('\u001f', layers.Files.Select(file => File.Exists(file) ? File.ReadAllText(file) : ""));
 
-    public IEnumerable<(string Key, string Problem)> Unused() => _atStart.Unused;
+    public IEnumerable<(string Key, string Problem)> Warnings() => _atStart.Warnings;
 
     public ChangedSettings Use()
     {

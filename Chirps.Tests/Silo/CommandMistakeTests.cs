@@ -19,6 +19,15 @@ public sealed class CommandMistakeTests
         Assert.Contains(NodeAccess.AddressVariable, none.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Watch_warns_of_a_missing_program_before_the_first_change()
+    {
+        var typed = await RunningSilo.TypeAsync(CancellationToken.None, "watch", "--exec", "./missing", "--node", $"127.0.0.1:{FreePort.Take()}");
+
+        Assert.Equal(ExitCode.Unreachable, typed.Code);
+        Assert.StartsWith("chirps: warning: --exec: ./missing does not exist", typed.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("lag", "@daily")]
     [InlineData("replay", "@daily")]

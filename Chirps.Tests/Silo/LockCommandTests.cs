@@ -119,7 +119,7 @@ public sealed class LockCommandTests(LeaseSilo node) : IClassFixture<LeaseSilo>,
 
         Assert.Equal("run", Read("runs"));
         Assert.Equal([0, 0, 0, 75], all.Append(later).Select(static one => one.Code));
-        Assert.Matches($"^chirps: skipped: '{_name}' ran on solo at [-0-9]+ [:0-9]+Z$", later.ErrorLine);
+        Assert.Matches($"^chirps: skipped: '{_name}' ran on solo at [-0-9]+ [:0-9]+Z, less than 20 hours ago$", later.ErrorLine);
     }
 
     [Fact]

@@ -22,14 +22,7 @@ internal static class InviteCommand
                 result.AddError($"'{name}' is not a name or pattern: use 1 to 63 characters from A-Z a-z 0-9 . _ - * ?");
             }
         });
-        var lifetime = new Option<string?>("--for") { Description = "How long the invitation is valid (default: 1h)", HelpName = "duration" };
-        lifetime.Validators.Add(result =>
-        {
-            if (result.Tokens is [var token] && !(Quantities.TryParseDuration(token.Value, out var time) && time >= TimeSpan.FromSeconds(1) && time.TotalSeconds <= InviteRequest.SecondsMax))
-            {
-                result.AddError($"--for takes {Quantities.DurationExample}, not '{token.Value}'.");
-            }
-        });
+        var lifetime = new DurationOption("--for", "How long the invitation is valid (default: 1h)") { HelpName = "duration", Least = TimeSpan.FromSeconds(1), Most = TimeSpan.FromSeconds(InviteRequest.SecondsMax) };
         var always = new Option<bool>("--until-revoked") { Description = "Valid until revoked with: chirps certs revoke --invitation" };
         var count = new Option<int?>("--count") { Description = "Number of certificates it can issue (default: one per name; unlimited for patterns and with --until-revoked)" };
         var address = new Option<string[]>("--address") { Description = "host:port where new nodes request their certificates (default: the mesh address of the node that signs)", HelpName = "host:port", DefaultValueFactory = _ => [] };
@@ -54,7 +47,7 @@ internal static class InviteCommand
         });
         return access.Serve(command, async (call, cancellationToken) =>
         {
-            var wanted = Quantities.TryParseDuration(call.Get(lifetime) ?? "", out var given) ? given : _defaultLifetime;
+            var wanted = call.Get(lifetime) ?? _defaultLifetime;
             TimeSpan? time = call.Get(always) ? null : wanted;
             var request = new InviteRequest([.. call.Get(names)!.SelectMany(static text => text.Split(','))], (long?)time?.TotalSeconds, call.Get(count), call.Get(address) is { Length: > 0 } addresses ? addresses : null);
             if (request.Problem() is { } problem)

@@ -18,7 +18,7 @@ internal static class ConfigCommand
         {
             var read = NodeSettings.Read(layers);
             var problems = WithOrigins(read, read.Problems.Concat(read.MissingFiles()));
-            var warnings = WithOrigins(read, read.Unused);
+            var warnings = WithOrigins(read, read.Warnings);
             if (parsed.GetValue(json))
             {
                 output.WriteLine(System.Text.Json.JsonSerializer.Serialize(new { ok = problems.Count == 0, problems, warnings }, NodeClient.Json));
@@ -32,6 +32,7 @@ internal static class ConfigCommand
                 output.WriteLine(warnings.Count switch
                 {
                     0 => $"The configuration is valid: {files}.",
+                    var count when count > read.Unused.Count() => $"A node can start with this configuration, but check the settings above: {files}.",
                     1 => $"A node can start with this configuration, but ignores the setting above: {files}.",
                     var count => $"A node can start with this configuration, but ignores the {count} settings above: {files}.",
                 });

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Chirps.Hosting.Http;
+using Chirps.Node;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
 using Chirps.Silo.Commands.Mesh;
@@ -16,13 +17,20 @@ internal static class ChannelsCommand
         var name = new Argument<string?>("channel") { Description = "Show only this channel, with its partitions", Arity = ArgumentArity.ZeroOrOne };
         var empty = new Option<bool>("--empty") { Description = "Delete all messages of the channel, after a confirmation" };
         var delete = new Option<bool>("--delete") { Description = "Delete the channel, after a confirmation" };
-        var retain = new Option<string?>("--retain") { Description = "Set how long the channel keeps its messages: 30d, 12h; 0s for no limit", HelpName = "time" };
+        var retain = new DurationOption("--retain", "Set how long the channel keeps its messages: 30d, 12h; 0s for no limit") { RefusesCapitalM = true };
         var resend = new Option<bool>("--resend") { Description = "Resend each dead letter, once, to the consumer that failed to process it" };
         var limit = StreamOptions.Count("resent messages");
         var accept = new Option<bool>("--accept-server") { Description = "Accept an Iggy server that was replaced by another version and has no messages of this mesh" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation" };
         return access.Serve(new Command("channels", "Show the durable channels, the server and the outbox") { name, retain, resend, limit, empty, delete, accept, yes, CopyCommand.Make() }, async (call, cancellationToken) =>
         {
+            Option[] byPrecedence = [accept, retain, resend, delete, empty];
+            var actions = Array.FindAll(byPrecedence, call.IsGiven);
+            foreach (var ignored in actions.Skip(1))
+            {
+                call.Error.Warn($"{ignored.Name} has no effect together with {actions[0].Name}");
+            }
+
             var wanted = call.Get(name);
             if (call.Get(accept))
             {
@@ -32,8 +40,7 @@ internal static class ChannelsCommand
 
             if (call.Get(retain) is { } time)
             {
-                var path = $"/api/channels/retain?name={Uri.EscapeDataString(wanted ?? throw new CommandException(ExitCode.Usage, "specify the channel"))}&time={Uri.EscapeDataString(time)}";
-                await call.Node.PostAsync<object?>(path, null, cancellationToken);
+                await RetainAsync(call, wanted ?? throw new CommandException(ExitCode.Usage, "specify the channel"), time, cancellationToken);
                 return ExitCode.Ok;
             }
 
@@ -61,6 +68,21 @@ internal static class ChannelsCommand
             await ShowAsync(call, wanted, cancellationToken);
             return ExitCode.Ok;
         });
+    }
+
+    private static async Task RetainAsync(NodeCall call, string channel, TimeSpan time, CancellationToken cancellationToken)
+    {
+        var reply = await call.Node.PostAsync<RetainReply?>($"/api/channels/retain?name={Uri.EscapeDataString(channel)}&time={Uri.EscapeDataString(Quantities.Format(time))}", null, cancellationToken);
+        foreach (var warning in reply?.Warnings ?? [])
+        {
+            call.Error.Warn(warning);
+        }
+
+        if (!call.Json)
+        {
+            var limit = time == TimeSpan.Zero ? "without a time limit" : $"for {DurationText.InWords(time)}";
+            call.WriteLine($"{DisplayFormat.Line(channel)} keeps its messages {limit}.");
+        }
     }
 
     private static async Task ShowAsync(NodeCall call, string? channel, CancellationToken cancellationToken)

@@ -15,11 +15,23 @@ internal static class ReplayCommand
     {
         var channel = new Argument<string>("channel") { Description = "The channel" };
         var from = new Option<string>("--from") { Description = "Where to start: beginning, now (which follows), an offset, or a time (2026-01-31T12:00:00Z)", DefaultValueFactory = _ => "beginning", HelpName = "where" };
+        from.Validators.Add(static result =>
+        {
+            if (result.Tokens is [{ Value: { Length: > 0 } text }] && ReplayFrom.Parse(text) is null)
+            {
+                result.AddError($"--from takes {ReplayFrom.Expected}, not '{text}'.");
+            }
+        });
         var partition = new Option<int?>("--partition") { Description = "Read only this partition", HelpName = "n" };
         var limit = StreamOptions.Count("messages");
         var follow = new Option<bool>("--follow", "-f") { Description = "Continue with new messages, until Ctrl-C" };
         return access.Serve(new Command("replay", "Read the messages of a durable channel") { channel, from, partition, limit, follow }, async (call, cancellationToken) =>
         {
+            if (!call.Json && ReplayFrom.InstantOf(call.Get(from)!) is { } instant)
+            {
+                call.Error.WriteLine($"replaying from {Time(instant)}");
+            }
+
             var query = $"/api/replay?channel={Uri.EscapeDataString(call.Get(channel))}&from={Uri.EscapeDataString(call.Get(from)!)}"
                 + (call.Get(partition) is { } number ? $"&partition={number}" : "")
                 + (call.Get(limit) is { } most ? $"&limit={most}" : "")
@@ -61,6 +73,8 @@ internal static class ReplayCommand
         throw new CommandException(ExitCode.Unreachable, "the node closed the stream early; it is stopping or has stopped");
     }
 
+    private static string Time(DateTimeOffset at) => at.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+
     private static void Print(NodeCall call, string type, JsonElement data)
     {
         if (call.Json)
@@ -77,9 +91,8 @@ internal static class ReplayCommand
         }
 
         var message = data.Deserialize<ReplayMessage>(NodeClient.Json)!;
-        var at = message.StoredAt.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss.fff", CultureInfo.InvariantCulture);
         var key = message.Key is null ? "" : $"[{DisplayFormat.Line(message.Key)}] ";
         var failure = message.Dead is { } dead ? $"  ({DisplayFormat.Line(dead.Error ?? dead.Reason)}; {DisplayFormat.Line(dead.Consumer ?? dead.Subscription)})" : "";
-        call.WriteLine($"{$"{message.Partition}:{message.Offset}",-10}  {at}Z  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}{DisplayFormat.Line(message.Text, message.Base64)}{HeaderOption.Text(message.Headers)}{failure}");
+        call.WriteLine($"{$"{message.Partition}:{message.Offset}",-10}  {Time(message.StoredAt)}  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}{DisplayFormat.Line(message.Text, message.Base64)}{HeaderOption.Text(message.Headers)}{failure}");
     }
 }

@@ -15,6 +15,9 @@ internal sealed class LockCommand
     /// <summary>The name of the command.</summary>
     public const string Name = "lock";
 
+    /// <summary>The name of the argument with the program's command line.</summary>
+    public const string ProgramArgument = "program";
+
     /// <summary>Without <c>--grace</c>: the time between SIGTERM and SIGKILL that the lease must allow.</summary>
     private static readonly TimeSpan _shortestGrace = TimeSpan.FromSeconds(1);
 
@@ -22,10 +25,17 @@ internal sealed class LockCommand
     private static readonly TimeSpan _longestGrace = TimeSpan.FromMinutes(1);
 
     private readonly Argument<string> _name = new("name") { Description = "The lease" };
-    private readonly Argument<string[]> _program = new("program") { Description = "The program with its arguments, after --", Arity = new ArgumentArity(1, 10_000) };
-    private readonly Option<TimeSpan?> _wait = Time("--wait", "How long to wait for the lease: 0s, 5s, 1m (default: no limit)", "such as 0s or 5m", TimeSpan.Zero, TimeSpan.MaxValue);
-    private readonly Option<TimeSpan?> _oncePer = Time("--once-per", "Skip the program if a successful run began less than this long ago, on any node: 20h", "from 1s to 3650d", HoldRequest.PeriodMin, HoldRequest.PeriodMax);
-    private readonly Option<TimeSpan?> _grace = Time("--grace", "Time between SIGTERM and SIGKILL (default: 1m, and at least 1s when the lease is lost)", "from 0s to 5m", TimeSpan.Zero, HoldRequest.GraceMax);
+    private readonly Argument<string[]> _program = new(ProgramArgument) { Description = "The program with its arguments, after --", Arity = new ArgumentArity(1, 10_000) };
+    private readonly DurationOption _wait = new("--wait", "How long to wait for the lease: 0s, 5s, 1m (default: no limit)") { Expected = "a time such as 0s or 5m" };
+    private readonly DurationOption _oncePer = new("--once-per", "Skip the program if a successful run began less than this long ago, on any node: 20h")
+    {
+        Least = HoldRequest.PeriodMin,
+        Most = HoldRequest.PeriodMax,
+        Expected = "a time from 1s to 3650d",
+        RefusesCapitalM = true,
+    };
+
+    private readonly DurationOption _grace = new("--grace", "Time between SIGTERM and SIGKILL (default: 1m, and at least 1s when the lease is lost)") { Most = HoldRequest.GraceMax, Expected = "a time from 0s to 5m" };
     private readonly Option<int?> _takenCode = new("--taken-code") { Description = "Exit code if the lease is taken (default: 1) or the program is skipped (default: 0)", HelpName = "n" };
 
     private LockCommand() => _takenCode.Validators.Add(static result =>
@@ -41,24 +51,6 @@ internal sealed class LockCommand
         var self = new LockCommand();
         var command = new Command(Name, "Run a program on one node of the mesh at a time") { self._name, self._program, self._wait, self._oncePer, self._grace, self._takenCode };
         return access.Serve(command, self.RunAsync);
-    }
-
-    private static Option<TimeSpan?> Time(string name, string description, string expected, TimeSpan least, TimeSpan most)
-    {
-        var option = new Option<TimeSpan?>(name)
-        {
-            Description = description,
-            HelpName = "time",
-            CustomParser = result => Quantities.TryParseDuration(result.Tokens[0].Value, out var duration) ? duration : null,
-        };
-        option.Validators.Add(result =>
-        {
-            if (result.Tokens.Count > 0 && (!Quantities.TryParseDuration(result.Tokens[0].Value, out var duration) || duration < least || duration > most))
-            {
-                result.AddError($"{name} takes a time {expected}, not '{result.Tokens[0].Value}'.");
-            }
-        });
-        return option;
     }
 
     private static void WriteError(NodeCall call, string text) => call.Error.WriteLine(DisplayFormat.Line($"chirps: {text}"));
@@ -83,7 +75,7 @@ internal sealed class LockCommand
                 WriteError(call, $"another process holds the lease '{name}'");
                 return call.Get(_takenCode) ?? ExitCode.Negative;
             case HeldEvent.Done:
-                WriteError(call, $"skipped: '{name}' ran on {answer.Node} at {answer.StartedAt?.UtcDateTime:u}");
+                WriteError(call, $"skipped: '{name}' ran on {answer.Node} at {answer.StartedAt?.UtcDateTime:u}, less than {DurationText.InWords(call.Get(_oncePer).GetValueOrDefault())} ago");
                 return call.Get(_takenCode) ?? ExitCode.Ok;
             case HeldEvent.Unavailable:
                 throw new CommandException(ExitCode.Failed, $"no majority of the voters answers, so it is unknown who holds the lease '{name}'. See: chirps leases");
@@ -113,7 +105,7 @@ internal sealed class LockCommand
             var times = await lease.ConfirmAsync(stop.Token) ?? throw Lost(name, $"{program} was not started", reason: null);
             if (lease.Grace < call.Get(_grace))
             {
-                WriteError(call, $"warning: if the lease is lost, {program} may have only {DisplayFormat.Milliseconds(lease.Grace.TotalMilliseconds)} to stop. --grace needs version 0.4.0 or later on all nodes");
+                call.Error.Warn($"if the lease is lost, {program} may have only {DisplayFormat.Milliseconds(lease.Grace.TotalMilliseconds)} to stop. --grace needs version 0.4.0 or later on all nodes");
             }
 
             process.Set(times);
@@ -136,12 +128,12 @@ internal sealed class LockCommand
 
         if (result.HadLeftovers && !stop.IsCancellationRequested)
         {
-            WriteError(call, $"warning: {program} left processes running, which were stopped. Let it wait for them, or start a server with setsid");
+            call.Error.Warn($"{program} left processes running, which were stopped. Let it wait for them, or start a server with setsid");
         }
 
         if (isCompleted && failure is not null)
         {
-            WriteError(call, $"warning: this run may not be stored, so another node may repeat it: {failure}");
+            call.Error.Warn($"this run may not be stored, so another node may repeat it: {failure}");
         }
 
         return result.ExitCode;

@@ -27,6 +27,11 @@ internal sealed class EventScript : IAsyncDisposable
     public EventScript(string program, TextWriter error)
     {
         (_program, _path, _error) = (program, ProgramPath.Find(program, error), error);
+        if (!ProgramPath.CanRun(_path))
+        {
+            error.Warn($"--exec: {program} does not exist or is not executable. It misses all changes until that is corrected");
+        }
+
         _running = RunAsync();
     }
 

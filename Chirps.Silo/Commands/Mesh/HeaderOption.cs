@@ -20,6 +20,11 @@ internal static class HeaderOption
     public static string Text(IEnumerable<KeyValuePair<string, string>>? headers)
         => string.Concat(headers?.Select(static header => $" {{{DisplayFormat.Line(header.Key)}={DisplayFormat.Line(header.Value)}}}") ?? []);
 
+    /// <summary>Returns a warning for each name that is given more than once.</summary>
+    public static IEnumerable<string> Warnings(IEnumerable<Token> tokens)
+        => tokens.CountBy(static token => token.Value.Split('=', 2)[0]).Where(static name => name.Value > 1)
+            .Select(static name => $"the header '{name.Key}' is given {name.Value} times; only its last value is sent");
+
     private static MessageHeaders? Parse(ArgumentResult result)
     {
         var headers = result.Tokens.Select(static token => token.Value.Split('=', 2)).ToList();

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Chirps.Node;
 
 namespace Chirps.Silo.Commands.Mesh;
 
@@ -12,23 +11,8 @@ internal static class MessageOptions
 
     public static Option<MessageProfile> Profile() => new("--profile", "-p") { Description = "Control (acknowledged), Ephemeral (best effort) or Durable (stored)", DefaultValueFactory = _ => MessageProfile.Control };
 
-    public static Option<TimeSpan?> Deadline()
-    {
-        var option = new Option<TimeSpan?>("--deadline")
-        {
-            Description = "How long to wait for the result: 500ms, 5s, 1m (default: set by the node)",
-            HelpName = "time",
-            CustomParser = result => Quantities.TryParseDuration(result.Tokens[0].Value, out var duration) ? duration : null,
-        };
-        option.Validators.Add(result =>
-        {
-            if (result.Tokens.Count > 0 && (!Quantities.TryParseDuration(result.Tokens[0].Value, out var duration) || duration < TimeSpan.FromMilliseconds(1) || duration > _deadlineMax))
-            {
-                result.AddError($"--deadline takes 1ms to 10m, not '{result.Tokens[0].Value}'.");
-            }
-        });
-        return option;
-    }
+    public static DurationOption Deadline()
+        => new("--deadline", "How long to wait for the result: 500ms, 5s, 1m (default: set by the node)") { Least = TimeSpan.FromMilliseconds(1), Most = _deadlineMax, Expected = "1ms to 10m" };
 
     public static Option<int?> Lane()
     {

@@ -74,22 +74,13 @@ internal static class StateCommand
     {
         var key = new Argument<string>("key") { Description = "The key" };
         var value = new Argument<string>("value") { Description = "Its value" };
-        var lifetime = new Option<TimeSpan?>("--ttl")
-        {
-            Description = "Delete it after this time: 30s, 5m, 1h",
-            HelpName = "time",
-            CustomParser = result => Quantities.TryParseDuration(result.Tokens[0].Value, out var duration) ? duration : null,
-        };
-        lifetime.Validators.Add(result =>
-        {
-            if (result.Tokens.Count > 0 && (!Quantities.TryParseDuration(result.Tokens[0].Value, out var duration) || duration <= TimeSpan.Zero))
-            {
-                result.AddError($"--ttl takes {Quantities.DurationExample}, not '{result.Tokens[0].Value}'.");
-            }
-        });
+        var lifetime = new DurationOption("--ttl", "Delete it after this time: 30s, 5m, 1h") { Least = TimeSpan.FromTicks(1) };
         return access.Serve(new Command("set", "Write a key-value of the node") { key, value, lifetime }, async (call, cancellationToken) =>
-            Report(call, call.Get(key), "written; the other nodes will receive it", await call.Node.PostAsync<StateWritten>(
-                "/api/state", new { key = call.Get(key), text = call.Get(value), timeToLiveSeconds = call.Get(lifetime)?.TotalSeconds }, cancellationToken)));
+        {
+            var written = await call.Node.PostAsync<StateWritten>("/api/state", new { key = call.Get(key), text = call.Get(value), timeToLiveSeconds = call.Get(lifetime)?.TotalSeconds }, cancellationToken);
+            var expiry = call.Get(lifetime) is { } time ? $". It expires in {DurationText.InWords(time)}" : "";
+            return Report(call, call.Get(key), $"written; the other nodes will receive it{expiry}", written);
+        });
     }
 
     private static Command Delete(NodeAccess access)

@@ -28,7 +28,7 @@ internal sealed partial class ConfigurationReloader(IReloadableSettings settings
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
-        foreach (var (key, problem) in settings.Unused())
+        foreach (var (key, problem) in settings.Warnings())
         {
             LogUnused(key, problem);
         }

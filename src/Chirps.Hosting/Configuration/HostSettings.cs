@@ -36,7 +36,11 @@ internal sealed class HostSettings(IConfiguration configuration, Action<MeshOpti
         return string.Join('\u001f', _unreadable.Values.Select(static problem => problem.Message).Concat(values));
     }
 
-    public IEnumerable<(string Key, string Problem)> Unused() => UnusedSettings.Find(configuration.AsEnumerable(), [.. OptionCatalog.Of(new MeshOptions(), MeshOptions.Section)]);
+    public IEnumerable<(string Key, string Problem)> Warnings()
+    {
+        OptionEntry[] options = [.. OptionCatalog.Of(new MeshOptions(), MeshOptions.Section)];
+        return UnusedSettings.Find(configuration.AsEnumerable(), options).Concat(DurationText.Warnings(configuration.AsEnumerable(), options));
+    }
 
     public ChangedSettings Use() => _unreadable.Count == 0 ? new ChangedSettings(Read(), []) : throw _unreadable.Values.First();
 

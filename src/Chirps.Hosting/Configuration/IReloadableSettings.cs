@@ -8,8 +8,8 @@ internal interface IReloadableSettings
     /// <summary>Returns a text that differs whenever the settings do.</summary>
     string Fingerprint();
 
-    /// <summary>Returns settings that look like options of Chirps but have no effect, with the correct alternative.</summary>
-    IEnumerable<(string Key, string Problem)> Unused();
+    /// <summary>Returns settings that look like options of Chirps but have no effect, and misleading durations, each with the correct alternative.</summary>
+    IEnumerable<(string Key, string Problem)> Warnings();
 
     /// <summary>Reads the settings, and applies those that do not belong to the node.</summary>
     /// <exception cref="MeshConfigurationException">The settings are invalid. Nothing has changed.</exception>

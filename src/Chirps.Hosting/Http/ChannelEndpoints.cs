@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -23,8 +22,7 @@ internal static class ChannelEndpoints
         routes.MapGet("/channels", List);
         routes.MapDelete("/channels", async (string name, IDurableChannels channels, CancellationToken cancellationToken) => await channels.DeleteAsync(name, cancellationToken));
         routes.MapPost("/channels/empty", async (string name, IDurableChannels channels, CancellationToken cancellationToken) => await channels.EmptyAsync(name, cancellationToken));
-        routes.MapPost("/channels/retain", async (string name, string time, IDurableChannels channels, CancellationToken cancellationToken) => await channels.RetainAsync(
-            name, Quantities.TryParseDuration(time, out var retention) ? retention : throw new BadHttpRequestException($"time: must be {Quantities.DurationExample}"), cancellationToken));
+        routes.MapPost("/channels/retain", Retain);
         routes.MapPost("/channels/resend", async (string name, IDurableChannels channels, CancellationToken cancellationToken, int? limit = null) => limit < 1
             ? throw new BadHttpRequestException("limit: must be 1 or more")
             : new ResendReply(await channels.ResendAsync(name, limit, cancellationToken)));
@@ -42,6 +40,40 @@ internal static class ChannelEndpoints
             : [await channels.FindAsync(name, cancellationToken) ?? throw new BadHttpRequestException($"channel '{name}' does not exist", StatusCodes.Status404NotFound)];
         var status = channels.Status;
         return new ChannelsReply(ServerReply.Of(status), OutboxReply.Of(status.Outbox), reports);
+    }
+
+    private static async Task<IResult> Retain(string name, string time, IDurableChannels channels, CancellationToken cancellationToken)
+    {
+        var problem = Quantities.TryParseDuration(time, out var retention) ? DurationText.RetentionProblem(time) : $"must be {Quantities.DurationExample}";
+        if (problem is not null)
+        {
+            throw new BadHttpRequestException($"time: {problem}");
+        }
+
+        var creation = await CreationWarningAsync(name, channels, cancellationToken);
+        await channels.RetainAsync(name, retention, cancellationToken);
+        string[] warnings = [.. new[] { DurationText.Warning(time), creation }.OfType<string>()];
+        return warnings.Length == 0 ? Results.Ok() : Results.Ok(new RetainReply(warnings));
+    }
+
+    /// <returns><see langword="null"/> unless the channel is known to be missing.</returns>
+    private static async Task<string?> CreationWarningAsync(string name, IDurableChannels channels, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (await channels.FindAsync(name, cancellationToken) is not null)
+            {
+                return null;
+            }
+
+            var others = await channels.ListAsync(cancellationToken);
+            return $"channel '{name}' did not exist, and was created.{Similar.Hint(name, others.Select(static other => other.Name))}";
+        }
+        catch (ChannelException)
+        {
+            // The server may be starting. The change itself waits for that, and reports a failure.
+            return null;
+        }
     }
 
     private static async Task<PublishReply> Publish(PublishRequest request, IDurableChannels channels, CancellationToken cancellationToken)
@@ -66,7 +98,7 @@ internal static class ChannelEndpoints
     private static async Task<IResult> Replay(
         string channel, HttpRequest request, IDurableChannels channels, IOptions<JsonOptions> json, CancellationToken cancellationToken, string from = "beginning", int? partition = null, long? limit = null, bool? follow = null)
     {
-        var start = Start(from);
+        var start = ReplayFrom.Parse(from) ?? throw new ArgumentException($"from: must be {ReplayFrom.Expected}");
         var settings = new ReplaySettings { From = start, Partition = partition, Limit = limit, Follow = follow ?? start == ReplayStart.Now, AheadBytes = StreamLimit.Of(request.HttpContext).Share };
         var items = await channels.ReplayAsync(channel, settings, cancellationToken);
         var isEvents = request.Headers.Accept.Any(accept => accept?.Contains(Events, StringComparison.OrdinalIgnoreCase) == true);
@@ -74,31 +106,6 @@ internal static class ChannelEndpoints
         return isEvents
             ? TypedResults.ServerSentEvents(AsEvents(lines, cancellationToken))
             : Results.Stream(body => WriteAsync(body, lines, settings.Follow, json.Value.SerializerOptions, cancellationToken), Lines);
-    }
-
-    private static ReplayStart Start(string from)
-    {
-        if (from == "beginning")
-        {
-            return ReplayStart.Beginning;
-        }
-
-        if (from == "now")
-        {
-            return ReplayStart.Now;
-        }
-
-        if (ulong.TryParse(from, NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
-        {
-            return ReplayStart.Offset(offset);
-        }
-
-        if (DateTimeOffset.TryParse(from, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var instant))
-        {
-            return ReplayStart.Instant(instant);
-        }
-
-        throw new ArgumentException("from: must be beginning, now, an offset, or a time like 2026-01-31T12:00:00Z");
     }
 
     private static async IAsyncEnumerable<ReplayLine> ReplayLines(IAsyncEnumerable<ReplayItem> items, bool isAnnounced, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -42,6 +42,9 @@ internal sealed record ConsumerLagReply(string Consumer, bool Group, ulong Lag, 
 /// <param name="Messages">The number of resent dead letters.</param>
 internal sealed record ResendReply(int Messages);
 
+/// <summary>The response of <c>/api/channels/retain</c>, which has no body unless there are warnings.</summary>
+internal sealed record RetainReply(IReadOnlyList<string> Warnings);
+
 /// <summary>A line of <c>/api/replay</c>. Exactly one property is set.</summary>
 internal sealed record ReplayLine
 {

@@ -41,7 +41,7 @@ public sealed class IggyOptions
     /// the same value on all nodes. A node that was offline for longer misses messages, and reports it. Until a node has connected to the server once, its inbox has
     /// the retention of the first sender.</remarks>
     /// <value>0 by default; up to 36,500 days.</value>
-    [Between("0ms", "36500d")]
+    [Between("0ms", "36500d"), Retention]
     public TimeSpan Retention { get; set; }
 
     /// <summary>Whether this node may host the embedded server if there is no <see cref="Url"/>.</summary>
@@ -74,7 +74,7 @@ public sealed class IggyOptions
     /// <summary>How long unread messages wait for a node that is gone, before its inbox is deleted. 0 keeps them forever.</summary>
     /// <remarks>Set a time if nodes get a new name at each start. An inbox without unread messages is always deleted an hour after its node has gone, with the position of that node in the broadcasts. The next message creates it again.</remarks>
     /// <value>0 by default; up to 36,500 days.</value>
-    [Between("0ms", "36500d")]
+    [Between("0ms", "36500d"), Retention]
     public TimeSpan DeleteInboxesAfter { get; set; }
 
     /// <summary>How long a Durable send waits for the server's answer if the caller sets no deadline.</summary>

@@ -57,6 +57,10 @@ public sealed class ReloadsAttribute(string condition = "") : Attribute
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SecretAttribute : Attribute;
 
+/// <summary>Marks a duration after which messages are deleted. See <see cref="DurationText.RetentionProblem"/>.</summary>
+[AttributeUsage(AttributeTargets.Property)]
+internal sealed class RetentionAttribute : Attribute;
+
 /// <summary>Marks a list whose entries contain no spaces, so that spaces may separate them in a single text.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 internal sealed class WordsAttribute : Attribute;

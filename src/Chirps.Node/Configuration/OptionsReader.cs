@@ -120,6 +120,10 @@ public static class OptionsReader
         {
             FillList(section, type.GetGenericArguments()[0], (IList)property.GetValue(target)!, property.GetCustomAttribute<WordsAttribute>() is null ? [','] : [',', ';', ' ', '\t', '\n', '\r'], problems);
         }
+        else if (property.IsDefined(typeof(RetentionAttribute)) && DurationText.RetentionProblem(section.Value ?? "") is { } ambiguity)
+        {
+            problems.Add((section.Path, ambiguity));
+        }
         else if (TryParse(type, section, problems, out var value))
         {
             if (value is not null)
