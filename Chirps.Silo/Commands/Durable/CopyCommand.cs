@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Copying;
 using Chirps.Iggy.Durable;
@@ -10,7 +11,7 @@ using Chirps.Silo.Commands.Iggy;
 namespace Chirps.Silo.Commands.Durable;
 
 /// <summary>Copies channels between servers and embedded stores.</summary>
-internal static class CopyCommand
+internal static partial class CopyCommand
 {
     private const string Name = "copy";
     private const string From = "--from";
@@ -40,6 +41,8 @@ internal static class CopyCommand
         var readers = new Option<string[]>("--reader") { Description = "Also copy the offsets of this consumer of another program; may be repeated", DefaultValueFactory = _ => [], HelpName = "name" };
         var unread = new Option<bool>("--unread") { Description = "For a target that is in use: append the messages that some reader has not processed" };
         var (stream, json) = (OfflineCommand.StreamOption(), OfflineCommand.JsonOption());
+        from.Validators.Add(CheckLocation);
+        to.Validators.Add(CheckLocation);
         channels.Validators.Add(OfflineCommand.CheckNames);
         readers.Validators.Add(OfflineCommand.CheckNames);
         return new Command(Name, "Copy channels and the progress of their readers to another server") { from, to, stream, channels, readers, unread, json }.Running(async (parsed, cancellationToken) =>
@@ -66,6 +69,23 @@ internal static class CopyCommand
             }
         });
     }
+
+    /// <summary>Refuses an address without a scheme, which would become the name of a directory. The message omits it, as it may include a password.</summary>
+    private static void CheckLocation(OptionResult result)
+    {
+        if (result.Tokens is [{ Value: var text }] && !text.Contains("://", StringComparison.Ordinal) && !Path.IsPathRooted(text) && Address().IsMatch(text))
+        {
+            result.AddError($"{result.Option.Name} looks like an address. Start it with iggy:// for a server, or with ./ for a directory.");
+        }
+    }
+
+    [GeneratedRegex("""
+        ^( iggy(\+tls)?(:|//)                                        # a mistyped scheme
+         | [^/\\]*:.*@                                               # user:password@
+         | ([^/\\]*:[0-9]+ | [0-9]+(\.[0-9]+){3} | localhost) /?($|[,?]) # host:port, or a host
+         )
+        """, RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex Address();
 
     private static async Task<int> CopyAsync(ChannelCopy copy, InvocationConfiguration console, bool isJson, CancellationToken cancellationToken)
     {
