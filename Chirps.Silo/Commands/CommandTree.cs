@@ -13,6 +13,7 @@ using Chirps.Silo.Commands.Iggy;
 using Chirps.Silo.Commands.Keys;
 using Chirps.Silo.Commands.Leases;
 using Chirps.Silo.Commands.Mesh;
+using Chirps.Silo.Configuration;
 
 namespace Chirps.Silo.Commands;
 
@@ -119,7 +120,7 @@ internal static class CommandTree
         if (parsed.UnmatchedTokens is [var word, ..] && !word.StartsWith('-'))
         {
             var hint = Similar.Hint(word, root.Subcommands.Select(command => command.Name));
-            await parsed.InvocationConfiguration.Error.WriteLineAsync(DisplayFormat.Line($"{HelpText.Program}: unknown command '{word}'.{hint} See: {HelpText.Program} --help"));
+            await parsed.InvocationConfiguration.Error.WriteLineAsync(DisplayFormat.Line($"{HelpText.Program}: unknown command '{UrlSecrets.Hide(word)}'.{hint} See: {HelpText.Program} --help"));
             return ExitCode.Usage;
         }
 
@@ -134,7 +135,7 @@ internal static class CommandTree
         if (parsed.UnmatchedTokens is [var token, ..])
         {
             var word = expectsCommand ? "unknown command" : "unexpected argument";
-            return $"{(token.StartsWith('-') ? "unknown option" : word)} '{token}'.";
+            return $"{(token.StartsWith('-') ? "unknown option" : word)} '{UrlSecrets.Hide(token)}'.";
         }
 
         if (expectsCommand)

@@ -46,13 +46,13 @@ internal sealed record CommandLineSettings(IReadOnlyList<string> Files, IReadOnl
             var (name, value) = args[index].Split('=', 2) is [var left, var right] ? (left, right) : (args[index], null);
             if (!name.StartsWith("--", StringComparison.Ordinal))
             {
-                problems.Add((args[index], "is not an option: use --Chirps:Key=value"));
+                problems.Add((UrlSecrets.Hide(args[index]), "is not an option: use --Chirps:Key=value"));
                 continue;
             }
 
             if (KeyOf(name) is not { } key)
             {
-                problems.Add((name, $"unknown option.{Similar.Hint(name, _short.Select(one => one.Name).Append(Config))} Options of the node begin with --Chirps: or --Logging:"));
+                problems.Add((UrlSecrets.Hide(name), $"unknown option.{Similar.Hint(name, _short.Select(one => one.Name).Append(Config))} Options of the node begin with --Chirps: or --Logging:"));
                 continue;
             }
 

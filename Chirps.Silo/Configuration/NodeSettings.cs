@@ -85,17 +85,7 @@ internal sealed record NodeSettings(IReadOnlyDictionary<string, Setting> Setting
     public string? OriginOf(string key) => Settings.GetValueOrDefault(key) is { IsOfProgram: false } setting ? setting.Origin : null;
 
     /// <summary>Returns a value for display, with secrets and passwords in URLs replaced by stars.</summary>
-    public static string Shown(OptionEntry? option, string value)
-    {
-        if (Uri.TryCreate(value, UriKind.Absolute, out var url) && url.UserInfo.Contains(':', StringComparison.Ordinal))
-        {
-            var shown = value.Replace(url.UserInfo, $"{url.UserInfo.Split(':')[0]}:***", StringComparison.Ordinal);
-            return url.Query.Length > 1 ? shown.Replace(url.Query, "?***", StringComparison.Ordinal) : shown;
-        }
-
-        // A URL without user and query has no secret. An invitation parses as a URL too, but has no host.
-        return option is { IsSecret: true } && value.Length > 0 && !(url is { Host.Length: > 0 } && url.UserInfo.Length == 0 && url.Query.Length == 0) ? "***" : value;
-    }
+    public static string Shown(OptionEntry? option, string value) => option is { IsSecret: true } ? UrlSecrets.HideSecret(value) : UrlSecrets.Hide(value);
 
     private static string? AddressProblem(string iggy)
     {

@@ -1,4 +1,5 @@
 using Chirps.Node;
+using Chirps.Silo.Configuration;
 
 namespace Chirps.Silo;
 
@@ -28,7 +29,7 @@ internal sealed class OtlpOptions
     {
         if (options.Endpoint.Length > 0 && !(Uri.TryCreate(options.Endpoint, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https"))
         {
-            yield return ("Chirps:Silo:Otlp:Endpoint", $"'{options.Endpoint}' is not the address of a collector: use http://host:4318, or leave it empty");
+            yield return ("Chirps:Silo:Otlp:Endpoint", $"'{UrlSecrets.Hide(options.Endpoint)}' is not the address of a collector: use http://host:4318, or leave it empty");
         }
 
         if (options.Interval < TimeSpan.FromMilliseconds(100) || options.Interval > TimeSpan.FromHours(1))

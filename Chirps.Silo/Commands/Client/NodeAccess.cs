@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Chirps.Silo.Commands.Display;
+using Chirps.Silo.Configuration;
 
 namespace Chirps.Silo.Commands.Client;
 
@@ -68,7 +69,7 @@ internal sealed class NodeAccess
         var url = text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}";
         if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https") || address.Host.Length == 0)
         {
-            throw new CommandException(ExitCode.Usage, $"{source}: '{text}' is not the address of a node: use {DefaultAddress} or https://host:8080");
+            throw new CommandException(ExitCode.Usage, $"{source}: '{UrlSecrets.Hide(text)}' is not the address of a node: use {DefaultAddress} or https://host:8080");
         }
 
         // Parts of a URL that would be ignored are an error. The message omits them, as they may include a password.

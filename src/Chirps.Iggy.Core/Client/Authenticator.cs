@@ -166,7 +166,7 @@ internal sealed class Authenticator(IggyClientOptions options, Action<WireSessio
             {
                 IggyStatus.Ok => isRead ? reply.Session : throw IggyException.Malformed(command),
                 IggyStatus.IncompatibleProtocol => throw IggyException.Incompatible(command, login.ProtocolVersion, connection.Accepted),
-                _ => throw IggyException.Refused(command, response.Status),
+                _ => throw IggyException.Refused(command, response.Status, LoginFactory.WhiteSpaceHint(options, login)),
             };
 
             // Binding needs no credentials, so they are not kept.

@@ -38,10 +38,13 @@ public sealed class IggyException : Exception
     /// <summary>The protocol versions that the server accepts, if it rejected the client's version.</summary>
     internal VersionWindow Accepted { get; private init; }
 
-    internal static IggyException Refused(IggyCommand command, IggyStatus status)
+    /// <summary>A sentence on the probable cause of a refusal. It is also part of the message.</summary>
+    internal string? Hint { get; private init; }
+
+    internal static IggyException Refused(IggyCommand command, IggyStatus status, string? hint = null)
     {
         var isOpen = status is IggyStatus.TransientNotCommitted or IggyStatus.AlreadyApplied or IggyStatus.RequestTooOld or IggyStatus.PollTimedOut;
-        return new(IggyFailure.Refused, status, isOpen, $"The server rejected {command}: {status} ({(uint)status}).");
+        return new(IggyFailure.Refused, status, isOpen, $"The server rejected {command}: {status} ({(uint)status}). {hint}".TrimEnd()) { Hint = hint };
     }
 
     internal static IggyException Incompatible(IggyCommand command, uint offered, VersionWindow accepted)

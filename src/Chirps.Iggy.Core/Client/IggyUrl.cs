@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Chirps.Iggy.Protocol;
@@ -13,9 +14,48 @@ internal static class IggyUrl
     /// <summary>The scheme for TLS.</summary>
     public const string TlsScheme = "iggy+tls";
 
+    /// <summary>How to write a password with special characters, for messages.</summary>
+    public const string EncodingAdvice = "A password in a URL needs percent-encoding: write %40 for @, %2F for /, %3F for ?, %23 for #, %5C for \\ and %25 for %, or use password-file.";
+
+    private static readonly SearchValues<char> _delimiters = SearchValues.Create(@"@/?#\");
+
     /// <summary>Parses a URL.</summary>
     /// <exception cref="FormatException">The URL is invalid.</exception>
     public static IggyClientOptions Parse(string url)
+    {
+        try
+        {
+            return Read(url);
+        }
+        catch (FormatException) when (HasDelimiterInUser(url))
+        {
+            // The original message describes the wrong part of the URL, and may quote a part of the password.
+            throw new FormatException($"The Iggy URL cannot be read. {EncodingAdvice}");
+        }
+    }
+
+    /// <summary>Parses <c>host:port</c> or <c>host</c>.</summary>
+    /// <exception cref="FormatException">The text has neither form.</exception>
+    public static (string Host, int Port) ParseServer(string server)
+    {
+        if (Uri.TryCreate($"{PlainScheme}://{server}", UriKind.Absolute, out var uri) && uri.Host.Length > 0 && uri.PathAndQuery is "" or "/" && uri.UserInfo.Length == 0)
+        {
+            return (uri.DnsSafeHost, uri.IsDefaultPort || uri.Port <= 0 ? IggyClientOptions.DefaultPort : uri.Port);
+        }
+
+        throw new FormatException("A server in the Iggy URL does not have the form host:port.");
+    }
+
+    /// <summary>Returns the form that <see cref="ParseServer"/> reads.</summary>
+    public static string FormatServer(string host, int port) => host.Contains(':', StringComparison.Ordinal) ? $"[{host}]:{port}" : $"{host}:{port}";
+
+    private static bool HasDelimiterInUser(string url)
+    {
+        var (scheme, at) = (url.IndexOf("://", StringComparison.Ordinal), url.LastIndexOf('@'));
+        return scheme >= 0 && at > scheme && url.AsSpan((scheme + 3)..at).ContainsAny(_delimiters);
+    }
+
+    private static IggyClientOptions Read(string url)
     {
         var (first, others) = Split(url);
         if (!Uri.TryCreate(first, UriKind.Absolute, out var uri) || uri.Scheme is not (PlainScheme or TlsScheme) || uri.Host.Length == 0)
@@ -37,21 +77,6 @@ internal static class IggyUrl
         };
         return WithQuery(WithUser(options, uri.UserInfo), uri.Query);
     }
-
-    /// <summary>Parses <c>host:port</c> or <c>host</c>.</summary>
-    /// <exception cref="FormatException">The text has neither form.</exception>
-    public static (string Host, int Port) ParseServer(string server)
-    {
-        if (Uri.TryCreate($"{PlainScheme}://{server}", UriKind.Absolute, out var uri) && uri.Host.Length > 0 && uri.PathAndQuery is "" or "/" && uri.UserInfo.Length == 0)
-        {
-            return (uri.DnsSafeHost, uri.IsDefaultPort || uri.Port <= 0 ? IggyClientOptions.DefaultPort : uri.Port);
-        }
-
-        throw new FormatException("A server in the Iggy URL does not have the form host:port.");
-    }
-
-    /// <summary>Returns the form that <see cref="ParseServer"/> reads.</summary>
-    public static string FormatServer(string host, int port) => host.Contains(':', StringComparison.Ordinal) ? $"[{host}]:{port}" : $"{host}:{port}";
 
     /// <summary>Splits a URL into the URL with only the first server, and the other servers.</summary>
     private static (string Url, string[] Others) Split(string url)

@@ -39,6 +39,23 @@ internal static class LoginFactory
         };
     }
 
+    /// <summary>Returns a sentence on white space in the secret of a rejected login; <see langword="null"/> if there is none. It is not trimmed, because it may belong to the secret.</summary>
+    public static string? WhiteSpaceHint(IggyClientOptions options, LoginRequest login)
+    {
+        var (kind, secret, literal, source) = login.Token is { } token
+            ? ("token", token, options.Token, options.TokenFile ?? options.TokenVariable)
+            : ("password", login.Password ?? "", options.Password, options.PasswordFile ?? options.PasswordVariable);
+        var flaw = secret switch
+        {
+            [.., var last] when char.IsWhiteSpace(last) => "trailing spaces",
+            [var first, ..] when char.IsWhiteSpace(first) => "leading spaces",
+            _ when secret.Contains('\n', StringComparison.Ordinal) => "several lines",
+            _ => null,
+        };
+        var place = literal is null ? $" in {source}" : "";
+        return flaw is null ? null : $"The {kind}{place} has {flaw}, which count as part of it.";
+    }
+
     private static string? FromFile(string? path)
     {
         try

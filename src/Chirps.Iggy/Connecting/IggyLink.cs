@@ -532,7 +532,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
         return server.Client.LastFailure switch
         {
             null => "connecting",
-            IggyException { Status: IggyStatus.InvalidCredentials or IggyStatus.TokenExpired or IggyStatus.ResourceNotFound or IggyStatus.UserInactive } => "it rejects the user name or the password in Chirps:Backends:Iggy:Url",
+            IggyException { Hint: null, Status: IggyStatus.InvalidCredentials or IggyStatus.TokenExpired or IggyStatus.ResourceNotFound or IggyStatus.UserInactive } => "it rejects the user name or the password in Chirps:Backends:Iggy:Url",
             { } failure => failure.Message,
         };
     }
