@@ -5,6 +5,7 @@ namespace Chirps.Base;
 /// <summary>
 /// Loggers that never throw. A logging provider is the user's code, and can fail, for example with a full disk. The loops of a node log while they handle errors, and would end.
 /// </summary>
+/// <remarks>They also replace control characters: see <see cref="PrintableLog"/>.</remarks>
 internal static class GuardedLogging
 {
     /// <summary>Returns a logger that ignores the failures of this one.</summary>
@@ -47,7 +48,7 @@ internal static class GuardedLogging
             try
             {
                 var readable = exception?.Readable();
-                inner.Log(logLevel, eventId, state, readable, formatter);
+                inner.LogPrintable(logLevel, eventId, state, readable, formatter);
             }
             catch (Exception)
             {
