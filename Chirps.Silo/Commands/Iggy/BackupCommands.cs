@@ -14,7 +14,7 @@ internal static class BackupCommands
         return access.Serve(new Command("backup", "Save the durable messages of the node that hosts them, while it runs") { file }, async (call, cancellationToken) =>
         {
             var path = call.Get(file);
-            var bytes = await DownloadAsync(call.Node, path, cancellationToken);
+            var bytes = await DownloadAsync(call.Node, OutputPath.Resolve(path), cancellationToken);
             if (call.Json)
             {
                 call.WriteJson(new { file = path, bytes });
@@ -51,7 +51,7 @@ internal static class BackupCommands
             }
             catch (Exception exception) when (FileErrors.Is(exception) || exception is InvalidDataException or ArgumentException)
             {
-                throw new CommandException(ExitCode.Usage, exception.Message);
+                throw new CommandException(ExitCode.Usage, FileErrors.Explain(parsed.GetRequiredValue(file), exception));
             }
         });
     }

@@ -1,4 +1,5 @@
 using System.Formats.Tar;
+using System.IO.Compression;
 using Chirps.Iggy.Backup;
 using Chirps.Iggy.Protocol;
 using Chirps.Silo.Commands;
@@ -124,6 +125,79 @@ public sealed class BackupTests : IDisposable
         await File.WriteAllBytesAsync(Archive, complete);
         Assert.Equal(ExitCode.Ok, (await RestoreAsync("--replace")).Code);
         Assert.True(StoreFiles.HasStore(Path.Combine(Restored, "former-1")));
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("./", true)]
+    [InlineData("saved/store/", false)]
+    public async Task A_backup_that_was_packed_again_in_another_order_is_restored(string folder, bool isCompressed)
+    {
+        await RepackAsync(folder, isCompressed);
+
+        Assert.Equal("", (await RestoreAsync()).Error);
+
+        await using var restored = await ServerKit.StartAsync(options => options with { DataDirectory = Restored });
+        Assert.Equal([1], await ServerKit.PollAsync(restored.Connect(), PollingStrategy.First));
+    }
+
+    [Theory]
+    [InlineData("offsets/")]
+    [InlineData("catalog/")]
+    [InlineData("topics/")]
+    public async Task A_file_that_was_left_out_of_a_backup_is_named(string omitted)
+    {
+        await RepackAsync("", isCompressed: false, omitted);
+
+        Assert.Matches($"{omitted}.* is missing", (await RestoreAsync()).ErrorLine);
+        Assert.False(StoreFiles.HasStore(Restored));
+    }
+
+    [Fact]
+    public async Task A_compressed_backup_with_a_wrong_checksum_is_refused()
+    {
+        await RepackAsync("", isCompressed: true);
+        var bytes = await File.ReadAllBytesAsync(Archive);
+        bytes[^8] ^= 1;
+        await File.WriteAllBytesAsync(Archive, bytes);
+
+        Assert.Equal(ExitCode.Usage, (await RestoreAsync()).Code);
+        Assert.False(StoreFiles.HasStore(Restored));
+    }
+
+    [Fact]
+    [NeedsLinux]
+    public async Task A_backup_is_written_to_the_file_behind_a_symbolic_link()
+    {
+        await using var silo = new RunningSilo();
+        await silo.StartAsync();
+        await silo.Silo.StartDurableServerAsync();
+        var mounted = Directory.CreateSymbolicLink(Path.Combine(silo.Directory, "mounted"), Directory.CreateDirectory(Path.Combine(_directory, "links")).FullName);
+        var link = File.CreateSymbolicLink(Path.Combine(mounted.FullName, "latest"), "../store.tar").FullName;
+        var cycle = File.CreateSymbolicLink(Path.Combine(_directory, "cycle"), "cycle").FullName;
+
+        var (created, replaced, refused) = (await silo.RunAsync("iggy", "backup", link), await silo.RunAsync("iggy", "backup", link), await silo.RunAsync("iggy", "backup", cycle));
+
+        Assert.Equal(("", "", ExitCode.Usage), (created.Error, replaced.Error, refused.Code));
+        Assert.Equal("../store.tar", new FileInfo(link).LinkTarget);
+        Assert.Equal(ExitCode.Ok, (await RestoreAsync()).Code);
+    }
+
+    /// <summary>Backs up one message, and packs the files and folders again by name, which puts the last entry of the backup before the other files.</summary>
+    private async Task RepackAsync(string folder, bool isCompressed, string omitted = "nothing")
+    {
+        await using var server = await ServerKit.StartAsync();
+        await (await server.ConnectWithTopicAsync()).SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(1));
+        await BackUpAsync(server);
+        var unpacked = Directory.CreateDirectory(Path.Combine(_directory, "unpacked")).FullName;
+        await TarFile.ExtractToDirectoryAsync(Archive, unpacked, overwriteFiles: false);
+        await File.WriteAllTextAsync(Path.Combine(unpacked, "._catalog.json"), "attributes of macOS");
+        await using var tar = new TarWriter(isCompressed ? new GZipStream(File.Create(Archive), CompressionLevel.Fastest) : File.Create(Archive));
+        var names = Directory.GetFileSystemEntries(unpacked, "*", SearchOption.AllDirectories).Select(path => Path.GetRelativePath(unpacked, path).Replace('\\', '/'));
+        foreach (var name in names.Where(name => !name.StartsWith(omitted, StringComparison.Ordinal)).Order(StringComparer.Ordinal))
+        {
+            await tar.WriteEntryAsync(Path.Combine(unpacked, name), folder + name);
+        }
     }
 
     private async Task BackUpAsync(ServerKit server)

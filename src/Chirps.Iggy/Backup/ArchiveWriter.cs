@@ -22,6 +22,12 @@ internal sealed class ArchiveWriter(TarWriter tar, string directory)
 
     private readonly Dictionary<string, long> _lengths = [];
 
+    /// <summary>The entry with the progress of readers.</summary>
+    public static string OffsetsName => $"{Storage.OffsetsPath}/{LogSegment.NameOf(0)}";
+
+    /// <summary>The entry with the streams, topics and users.</summary>
+    public static string CatalogLogName => $"{CatalogLog.Folder}/{LogSegment.NameOf(0)}";
+
     /// <summary>Writes the files of messages, except those that are unchanged since an earlier call.</summary>
     /// <returns>The names of all files.</returns>
     public async Task<List<string>> WriteMessagesAsync(CatalogState catalog, CancellationToken cancellationToken)
@@ -51,8 +57,8 @@ internal sealed class ArchiveWriter(TarWriter tar, string directory)
         var kept = store.State.Topics.SelectMany(static topic => topic.Partitions.Select(partition => (topic.Key, partition.Key))).ToHashSet();
         var progress = offsets.Where(offset => kept.Contains((offset.Key.TopicKey, offset.Key.Partition))).Select(static offset => OffsetRecord.Encode(offset.Key, offset.Value));
         var records = catalog.ToRecords().Select(static record => StoredMessage.Wrap(record.Encode()));
-        await WriteAsync($"{Storage.OffsetsPath}/{LogSegment.NameOf(0)}", SegmentOf(progress, store.Now()), cancellationToken).ConfigureAwait(false);
-        await WriteAsync($"{CatalogLog.Folder}/{LogSegment.NameOf(0)}", SegmentOf(records, store.Now()), cancellationToken).ConfigureAwait(false);
+        await WriteAsync(OffsetsName, SegmentOf(progress, store.Now()), cancellationToken).ConfigureAwait(false);
+        await WriteAsync(CatalogLogName, SegmentOf(records, store.Now()), cancellationToken).ConfigureAwait(false);
         await WriteAsync(ListName, Encoding.UTF8.GetBytes(string.Join('\n', names)), cancellationToken).ConfigureAwait(false);
         var format = await File.ReadAllBytesAsync(Path.Combine(directory, StoreFiles.CatalogName), cancellationToken).ConfigureAwait(false);
         await WriteAsync(StoreFiles.CatalogName, format, cancellationToken).ConfigureAwait(false);

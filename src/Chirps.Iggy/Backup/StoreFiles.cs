@@ -26,6 +26,9 @@ internal static partial class StoreFiles
     /// <summary>Whether a relative path is that of a file of a store.</summary>
     public static bool IsPart(string name) => PartName().IsMatch(name);
 
+    /// <summary>Whether a relative path is that of a file of an archive.</summary>
+    public static bool IsEntry(string name) => name is CatalogName or ArchiveWriter.ListName || IsPart(name);
+
     /// <summary>Checks that a directory is not the data directory of a node, in which the node would never find a store.</summary>
     /// <exception cref="ArgumentException">It is one.</exception>
     public static void CheckDirectory(string directory)
@@ -75,12 +78,20 @@ internal static partial class StoreFiles
         _ = new DiskDirectory(directory);
         var held = Storage.Lock(directory);
         await using var released = held.ConfigureAwait(false);
-        var tar = new TarReader(archive, leaveOpen: true);
-        await using var closed = tar.ConfigureAwait(false);
         try
         {
-            await ExtractAsync(tar, directory, confirm: null, cancellationToken).ConfigureAwait(false);
+            var incoming = BeginExtraction(directory);
+            await foreach (var (name, entry) in RepackedArchive.ReadAsync(archive, cancellationToken).ConfigureAwait(false))
+            {
+                await ExtractAsync(name, entry, incoming, cancellationToken).ConfigureAwait(false);
+            }
+
+            CompleteExtraction(incoming);
             return Install(directory);
+        }
+        catch (EndOfStreamException exception)
+        {
+            throw Incomplete(exception);
         }
         finally
         {
@@ -88,32 +99,29 @@ internal static partial class StoreFiles
         }
     }
 
-    /// <summary>Writes the store of an archive to stable storage, beside the current one.</summary>
+    /// <summary>Writes the store that another node sends to stable storage, beside the current one. Reads nothing after its last entry.</summary>
     /// <param name="tar">The archive.</param>
     /// <param name="directory">The directory of the store.</param>
     /// <param name="confirm">Called for an entry <see cref="CheckpointName"/>.</param>
     /// <param name="cancellationToken">Stops the extraction.</param>
     /// <exception cref="InvalidDataException">The archive is not a complete store.</exception>
-    public static async Task ExtractAsync(TarReader tar, string directory, Func<Task>? confirm, CancellationToken cancellationToken)
+    public static async Task ExtractAsync(TarReader tar, string directory, Func<Task> confirm, CancellationToken cancellationToken)
     {
-        DeleteExtracted(directory);
-        var incoming = Path.Combine(directory, IncomingName);
-        _ = new DiskDirectory(incoming);
+        var incoming = BeginExtraction(directory);
         try
         {
             while (await tar.GetNextEntryAsync(copyData: false, cancellationToken).ConfigureAwait(false) is { } entry)
             {
-                if (entry.Name == CheckpointName && confirm is not null)
+                if (entry.Name == CheckpointName)
                 {
                     await confirm().ConfigureAwait(false);
                     continue;
                 }
 
-                await ExtractAsync(entry, incoming, cancellationToken).ConfigureAwait(false);
+                await ExtractAsync(entry.Name, entry, incoming, cancellationToken).ConfigureAwait(false);
                 if (entry.Name == CatalogName)
                 {
-                    RemoveUnlisted(incoming);
-                    _ = CatalogFile.TryRead(new DiskDirectory(incoming), out _);
+                    CompleteExtraction(incoming);
                     return;
                 }
             }
@@ -167,14 +175,40 @@ internal static partial class StoreFiles
 
     private static InvalidDataException Incomplete(Exception? cause) => new("The archive is incomplete, or is not a backup of Chirps.", cause);
 
-    private static async Task ExtractAsync(TarEntry entry, string incoming, CancellationToken cancellationToken)
+    /// <returns>An empty folder for the files.</returns>
+    private static string BeginExtraction(string directory)
     {
-        if (entry.EntryType != TarEntryType.RegularFile || !(entry.Name is CatalogName or ArchiveWriter.ListName || IsPart(entry.Name)))
+        DeleteExtracted(directory);
+        var incoming = Path.Combine(directory, IncomingName);
+        _ = new DiskDirectory(incoming);
+        return incoming;
+    }
+
+    private static void CompleteExtraction(string incoming)
+    {
+        Require(incoming, [CatalogName, ArchiveWriter.ListName, ArchiveWriter.OffsetsName, ArchiveWriter.CatalogLogName]);
+        var listed = File.ReadAllLines(Path.Combine(incoming, ArchiveWriter.ListName));
+        Require(incoming, listed);
+        RemoveUnlisted(incoming, listed);
+        _ = CatalogFile.TryRead(new DiskDirectory(incoming), out _);
+    }
+
+    private static void Require(string incoming, string[] names)
+    {
+        if (Array.Find(names, name => !File.Exists(Path.Combine(incoming, name))) is { } missing)
+        {
+            throw new InvalidDataException($"The archive is incomplete, or is not a backup of Chirps: {missing} is missing.");
+        }
+    }
+
+    private static async Task ExtractAsync(string name, TarEntry entry, string incoming, CancellationToken cancellationToken)
+    {
+        if (entry.EntryType is not (TarEntryType.RegularFile or TarEntryType.V7RegularFile) || !IsEntry(name))
         {
             throw Incomplete(null);
         }
 
-        var path = Path.Combine(incoming, entry.Name);
+        var path = Path.Combine(incoming, name);
         var folder = new DiskDirectory(Path.GetDirectoryName(path)!);
         var file = File.Create(path);
         await using var closed = file.ConfigureAwait(false);
@@ -189,15 +223,10 @@ internal static partial class StoreFiles
         folder.Sync();
     }
 
-    private static void RemoveUnlisted(string incoming)
+    private static void RemoveUnlisted(string incoming, string[] names)
     {
-        var (list, topics) = (Path.Combine(incoming, ArchiveWriter.ListName), Path.Combine(incoming, Storage.TopicsPath));
-        var listed = File.Exists(list) ? File.ReadLines(list).Select(name => Path.GetFullPath(name, Path.GetFullPath(incoming))).ToHashSet() : throw Incomplete(null);
-        if (!listed.All(File.Exists))
-        {
-            throw Incomplete(null);
-        }
-
+        var topics = Path.Combine(incoming, Storage.TopicsPath);
+        var listed = names.Select(name => Path.GetFullPath(name, Path.GetFullPath(incoming))).ToHashSet();
         _ = new DiskDirectory(topics);
         foreach (var file in Directory.GetFiles(topics, "*", SearchOption.AllDirectories).Where(file => !listed.Contains(Path.GetFullPath(file))))
         {
