@@ -8,7 +8,8 @@ public sealed class CronScheduleTests
 {
     private const string Nightly = "0 3 * * *";
 
-    private static readonly TimeZoneInfo _berlin = TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin");
+    // With InvariantGlobalization, each system knows only its own names.
+    private static readonly TimeZoneInfo _berlin = TimeZoneInfo.FindSystemTimeZoneById(OperatingSystem.IsWindows() ? "W. Europe Standard Time" : "Europe/Berlin");
 
     [Theory]
     [InlineData("06-01 12:00", "06-01 12:00", "wait 06-02 03:00+00")] // this morning's occurrence was not missed

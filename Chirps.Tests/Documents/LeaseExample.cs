@@ -45,7 +45,8 @@ internal static class LeaseExample
         await leases.ScheduleAsync("nightly", "0 3 * * *", (run, lost) => BackUpAsync(run.DueAt, lost), stop);
 
         // On working days at 07:30 in Berlin.
-        var berlin = new ScheduleOptions { TimeZone = TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin") };
+        var zone = OperatingSystem.IsWindows() ? "W. Europe Standard Time" : "Europe/Berlin";
+        var berlin = new ScheduleOptions { TimeZone = TimeZoneInfo.FindSystemTimeZoneById(zone) };
         await leases.ScheduleAsync("reports", "30 7 * * MON-FRI", (run, lost) => MakeReportsAsync(lost), berlin, stop);
         // </sample>
     }

@@ -5,7 +5,7 @@ using Chirps.Tests.Raft;
 
 namespace Chirps.Tests.Windows;
 
-/// <summary>Runs the tests of files and processes with the Windows build of .NET. Wine cannot run a node, so these classes use none.</summary>
+/// <summary>Runs the tests of files, processes and time zones with the Windows build of .NET. Wine cannot run a node, so these classes use none.</summary>
 [Trait("Group", "wine")]
 [NeedsWine]
 public sealed class WineTests(WineHost wine) : IClassFixture<WineHost>
@@ -16,6 +16,7 @@ public sealed class WineTests(WineHost wine) : IClassFixture<WineHost>
     [InlineData(typeof(SharedLogTests))]
     [InlineData(typeof(SnapshotFilesTests))]
     [InlineData(typeof(VoterDiskTests))]
+    [InlineData(typeof(CronScheduleTests))]
     [InlineData(typeof(NodeIdentityTests))]
     [InlineData(typeof(WindowsFileTests))]
     [InlineData(typeof(WindowsJobTests))]
