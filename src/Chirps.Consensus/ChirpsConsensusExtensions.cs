@@ -46,6 +46,7 @@ public static class ChirpsConsensusExtensions
         services.AddSingleton<IAgreedValues, ValueService>();
         services.AddSingleton<IOwners, OwnerService>();
         services.AddSingleton<RunStore>();
+        services.GuardLogger<Scheduler>();
         services.AddSingleton<Scheduler>();
         services.AddSingleton<HeldLeases>();
         services.AddSingleton<IMeshEndpoints, LeaseEndpoints>();
