@@ -31,6 +31,19 @@ public sealed class PacedBodyTests
         Assert.Equal("data: 1\n\n:\n\n:\n\n", Encoding.UTF8.GetString(inner.ToArray()));
     }
 
+    [Fact]
+    public async Task No_comment_is_sent_between_the_parts_of_an_event()
+    {
+        var inner = new PartsStream();
+        var body = new PacedBody(inner);
+        await body.WriteAsync("data: 1"u8.ToArray());
+
+        await body.BreakSilenceAsync();
+        await body.BreakSilenceAsync();
+
+        Assert.Equal("data: 1", Encoding.UTF8.GetString(inner.ToArray()));
+    }
+
     private sealed class PartsStream : MemoryStream
     {
         public List<int> Parts { get; } = [];

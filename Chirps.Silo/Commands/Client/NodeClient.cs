@@ -18,6 +18,8 @@ namespace Chirps.Silo.Commands.Client;
 /// <summary>HTTP client for one node. Failures become a <see cref="CommandException"/> whose message says what to do.</summary>
 internal sealed class NodeClient : IDisposable
 {
+    private const int UnannouncedBytesMax = 1024 * 1024;
+
     private static readonly TimeSpan _connectTimeout = TimeSpan.FromSeconds(5);
     private readonly HttpClient _http;
 
@@ -28,7 +30,7 @@ internal sealed class NodeClient : IDisposable
     public NodeClient(Uri address, string? token, string? authorities)
     {
         // Only the node may receive the token: no proxy, and no server that it redirects to.
-        var handler = new SocketsHttpHandler { ConnectTimeout = _connectTimeout, UseProxy = false, AllowAutoRedirect = false };
+        var handler = new SocketsHttpHandler { ConnectTimeout = _connectTimeout, Expect100ContinueTimeout = _connectTimeout, UseProxy = false, AllowAutoRedirect = false };
         if (authorities is not null)
         {
             handler.SslOptions.CertificateChainPolicy = Trust(authorities);
@@ -65,6 +67,15 @@ internal sealed class NodeClient : IDisposable
     /// <summary>Sends a POST request.</summary>
     public Task<T> PostAsync<T>(string path, object? body, CancellationToken cancellationToken)
         => AskAsync<T>(new HttpRequestMessage(HttpMethod.Post, Below(path)) { Content = ContentOf(body) }, cancellationToken);
+
+    /// <summary>Sends a POST request with a payload in the field <c>base64</c> of its body.</summary>
+    public Task<T> PostAsync<T>(string path, object body, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
+    {
+        // A node closes the connection when a body exceeds its limit. Its reason arrives only if it can refuse before the body is sent.
+        var request = new HttpRequestMessage(HttpMethod.Post, Below(path)) { Content = new PayloadContent(body, payload) };
+        request.Headers.ExpectContinue = payload.Length > UnannouncedBytesMax;
+        return AskAsync<T>(request, cancellationToken);
+    }
 
     /// <summary>Sends a DELETE request.</summary>
     public Task<T> DeleteAsync<T>(string path, CancellationToken cancellationToken) => AskAsync<T>(new HttpRequestMessage(HttpMethod.Delete, Below(path)), cancellationToken);
@@ -208,6 +219,7 @@ internal sealed class NodeClient : IDisposable
                 _http.DefaultRequestHeaders.Authorization is null
                     ? $"{_http.BaseAddress} requires a token: use --token-file or {NodeAccess.TokenVariable}"
                     : $"{_http.BaseAddress} refuses the token{detail}"),
+            HttpStatusCode.RequestEntityTooLarge when why.Length == 0 => new CommandException(ExitCode.Usage, "the request is too large for the node (413): see Chirps:Http:RequestBytesMax, and the limit of a proxy in front of it"),
             HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge => new CommandException(ExitCode.Usage, why.Length > 0 ? why : $"the node rejects the request as invalid ({(int)response.StatusCode})"),
             HttpStatusCode.RequestUriTooLong => new CommandException(ExitCode.Usage, "a name is too long for the node"),
             HttpStatusCode.Conflict when why.Length > 0 => new CommandException(ExitCode.Failed, why),

@@ -52,7 +52,13 @@ internal static class DisplayFormat
         where T : IBinaryInteger<T> => count == T.One ? $"1 {noun}" : $"{Count(count)} {noun}s";
 
     /// <summary>Returns untrusted text as one line, with spaces instead of control characters, which a terminal could interpret.</summary>
-    public static string Line(string text) => string.Concat(text.Select(static letter => char.IsControl(letter) ? ' ' : letter));
+    public static string Line(string text) => string.Create(text.Length, text, static (line, text) =>
+    {
+        for (var index = 0; index < line.Length; index++)
+        {
+            line[index] = char.IsControl(text[index]) ? ' ' : text[index];
+        }
+    });
 
     /// <summary>Returns a payload as one line.</summary>
     public static string Line(string? text, string base64) => text is null ? $"base64:{base64}" : Line(text);

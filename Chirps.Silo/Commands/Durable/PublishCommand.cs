@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Chirps.Hosting;
 using Chirps.Hosting.Http;
+using Chirps.Node;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
 using Chirps.Silo.Commands.Mesh;
@@ -28,13 +29,13 @@ internal static class PublishCommand
 
         return access.Serve(command, async (call, cancellationToken) =>
         {
-            var base64 = await payload.ReadAsync(call, cancellationToken);
-            var body = new PublishRequest(call.Get(channel), Base64: base64, Key: call.Get(key), Topic: call.Get(topic) ?? call.Get(channel), Count: call.Get(count), MessageId: call.Get(id))
+            var bytes = await payload.ReadAsync(call, LimitOptions.DurableBytesMax, cancellationToken);
+            var body = new PublishRequest(call.Get(channel), Key: call.Get(key), Topic: call.Get(topic) ?? call.Get(channel), Count: call.Get(count), MessageId: call.Get(id))
             {
                 DeadlineMilliseconds = MessageOptions.Milliseconds(call.Get(deadline)),
                 Headers = call.Get(headers),
             };
-            var reply = await call.Node.PostAsync<PublishReply>("/api/publish", body, cancellationToken);
+            var reply = await call.Node.PostAsync<PublishReply>("/api/publish", body, bytes, cancellationToken);
             return Report(call, call.Get(channel), call.Get(count), reply, call.Node.LastDuration.TotalMilliseconds);
         });
     }

@@ -32,7 +32,7 @@ internal static class ReplayCommand
                 call.Error.WriteLine($"replaying from {Time(instant)}");
             }
 
-            var query = $"/api/replay?channel={Uri.EscapeDataString(call.Get(channel))}&from={Uri.EscapeDataString(call.Get(from)!)}"
+            var query = $"/api/replay?channel={Uri.EscapeDataString(call.Get(channel))}&from={Uri.EscapeDataString(call.Get(from)!)}{MessageOutput.WithoutText}"
                 + (call.Get(partition) is { } number ? $"&partition={number}" : "")
                 + (call.Get(limit) is { } most ? $"&limit={most}" : "")
                 + (call.Get(follow) ? "&follow=true" : "");
@@ -77,6 +77,12 @@ internal static class ReplayCommand
 
     private static void Print(NodeCall call, string type, JsonElement data)
     {
+        if (call.Json && type == "message")
+        {
+            MessageOutput.WriteJson(call.Output, "{\"message\":", data, "}");
+            return;
+        }
+
         if (call.Json)
         {
             call.WriteJson(new Dictionary<string, JsonElement> { [type] = data });
@@ -93,6 +99,6 @@ internal static class ReplayCommand
         var message = data.Deserialize<ReplayMessage>(NodeClient.Json)!;
         var key = message.Key is null ? "" : $"[{DisplayFormat.Line(message.Key)}] ";
         var failure = message.Dead is { } dead ? $"  ({DisplayFormat.Line(dead.Error ?? dead.Reason)}; {DisplayFormat.Line(dead.Consumer ?? dead.Subscription)})" : "";
-        call.WriteLine($"{$"{message.Partition}:{message.Offset}",-10}  {Time(message.StoredAt)}  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}{DisplayFormat.Line(message.Text, message.Base64)}{HeaderOption.Text(message.Headers)}{failure}");
+        MessageOutput.WriteText(call.Output, $"{$"{message.Partition}:{message.Offset}",-10}  {Time(message.StoredAt)}  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}", message.Payload.Span, HeaderOption.Text(message.Headers) + failure);
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Chirps.Silo.Commands.Display;
 
 namespace Chirps.Silo.Commands.Mesh;
 
@@ -22,25 +23,50 @@ internal sealed class Payload
         });
     }
 
-    /// <summary>Returns the payload in base64.</summary>
-    /// <exception cref="CommandException">The file cannot be read.</exception>
-    public async Task<string> ReadAsync(Client.NodeCall call, CancellationToken cancellationToken)
+    /// <summary>Returns the payload.</summary>
+    /// <param name="call">The command's run.</param>
+    /// <param name="bytesMax">The size above which no node accepts the message, whatever its settings are.</param>
+    /// <param name="cancellationToken">Stops reading.</param>
+    /// <exception cref="CommandException">The file cannot be read, or is too large.</exception>
+    public async Task<ReadOnlyMemory<byte>> ReadAsync(Client.NodeCall call, int bytesMax, CancellationToken cancellationToken)
     {
         if (call.Get(_text) is { } text)
         {
-            return Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(text));
+            return System.Text.Encoding.UTF8.GetBytes(text);
         }
 
         try
         {
-            using var bytes = new MemoryStream();
             await using var source = call.Get(_file) is { } file and not "-" ? File.OpenRead(file) : Console.OpenStandardInput();
-            await source.CopyToAsync(bytes, cancellationToken);
-            return Convert.ToBase64String(bytes.GetBuffer(), 0, (int)bytes.Length);
+            return await ReadAsync(source, bytesMax, cancellationToken);
         }
         catch (Exception exception) when (FileErrors.Is(exception))
         {
             throw new CommandException(ExitCode.Usage, $"--file: {FileErrors.Explain(call.Get(_file) ?? "", exception)}");
+        }
+    }
+
+    private static async Task<ReadOnlyMemory<byte>> ReadAsync(Stream source, int bytesMax, CancellationToken cancellationToken)
+    {
+        // A pipe has no length, so it is read up to the limit.
+        var length = source.CanSeek ? source.Length : 0;
+        CheckSize(length, bytesMax);
+        using var bytes = new MemoryStream((int)length);
+        var buffer = new byte[64 * 1024];
+        while (await source.ReadAsync(buffer, cancellationToken) is > 0 and var read)
+        {
+            CheckSize(bytes.Length + read, bytesMax);
+            bytes.Write(buffer, 0, read);
+        }
+
+        return bytes.GetBuffer().AsMemory(0, (int)bytes.Length);
+    }
+
+    private static void CheckSize(long bytes, int bytesMax)
+    {
+        if (bytes > bytesMax)
+        {
+            throw new CommandException(ExitCode.Usage, $"the message is too large: no node accepts more than {DisplayFormat.Count(bytesMax)} bytes, and Chirps:Limits usually allows less. Nothing was sent");
         }
     }
 }

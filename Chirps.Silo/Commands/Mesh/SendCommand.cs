@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Chirps.Hosting.Http;
+using Chirps.Node;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
 
@@ -33,13 +34,14 @@ internal static class SendCommand
 
         return access.Serve(command, async (call, cancellationToken) =>
         {
+            var bytes = await payload.ReadAsync(call, LimitOptions.ControlBytesMax, cancellationToken);
             var request = new SendRequest(
-                call.Get(target), call.Get(topic)!, call.Get(profile), null, await payload.ReadAsync(call, cancellationToken),
+                call.Get(target), call.Get(topic)!, call.Get(profile), null, null,
                 MessageOptions.Milliseconds(call.Get(deadline)), call.Get(noWait), call.Get(lane), call.Get(id), call.Get(count), call.Get(concurrency))
             {
                 Headers = call.Get(headers),
             };
-            var reply = await call.Node.PostAsync<SendReply>("/api/send", request, cancellationToken);
+            var reply = await call.Node.PostAsync<SendReply>("/api/send", request, bytes, cancellationToken);
             return Report(call, request, reply, call.Node.LastDuration.TotalMilliseconds);
         });
     }

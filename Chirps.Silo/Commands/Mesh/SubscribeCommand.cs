@@ -17,7 +17,7 @@ internal static class SubscribeCommand
         return access.Serve(new Command("subscribe", "Show the messages of a topic as they arrive at the node, until Ctrl-C") { topic, matching, count }, (call, cancellationToken) =>
             StreamOptions.RunAsync(
                 call,
-                $"/api/subscribe?topic={Uri.EscapeDataString(call.Get(topic))}{(call.Get(matching) ? "&matching=true" : "")}",
+                $"/api/subscribe?topic={Uri.EscapeDataString(call.Get(topic))}{(call.Get(matching) ? "&matching=true" : "")}{MessageOutput.WithoutText}",
                 call.Get(count),
                 begin: () => call.Error.WriteLine($"subscribed to {DisplayFormat.Line(call.Get(topic))}; press Ctrl-C to stop"),
                 take: data =>
@@ -32,12 +32,12 @@ internal static class SubscribeCommand
     {
         if (call.Json)
         {
-            call.WriteRaw(data);
+            MessageOutput.WriteJson(call.Output, "", data, "");
             return;
         }
 
         var message = data.Deserialize<MessageReply>(NodeClient.Json)!;
         var topic = showsTopic ? $"{DisplayFormat.Line(message.Topic)}  " : "";
-        call.WriteLine($"{DisplayFormat.Clock(DateTimeOffset.Now)}  {message.From.Value,-16}  {message.Profile,-9}  {topic}{DisplayFormat.Line(message.Text, message.Base64)}{HeaderOption.Text(message.Headers)}");
+        MessageOutput.WriteText(call.Output, $"{DisplayFormat.Clock(DateTimeOffset.Now)}  {message.From.Value,-16}  {message.Profile,-9}  {topic}", message.Payload.Span, HeaderOption.Text(message.Headers));
     }
 }

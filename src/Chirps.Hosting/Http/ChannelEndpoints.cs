@@ -1,6 +1,5 @@
 using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Microsoft.AspNetCore.Http.Json;
@@ -12,9 +11,6 @@ namespace Chirps.Hosting.Http;
 /// <summary>Durable channels: <c>/api/channels</c>, <c>/api/publish</c>, <c>/api/replay</c>, <c>/api/lag</c>.</summary>
 internal static class ChannelEndpoints
 {
-    private const string Lines = "application/x-ndjson";
-    private const string Events = "text/event-stream";
-
     public static void MapChannels(this IEndpointRouteBuilder api)
     {
         var routes = api.MapGroup("");
@@ -96,16 +92,14 @@ internal static class ChannelEndpoints
     }
 
     private static async Task<IResult> Replay(
-        string channel, HttpRequest request, IDurableChannels channels, IOptions<JsonOptions> json, CancellationToken cancellationToken, string from = "beginning", int? partition = null, long? limit = null, bool? follow = null)
+        string channel, HttpRequest request, IDurableChannels channels, IOptions<JsonOptions> json, CancellationToken cancellationToken, string from = "beginning", int? partition = null, long? limit = null, bool? follow = null, bool text = true)
     {
         var start = ReplayFrom.Parse(from) ?? throw new ArgumentException($"from: must be {ReplayFrom.Expected}");
         var settings = new ReplaySettings { From = start, Partition = partition, Limit = limit, Follow = follow ?? start == ReplayStart.Now, AheadBytes = StreamLimit.Of(request.HttpContext).Share };
         var items = await channels.ReplayAsync(channel, settings, cancellationToken);
-        var isEvents = request.Headers.Accept.Any(accept => accept?.Contains(Events, StringComparison.OrdinalIgnoreCase) == true);
-        var lines = ReplayLines(items, isEvents || settings.Follow, cancellationToken);
-        return isEvents
-            ? TypedResults.ServerSentEvents(AsEvents(lines, cancellationToken))
-            : Results.Stream(body => WriteAsync(body, lines, settings.Follow, json.Value.SerializerOptions, cancellationToken), Lines);
+        var isEvents = request.Headers.Accept.Any(accept => accept?.Contains(MessageStream.EventsType, StringComparison.OrdinalIgnoreCase) == true);
+        var isLive = isEvents || settings.Follow;
+        return new MessageStream(AsEvents(ReplayLines(items, isLive, cancellationToken), cancellationToken), json.Value.SerializerOptions) { IsLines = !isEvents, IsLive = isLive, HasText = text };
     }
 
     private static async IAsyncEnumerable<ReplayLine> ReplayLines(IAsyncEnumerable<ReplayItem> items, bool isAnnounced, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -145,19 +139,6 @@ internal static class ChannelEndpoints
         {
             var (kind, data) = line.Event();
             yield return new SseItem<object>(data, kind);
-        }
-    }
-
-    private static async Task WriteAsync(Stream body, IAsyncEnumerable<ReplayLine> lines, bool isLive, JsonSerializerOptions json, CancellationToken cancellationToken)
-    {
-        await foreach (var line in lines.WithCancellation(cancellationToken))
-        {
-            await JsonSerializer.SerializeAsync(body, line, json, cancellationToken);
-            await body.WriteAsync("\n"u8.ToArray(), cancellationToken);
-            if (isLive)
-            {
-                await body.FlushAsync(cancellationToken);
-            }
         }
     }
 

@@ -80,7 +80,7 @@ internal sealed record ReplayLine
 
 /// <summary>A replayed message. The payload is always included as Base64, and as text if it is UTF-8. Messages of other programs have only position, payload and headers.</summary>
 internal sealed record ReplayMessage(
-    int Partition, ulong Offset, DateTimeOffset StoredAt, string? From, string? Topic, string? Key, Guid? MessageId, string Base64, string? Text)
+    int Partition, ulong Offset, DateTimeOffset StoredAt, string? From, string? Topic, string? Key, Guid? MessageId, [property: JsonPropertyName(PayloadJson.Base64Field)] ReadOnlyMemory<byte> Payload, string? Text = null) : IPayloadReply
 {
     /// <summary>The headers of the message, or the user headers of one that another program stored.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -98,12 +98,13 @@ internal sealed record ReplayMessage(
         item.Header?.Topic,
         item.Header?.OrderingKey,
         item.Header?.MessageId,
-        Convert.ToBase64String(item.Payload),
-        Utf8Text.Of(item.Payload))
+        item.Payload)
     {
         Dead = item.Dead,
         Headers = HeadersOf(item) is { Count: > 0 } headers ? headers : null,
     };
+
+    public object WithoutPayload() => this with { Payload = default };
 
     private static IReadOnlyList<KeyValuePair<string, string>> HeadersOf(ReplayItem item) => item.Header is { } header ? HeaderBlock.Decode(header.Headers) : item.ForeignHeaders;
 }

@@ -14,6 +14,7 @@ internal sealed class PacedBody(Stream inner) : Stream
 
     private readonly SemaphoreSlim _turn = new(1);
     private volatile bool _isActive;
+    private bool _isWithinLine; // guarded by _turn
 
     public override bool CanRead => false;
 
@@ -46,13 +47,24 @@ internal sealed class PacedBody(Stream inner) : Stream
         }
     }
 
-    /// <summary>Sends a comment, which readers of events ignore, if nothing was written since the last call. Each event is one write, so a comment is never within one.</summary>
+    /// <summary>Sends a comment, which readers of events ignore, if nothing was written since the last call. A large event takes several writes, and gets no comment between them.</summary>
     public async Task BreakSilenceAsync(CancellationToken ended = default)
     {
         if (!_isActive)
         {
-            await WriteAsync(_comment, ended);
-            await FlushAsync(ended);
+            await _turn.WaitAsync(ended);
+            try
+            {
+                if (!_isWithinLine)
+                {
+                    await inner.WriteAsync(_comment, ended);
+                    await inner.FlushAsync(ended);
+                }
+            }
+            finally
+            {
+                _turn.Release();
+            }
         }
 
         _isActive = false;
@@ -64,6 +76,7 @@ internal sealed class PacedBody(Stream inner) : Stream
         await _turn.WaitAsync(cancellationToken);
         try
         {
+            _isWithinLine = buffer.IsEmpty ? _isWithinLine : buffer.Span[^1] != '\n';
             for (; buffer.Length > PartBytes; buffer = buffer[PartBytes..])
             {
                 await inner.WriteAsync(buffer[..PartBytes], cancellationToken);

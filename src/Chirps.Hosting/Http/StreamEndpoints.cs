@@ -2,6 +2,8 @@ using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 using Chirps.Node;
+using Microsoft.AspNetCore.Http.Json;
+using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting.Http;
 
@@ -30,7 +32,7 @@ internal static class StreamEndpoints
         routes.MapGet("/subscribe", Subscribe).AsStream();
     }
 
-    private static IResult Subscribe(HttpContext context, string topic, ILiveSource source, CancellationToken cancellationToken, bool counts = false, bool matching = false)
+    private static IResult Subscribe(HttpContext context, string topic, ILiveSource source, IOptions<JsonOptions> json, CancellationToken cancellationToken, bool counts = false, bool matching = false, bool text = true)
     {
         if (NameField.Problem("topic", topic) is { } error)
         {
@@ -47,7 +49,7 @@ internal static class StreamEndpoints
 
         return counts
             ? TypedResults.ServerSentEvents(Counts(subscribe, cancellationToken))
-            : TypedResults.ServerSentEvents(Messages(StreamLimit.Of(context), subscribe, cancellationToken));
+            : new MessageStream(Messages(StreamLimit.Of(context), subscribe, cancellationToken), json.Value.SerializerOptions) { HasText = text };
     }
 
     private static async IAsyncEnumerable<SseItem<object>> Events(StreamLimit streams, ILiveSource source, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -111,7 +113,7 @@ internal static class StreamEndpoints
 }
 
 /// <summary>A message. The payload is always included as Base64, and as text if it is UTF-8.</summary>
-internal sealed record MessageReply(NodeId From, string Topic, MessageProfile Profile, Guid MessageId, string Base64, string? Text)
+internal sealed record MessageReply(NodeId From, string Topic, MessageProfile Profile, Guid MessageId, [property: JsonPropertyName(PayloadJson.Base64Field)] ReadOnlyMemory<byte> Payload, string? Text = null) : IPayloadReply
 {
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public MessageHeaders? Headers { get; init; }
@@ -121,11 +123,12 @@ internal sealed record MessageReply(NodeId From, string Topic, MessageProfile Pr
         message.Topic,
         message.Profile,
         message.MessageId,
-        Convert.ToBase64String(message.Payload.Span),
-        Utf8Text.Of(message.Payload.Span))
+        message.Payload)
     {
         Headers = MessageHeaders.NullIfEmpty(message.Headers),
     };
+
+    public object WithoutPayload() => this with { Payload = default };
 }
 
 /// <summary>The number of messages from a node with a profile since the subscription started.</summary>

@@ -1,4 +1,3 @@
-using System.Buffers;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 
@@ -10,7 +9,7 @@ internal sealed partial class IggyConnection
 
     private async Task ReceiveAsync()
     {
-        var buffer = ArrayPool<byte>.Shared.Rent(ReceiveBytes);
+        var buffer = FramePool.Rent(ReceiveBytes);
         try
         {
             var start = 0;
@@ -50,7 +49,7 @@ internal sealed partial class IggyConnection
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            FramePool.Return(buffer);
         }
     }
 
@@ -64,7 +63,7 @@ internal sealed partial class IggyConnection
         byte[]? body = null;
         if (head.BodyLength > 0)
         {
-            body = ArrayPool<byte>.Shared.Rent(head.BodyLength);
+            body = FramePool.Rent(head.BodyLength);
             received.Span[..taken].CopyTo(body);
             if (taken < head.BodyLength)
             {

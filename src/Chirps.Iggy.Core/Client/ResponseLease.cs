@@ -1,4 +1,3 @@
-using System.Buffers;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 
@@ -54,7 +53,7 @@ internal readonly struct ResponseLease(IIggyDialect dialect, IggyStatus status, 
     {
         if (rented is not null)
         {
-            ArrayPool<byte>.Shared.Return(rented);
+            FramePool.Return(rented);
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 
@@ -16,7 +15,7 @@ internal sealed class WireBuffer : IStoredOutput, IDisposable
 
     /// <summary>Creates an empty buffer.</summary>
     /// <param name="capacity">Initial capacity, in bytes.</param>
-    public WireBuffer(int capacity = FirstCapacity) => _bytes = ArrayPool<byte>.Shared.Rent(capacity);
+    public WireBuffer(int capacity = FirstCapacity) => _bytes = FramePool.Rent(capacity);
 
     /// <summary>Number of bytes written.</summary>
     public int Length { get; private set; }
@@ -42,7 +41,7 @@ internal sealed class WireBuffer : IStoredOutput, IDisposable
     {
         if (_bytes.Length > 0)
         {
-            ArrayPool<byte>.Shared.Return(_bytes);
+            FramePool.Return(_bytes);
             _bytes = [];
             Length = 0;
         }
@@ -137,9 +136,9 @@ internal sealed class WireBuffer : IStoredOutput, IDisposable
 
     private void Grow(int count)
     {
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(checked(Length + count), (int)Math.Min(Array.MaxLength, (long)_bytes.Length * 2)));
+        var larger = FramePool.Rent(Math.Max(checked(Length + count), (int)Math.Min(Array.MaxLength, (long)_bytes.Length * 2)));
         _bytes.AsSpan(0, Length).CopyTo(larger);
-        ArrayPool<byte>.Shared.Return(_bytes);
+        FramePool.Return(_bytes);
         _bytes = larger;
     }
 }

@@ -110,9 +110,15 @@ internal sealed class Replay(IggyBackend backend, IggyClient client, string chan
 
         // One answer for each partition is in memory, so request fewer messages if there are many partitions or large messages. Never request more than needed.
         var count = (int)Math.Clamp(settings.Limit ?? BatchMessages, 1, Math.Clamp(BatchMessages * 4 / _cursors.Count, 1, BatchMessages));
+
+        // An answer in transit takes several times its size, so partitions with large messages are polled one after another.
+        var concurrency = (int)Math.Clamp(settings.AheadBytes / empty.Max(static cursor => cursor.MessageBytes), 1, empty.Length);
         try
         {
-            await Task.WhenAll(empty.Select(cursor => cursor.PollAsync(_client, (int)Math.Clamp(settings.AheadBytes / _cursors.Count / cursor.MessageBytes, 1, count), cancellationToken))).ConfigureAwait(false);
+            foreach (var cursors in empty.Chunk(concurrency))
+            {
+                await Task.WhenAll(cursors.Select(cursor => cursor.PollAsync(_client, (int)Math.Clamp(settings.AheadBytes / _cursors.Count / cursor.MessageBytes, 1, count), cancellationToken))).ConfigureAwait(false);
+            }
         }
         catch (Exception exception) when (settings.Follow && exception is IggyException { Failure: not IggyFailure.Refused } or ObjectDisposedException)
         {

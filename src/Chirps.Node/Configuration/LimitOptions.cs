@@ -5,10 +5,13 @@ namespace Chirps.Node;
 /// <summary>Section <c>Chirps:Limits</c>.</summary>
 public sealed class LimitOptions
 {
+    internal const int ControlBytesMax = 256 << 20;
+    internal const int DurableBytesMax = 60_000_000;
+
     /// <summary>The maximum size of a Control payload.</summary>
     /// <remarks>Longer ones are rejected with <c>TooLarge</c>, also if only the receiver has a lower limit. A higher limit lets each peer use more memory of this node.</remarks>
     /// <value>4 MiB by default; up to 256 MiB.</value>
-    [Between(1, 256 << 20), Reloads("if it does not exceed the value at the start")]
+    [Between(1, ControlBytesMax), Reloads("if it does not exceed the value at the start")]
     public int ControlBytes { get; set; } = 4 * 1024 * 1024;
 
     /// <summary>The maximum size of an Ephemeral payload. Must be the same on all nodes.</summary>
@@ -20,7 +23,7 @@ public sealed class LimitOptions
     /// <summary>The maximum size of a Durable payload.</summary>
     /// <remarks>Longer ones are rejected with <c>TooLarge</c>. A higher limit needs more memory on the nodes that store and read such messages.</remarks>
     /// <value>16 MiB by default; up to 60,000,000 bytes.</value>
-    [Between(1, 60_000_000), Reloads]
+    [Between(1, DurableBytesMax), Reloads]
     public int DurableBytes { get; set; } = 16 * 1024 * 1024;
 
     /// <summary>How long a Control send may take if the caller sets no deadline.</summary>

@@ -1,4 +1,4 @@
-using System.Buffers;
+using Chirps.Iggy.Protocol;
 
 namespace Chirps.Iggy.Embedded.Log;
 
@@ -24,7 +24,7 @@ internal sealed class FrameWalker : IDisposable
         _end = end;
         _next = position;
         NextOffset = offset;
-        _window = ArrayPool<byte>.Shared.Rent(windowBytes);
+        _window = FramePool.Rent(windowBytes);
     }
 
     /// <summary>The header of the current frame; valid after <see cref="WalkStep.Frame"/>.</summary>
@@ -44,7 +44,7 @@ internal sealed class FrameWalker : IDisposable
 
     public void Dispose()
     {
-        ArrayPool<byte>.Shared.Return(_window);
+        FramePool.Return(_window);
         _window = [];
     }
 
@@ -120,8 +120,8 @@ internal sealed class FrameWalker : IDisposable
         {
             if (wanted > _window.Length)
             {
-                ArrayPool<byte>.Shared.Return(_window);
-                _window = ArrayPool<byte>.Shared.Rent(wanted);
+                FramePool.Return(_window);
+                _window = FramePool.Rent(wanted);
             }
 
             _windowStart = position;

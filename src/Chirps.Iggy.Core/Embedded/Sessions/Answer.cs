@@ -1,4 +1,3 @@
-using System.Buffers;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 
@@ -31,7 +30,7 @@ internal sealed class Answer(RequestHead head, ByteBudget.Lease lease) : IDispos
     /// <summary>Copies the payload of the request, so that it remains valid while other requests are read.</summary>
     public Memory<byte> Keep(ReadOnlySpan<byte> payload)
     {
-        _body = ArrayPool<byte>.Shared.Rent(payload.Length);
+        _body = FramePool.Rent(payload.Length);
         payload.CopyTo(_body);
         return _body.AsMemory(0, payload.Length);
     }
@@ -51,7 +50,7 @@ internal sealed class Answer(RequestHead head, ByteBudget.Lease lease) : IDispos
         Reply.Dispose();
         if (_body.Length > 0)
         {
-            ArrayPool<byte>.Shared.Return(_body);
+            FramePool.Return(_body);
             _body = [];
         }
 

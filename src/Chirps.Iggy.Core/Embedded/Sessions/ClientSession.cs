@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using Chirps.Iggy.Protocol;
@@ -22,7 +21,7 @@ internal sealed partial class ClientSession : IDisposable
     private readonly ServerContext _server;
     private readonly CancellationTokenSource _reading;
     private readonly CancellationTokenSource _abort;
-    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(SmallBytes);
+    private byte[] _buffer = FramePool.Rent(SmallBytes);
     private int _start; // received and not yet consumed bytes are in _buffer from _start to _end
     private int _end;
     private long _loggedOutAt; // when the login timeout started: with the connection, or with a logout
@@ -148,7 +147,7 @@ internal sealed partial class ClientSession : IDisposable
         _reading.Dispose();
         _abort.Dispose();
         _out.Dispose();
-        ArrayPool<byte>.Shared.Return(_buffer);
+        FramePool.Return(_buffer);
         _buffer = [];
     }
 
@@ -246,11 +245,11 @@ internal sealed partial class ClientSession : IDisposable
             return;
         }
 
-        var larger = count > _buffer.Length ? ArrayPool<byte>.Shared.Rent(count) : _buffer;
+        var larger = count > _buffer.Length ? FramePool.Rent(count) : _buffer;
         _buffer.AsSpan(_start, _end - _start).CopyTo(larger);
         if (larger != _buffer)
         {
-            ArrayPool<byte>.Shared.Return(_buffer);
+            FramePool.Return(_buffer);
             _buffer = larger;
         }
 
@@ -267,9 +266,9 @@ internal sealed partial class ClientSession : IDisposable
 
         if (_buffer.Length > 2 * SmallBytes && _end - _start <= SmallBytes)
         {
-            var smaller = ArrayPool<byte>.Shared.Rent(SmallBytes);
+            var smaller = FramePool.Rent(SmallBytes);
             _buffer.AsSpan(_start, _end - _start).CopyTo(smaller);
-            ArrayPool<byte>.Shared.Return(_buffer);
+            FramePool.Return(_buffer);
             _buffer = smaller;
             (_start, _end) = (0, _end - _start);
         }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Hashing;
 
@@ -175,7 +174,7 @@ internal readonly record struct MessageBatch(ulong BaseOffset, ulong BrokerMicro
     private static ulong ChecksumOf(ReadOnlySpan<byte> batch, uint count)
     {
         var bytes = SummedHeaderBytes + (sizeof(ulong) * (int)count);
-        var rented = ArrayPool<byte>.Shared.Rent(bytes);
+        var rented = FramePool.Rent(bytes);
         var summed = rented.AsSpan(0, bytes);
         batch[..ChecksumAt].CopyTo(summed);
         BinaryPrimitives.WriteUInt32LittleEndian(summed[ChecksumAt..], count);
@@ -188,7 +187,7 @@ internal readonly record struct MessageBatch(ulong BaseOffset, ulong BrokerMicro
         }
 
         var checksum = XxHash3.HashToUInt64(summed);
-        ArrayPool<byte>.Shared.Return(rented);
+        FramePool.Return(rented);
         return checksum;
     }
 }
