@@ -55,5 +55,22 @@ public sealed class TypedSecretTests
         Assert.Contains($"The password in {file} has trailing spaces", typed.Output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("a.toml", "url = iggy://me:left@host")]
+    [InlineData("a.toml", "token = left")]
+    [InlineData("a.json", """{ "Host": no, "Url": "iggy://me:left@host" }""")]
+    public async Task A_syntax_error_in_a_file_does_not_quote_a_secret(string name, string content)
+    {
+        var directory = Directory.CreateTempSubdirectory("chirps-secret-");
+        var file = Path.Combine(directory.FullName, name);
+        await File.WriteAllTextAsync(file, content);
+
+        var typed = await TypeAsync("config", "check", "--config", file);
+
+        directory.Delete(recursive: true);
+        Assert.Matches("line 1: .*quotes", typed.ErrorLine);
+        Assert.DoesNotContain("left", typed.Error, StringComparison.Ordinal);
+    }
+
     private static Task<Typed> TypeAsync(params string[] arguments) => RunningSilo.TypeAsync(CancellationToken.None, arguments);
 }

@@ -13,6 +13,12 @@ internal static class JsonFault
     {
         var cause = exception.GetBaseException();
         var where = cause is JsonException { LineNumber: { } line } ? $"{Path.GetFileName(path)}, line {line + 1}" : Path.GetFileName(path);
+        if (cause.Message.Contains("invalid JSON literal", StringComparison.Ordinal))
+        {
+            // This message of .NET quotes the rest of the file, with any secrets in it.
+            return new MeshConfigurationException(where, "is not valid JSON: put text in quotes; only true, false, null and numbers have none");
+        }
+
         return new MeshConfigurationException(where, $"is not valid JSON: {cause.Message.Split(" Path:")[0].Split(" LineNumber:")[0]}", exception);
     }
 }

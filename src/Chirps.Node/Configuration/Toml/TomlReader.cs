@@ -27,7 +27,8 @@ internal sealed partial class TomlReader
         var reader = new TomlReader(name);
         if (document.Diagnostics.FirstOrDefault() is { } mistake)
         {
-            throw reader.SyntaxError(mistake.Span.Start.Line, Invisible(text, mistake.Span.Start.Line) ?? Unquoted(text, mistake.Span.Start.Line) ?? mistake.Message);
+            var line = mistake.Span.Start.Line;
+            throw reader.SyntaxError(line, Invisible(text, line) ?? Secret(text, line) ?? Unquoted(text, line) ?? mistake.Message);
         }
 
         reader.ReadPairs([], document.KeyValues);
@@ -120,6 +121,10 @@ internal sealed partial class TomlReader
 
     private static string NameOf(BareKeyOrStringValueSyntax part) => part is StringValueSyntax text ? text.Value! : ((BareKeySyntax)part).Key!.Text!;
 
+    /// <summary>Returns a message that quotes nothing, if the line may have a secret.</summary>
+    private static string? Secret(string text, int line)
+        => SecretValue().IsMatch(text.Split('\n')[line]) ? "it cannot be read; put the value in single quotes, in which \\ and \" need no escape. The value is not shown, as it may be a secret" : null;
+
     /// <summary>Returns a clearer message than the parser's for the most frequent mistake, <c>cert_path = node.crt</c>.</summary>
     private static string? Unquoted(string text, int line)
         => UnquotedValue().Match(text.Split('\n')[line]) is { Success: true } match ? $"'{match.Groups[1].Value}' is not a value; put text in quotes: \"{match.Groups[1].Value}\"" : null;
@@ -139,6 +144,9 @@ internal sealed partial class TomlReader
     private MeshConfigurationException SyntaxError(int line, string problem) => new($"{_name}, line {line + 1}", problem);
 
     private static string Join(IEnumerable<string> path) => string.Join('\u001f', path);
+
+    [GeneratedRegex(@"://.*:.*@|(token|password|secret|invitation|headers)\W*=", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex SecretValue();
 
     [GeneratedRegex(@"^[^=#]+=\s*([^\s=""'\[\]{}#,]+)\s*(#.*)?$")]
     private static partial Regex UnquotedValue();
