@@ -115,13 +115,21 @@ internal sealed class NodeClient : IDisposable
 
     /// <summary>Reads server-sent events until the node closes the stream. With a body, the request is a POST.</summary>
     /// <exception cref="CommandException">The node cannot be reached, refuses, or the connection breaks.</exception>
-    public async IAsyncEnumerable<(string Type, JsonElement Data)> EventsAsync(string path, object? body, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public IAsyncEnumerable<(string Type, JsonElement Data)> EventsAsync(string path, object? body, CancellationToken cancellationToken)
+        => EventsAsync(path, body, static (_, data) => JsonSerializer.Deserialize<JsonElement>(data, Json), cancellationToken);
+
+    /// <summary>Reads server-sent events that may have large payloads, until the node closes the stream.</summary>
+    /// <exception cref="CommandException">The node cannot be reached, refuses, or the connection breaks.</exception>
+    public IAsyncEnumerable<(string Type, MessageEvent Data)> MessagesAsync(string path, CancellationToken cancellationToken)
+        => EventsAsync(path, null, static (_, data) => MessageEvent.Parse(data), cancellationToken);
+
+    private async IAsyncEnumerable<(string Type, T Data)> EventsAsync<T>(string path, object? body, SseItemParser<T> parse, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, Below(path)) { Content = ContentOf(body) };
         request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("text/event-stream"));
         using var response = await Guard(() => SendAsync(request, cancellationToken));
         await using var stream = await Guard(() => response.Content.ReadAsStreamAsync(cancellationToken));
-        await using var events = SseParser.Create(stream, static (_, data) => JsonSerializer.Deserialize<JsonElement>(data, Json)).EnumerateAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
+        await using var events = SseParser.Create(stream, parse).EnumerateAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
         while (await Guard(() => events.MoveNextAsync().AsTask()))
         {
             yield return (events.Current.EventType, events.Current.Data);

@@ -16,9 +16,8 @@ internal static class MessageOutput
     private const int PartBytes = 12 * 1024;
 
     /// <summary>Prints the node's JSON, with the field <c>text</c> filled in.</summary>
-    public static void WriteJson(TextWriter output, string before, JsonElement message, string after)
+    public static void WriteJson(TextWriter output, string before, JsonElement message, ReadOnlyMemory<byte> payload, string after)
     {
-        var payload = message.GetProperty(PayloadJson.Base64Field).GetBytesFromBase64();
         foreach (var part in new PayloadJson(message, payload, NodeClient.Json) { HasText = true, Prefix = before, Suffix = after }.Parts())
         {
             output.Write(Encoding.UTF8.GetString(part.Span));

@@ -45,7 +45,7 @@ internal static class ReplayCommand
         var taken = 0;
         try
         {
-            await foreach (var (type, data) in call.Node.EventsAsync(query, cancellationToken))
+            await foreach (var (type, (data, payload)) in call.Node.MessagesAsync(query, cancellationToken))
             {
                 switch (type)
                 {
@@ -57,7 +57,7 @@ internal static class ReplayCommand
                         throw new CommandException(ExitCode.Failed, data.TryGetProperty("error", out var error) ? error.ToString() : "the server failed; the node's log says why");
                 }
 
-                Print(call, type, data);
+                Print(call, type, data, payload);
                 taken += type == "message" ? 1 : 0;
                 if (taken == limit)
                 {
@@ -75,11 +75,11 @@ internal static class ReplayCommand
 
     private static string Time(DateTimeOffset at) => at.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    private static void Print(NodeCall call, string type, JsonElement data)
+    private static void Print(NodeCall call, string type, JsonElement data, ReadOnlyMemory<byte> payload)
     {
         if (call.Json && type == "message")
         {
-            MessageOutput.WriteJson(call.Output, "{\"message\":", data, "}");
+            MessageOutput.WriteJson(call.Output, "{\"message\":", data, payload, "}");
             return;
         }
 
@@ -99,6 +99,6 @@ internal static class ReplayCommand
         var message = data.Deserialize<ReplayMessage>(NodeClient.Json)!;
         var key = message.Key is null ? "" : $"[{DisplayFormat.Line(message.Key)}] ";
         var failure = message.Dead is { } dead ? $"  ({DisplayFormat.Line(dead.Error ?? dead.Reason)}; {DisplayFormat.Line(dead.Consumer ?? dead.Subscription)})" : "";
-        MessageOutput.WriteText(call.Output, $"{$"{message.Partition}:{message.Offset}",-10}  {Time(message.StoredAt)}  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}", message.Payload.Span, HeaderOption.Text(message.Headers) + failure);
+        MessageOutput.WriteText(call.Output, $"{$"{message.Partition}:{message.Offset}",-10}  {Time(message.StoredAt)}  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}", payload.Span, HeaderOption.Text(message.Headers) + failure);
     }
 }

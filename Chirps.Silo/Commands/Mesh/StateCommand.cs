@@ -110,7 +110,7 @@ internal static class StateCommand
                 begin: () => call.Error.WriteLine("watching key-values; press Ctrl-C to stop"),
                 take: data =>
                 {
-                    Print(call, data);
+                    Print(call, data.Fields);
                     return Task.CompletedTask;
                 },
                 cancellationToken));

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using Chirps.Hosting.Http;
 using Chirps.Silo.Commands.Client;
 
@@ -29,12 +28,12 @@ internal static class StreamOptions
     /// <param name="begin">Called once, when the subscription is active.</param>
     /// <param name="take">Called for each item.</param>
     /// <param name="cancellationToken">Canceled by Ctrl-C, which counts as success.</param>
-    public static async Task<int> RunAsync(NodeCall call, string path, int? count, Action begin, Func<JsonElement, Task> take, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(NodeCall call, string path, int? count, Action begin, Func<MessageEvent, Task> take, CancellationToken cancellationToken)
     {
         var taken = 0;
         try
         {
-            await foreach (var (type, data) in call.Node.EventsAsync(path, cancellationToken))
+            await foreach (var (type, data) in call.Node.MessagesAsync(path, cancellationToken))
             {
                 if (type == StreamEndpoints.SubscribedEvent)
                 {
@@ -44,7 +43,7 @@ internal static class StreamOptions
 
                 if (type == StreamEndpoints.ErrorEvent)
                 {
-                    throw new CommandException(ExitCode.Failed, data.GetProperty("error").GetString()!);
+                    throw new CommandException(ExitCode.Failed, data.Fields.GetProperty("error").GetString()!);
                 }
 
                 await take(data);

@@ -28,16 +28,16 @@ internal static class SubscribeCommand
                 cancellationToken));
     }
 
-    private static void Print(NodeCall call, JsonElement data, bool showsTopic)
+    private static void Print(NodeCall call, MessageEvent data, bool showsTopic)
     {
         if (call.Json)
         {
-            MessageOutput.WriteJson(call.Output, "", data, "");
+            MessageOutput.WriteJson(call.Output, "", data.Fields, data.Payload, "");
             return;
         }
 
-        var message = data.Deserialize<MessageReply>(NodeClient.Json)!;
+        var message = data.Fields.Deserialize<MessageReply>(NodeClient.Json)!;
         var topic = showsTopic ? $"{DisplayFormat.Line(message.Topic)}  " : "";
-        MessageOutput.WriteText(call.Output, $"{DisplayFormat.Clock(DateTimeOffset.Now)}  {message.From.Value,-16}  {message.Profile,-9}  {topic}", message.Payload.Span, HeaderOption.Text(message.Headers));
+        MessageOutput.WriteText(call.Output, $"{DisplayFormat.Clock(DateTimeOffset.Now)}  {message.From.Value,-16}  {message.Profile,-9}  {topic}", data.Payload.Span, HeaderOption.Text(message.Headers));
     }
 }

@@ -16,7 +16,7 @@ internal static class WatchCommand
         return access.Serve(new Command("watch", "Show membership changes as they happen, with accusers and reasons, until Ctrl-C") { count, exec }, async (call, cancellationToken) =>
         {
             await using var script = call.Get(exec) is { } program ? new EventScript(program, call.Error) : null;
-            return await StreamOptions.RunAsync(call, "/api/events", call.Get(count), () => Begin(call), data => Take(call, script, data, cancellationToken), cancellationToken);
+            return await StreamOptions.RunAsync(call, "/api/events", call.Get(count), () => Begin(call), data => Take(call, script, data.Fields, cancellationToken), cancellationToken);
         });
     }
 
