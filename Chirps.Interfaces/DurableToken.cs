@@ -1,9 +1,11 @@
+using System.Text.Json.Serialization;
+using Newtonsoft.Json;
 using Orleans.Streams;
 
 namespace Chirps;
 
 /// <summary>A position in a durable channel, for subscriptions to <see cref="ChirpsStreams.Durable"/>. Without a token, a subscription starts with what is stored from now on.</summary>
-/// <remarks>The token of a delivered message can be kept and passed to a later subscription, which then starts with that message.</remarks>
+/// <remarks>The token of a delivered message can be kept and passed to a later subscription, which then starts with that message. An implicit subscription continues after it.</remarks>
 [GenerateSerializer, Immutable, Alias("Chirps.DurableToken")]
 public sealed class DurableToken : StreamSequenceToken
 {
@@ -19,31 +21,31 @@ public sealed class DurableToken : StreamSequenceToken
     }
 
     /// <summary>The kind of the position.</summary>
-    [Id(0)]
+    [Id(0), JsonProperty, JsonInclude]
     public DurableTokenKind Kind { get; private set; }
 
     /// <summary>The number of messages in the channel before this one; in a channel with one partition, the offset.</summary>
-    [Id(1)]
+    [Id(1), JsonProperty, JsonInclude]
     public override long SequenceNumber { get; protected set; }
 
     /// <summary>The partition.</summary>
-    [Id(2)]
+    [Id(2), JsonProperty, JsonInclude]
     public override int EventIndex { get; protected set; }
 
     /// <summary>The offset in the partition.</summary>
-    [Id(3)]
+    [Id(3), JsonProperty, JsonInclude]
     public ulong Offset { get; private set; }
 
     /// <summary>The instant of <see cref="DurableTokenKind.Instant"/>.</summary>
-    [Id(4)]
+    [Id(4), JsonProperty, JsonInclude]
     public DateTimeOffset From { get; private set; }
 
     /// <summary>The name under which the reader's progress is stored at the server; <see langword="null"/> when it is not stored.</summary>
-    [Id(5)]
+    [Id(5), JsonProperty, JsonInclude]
     public string? Reader { get; private set; }
 
     /// <summary>The next offset in each partition, behind this message. For <see cref="DurableTokenKind.Resume"/>, where reading starts when no progress is stored. May be empty.</summary>
-    [Id(6)]
+    [Id(6), JsonProperty, JsonInclude]
     public ulong[] Positions { get; private set; } = [];
 
     /// <summary>Starts with the oldest retained message.</summary>

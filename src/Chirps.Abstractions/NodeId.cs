@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 
@@ -8,7 +9,7 @@ namespace Chirps;
 /// URI in the node's certificate (<c>chirps://cluster/node</c>), so a peer cannot use a name that it does not own.
 /// </summary>
 /// <remarks>1 to 63 characters of <c>A-Z a-z 0-9 . _ -</c>, starting with a letter or digit. Case-sensitive.</remarks>
-[GenerateSerializer, Immutable, Alias("Chirps.NodeId"), JsonConverter(typeof(NodeIdJson))]
+[GenerateSerializer, Immutable, Alias("Chirps.NodeId"), JsonConverter(typeof(NodeIdJson)), TypeConverter(typeof(NodeIdFromText))]
 public readonly record struct NodeId : IComparable<NodeId>
 {
     /// <summary>The maximum length of a name, in characters.</summary>
