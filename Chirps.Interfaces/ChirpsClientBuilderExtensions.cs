@@ -1,7 +1,9 @@
 using Chirps.Grains.DurableStream;
+using Chirps.Grains.EventStream;
 using Chirps.Grains.MeshStream;
 using Chirps.Grains.Nodes;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization;
 using Orleans.Streams;
 
 namespace Chirps.Grains;
@@ -19,6 +21,24 @@ public static class ChirpsClientBuilderExtensions
         return client.HasDurableProvider()
             ? client
             : client.AddPersistentStreams(ChirpsStreams.DurableProvider, static (services, name) => new DurableClientAdapter(name, services.GetRequiredService<IGrainFactory>()), static _ => { });
+    }
+
+    /// <summary>Adds a stream provider that the silos have from <c>AddChirpsStreams(name)</c>. The client publishes and reads through them, so it needs no access to the durable server.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="name">The name of the provider.</param>
+    public static IClientBuilder AddChirpsStreams(this IClientBuilder client, string name)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        EventStreamAdapter.CheckName(client.Services, name);
+        DurableDeliveryFilter.AddTo(client.Services);
+        return client.AddPersistentStreams(name, CreateAdapter, static _ => { });
+
+        static EventStreamAdapter CreateAdapter(IServiceProvider services, string name)
+        {
+            var grains = services.GetRequiredService<IGrainFactory>();
+            return new(name, services.GetRequiredService<Serializer>(), entry
+                => ClientPublishing.CallAsync(() => grains.GetGrain<IEventPublisherGrain>(name), publisher => publisher.Publish(entry), name, "0.4.0"));
+        }
     }
 
     /// <summary>Whether provider <see cref="ChirpsStreams.DurableProvider"/> is registered. Orleans would start it once for each registration.</summary>

@@ -9,7 +9,7 @@ using Orleans.Streams;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>The adapter of durable streams: publishes, and creates the parts with which Orleans reads.</summary>
-internal sealed class DurableAdapter(string name, DurableStreamOptions options, DurableStreamMetrics metrics, SilentClients silentClients, ILoggerFactory loggers) : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache
+internal sealed class DurableAdapter(string name, DurableStreamOptions options, DurableStreamMetrics metrics, IServiceProvider services, ILoggerFactory loggers) : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache
 {
     private static readonly TimeSpan _firstCheckTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _firstCheckPause = TimeSpan.FromMilliseconds(5);
@@ -17,6 +17,7 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
     private readonly HashRingBasedStreamQueueMapper _mapper = new(new HashRingStreamQueueMapperOptions { TotalQueueCount = options.Queues }, name);
     private readonly ConcurrentDictionary<QueueId, DurableCache> _caches = new();
     private readonly DurableWatch _watch = new(options, ReadServices.Of(options.Server, options.Time, loggers.CreateLogger<ChannelReader>()), loggers.CreateLogger<DurableReceiver>());
+    private readonly ImplicitChannels _implicit = new(services, loggers.CreateLogger<DurableReceiver>());
     private readonly DurableWriter _writer = new(options);
 
     public string Name { get; } = name;
@@ -35,9 +36,9 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
     public IStreamQueueMapper GetStreamQueueMapper() => _mapper;
 
     public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) => Task.FromResult<IStreamFailureHandler>(
-        new DurableFailureHandler(() => _caches.GetValueOrDefault(queueId), silentClients, options, metrics, loggers.CreateLogger<DurableFailureHandler>()));
+        new DurableFailureHandler(() => _caches.GetValueOrDefault(queueId), new SilentClients(services, Name), options, metrics, loggers.CreateLogger<DurableFailureHandler>()));
 
-    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => new DurableReceiver(_caches[queueId], _watch, _mapper, queueId, loggers.CreateLogger<DurableReceiver>());
+    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => new DurableReceiver(_caches[queueId], _watch, _implicit, _mapper, queueId, loggers.CreateLogger<DurableReceiver>());
 
     /// <summary>Publishes events. Completes when the server has stored all of them.</summary>
     /// <exception cref="DurablePublishException">Not all events were stored, or that is unknown.</exception>

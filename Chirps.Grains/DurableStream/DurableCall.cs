@@ -58,6 +58,8 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
 
     object IDurableDelivery.Identity => this;
 
+    bool IDurableDelivery.StaysUnread(bool isSilo) => !WasRead && (!isSilo || Token.IsNamed);
+
     /// <summary>Records that an attempt has failed, and this process has survived it.</summary>
     public void Survive() => _messages[Current].Item.Share?.Fail(_messages[Current].Item);
 
@@ -115,7 +117,7 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
     }
 
     protected override Tuple<T, StreamSequenceToken>? EventAt<T>(int index)
-        => _messages[index].Entry is T entry ? Tuple.Create<T, StreamSequenceToken>(entry, _messages[index].At) : null;
+        => DurableEvents.ToEvent<T>(_messages[index].Entry, _messages[index].At);
 
     protected override void EndAt(int end)
     {

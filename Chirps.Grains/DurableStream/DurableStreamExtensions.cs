@@ -1,3 +1,5 @@
+using Chirps.Grains.Delivery;
+using Chirps.Grains.OrleansInternals;
 using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -19,6 +21,8 @@ public static class DurableStreamExtensions
         Register(silo.Services, options);
         StreamStop.AddTo(silo.Services);
         DurableDeliveryFilter.AddTo(silo.Services, isSilo: true);
+        silo.Services.TryAddSingleton<OrleansStreams>();
+        silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, SubscriptionFilter>());
         return silo.AddPersistentStreams(ChirpsStreams.DurableProvider, CreateForSilo, static streams =>
         {
             streams.ConfigurePullingAgent(agent => agent.Configure<DurableStreamOptions>((settings, durable) =>
@@ -70,5 +74,5 @@ public static class DurableStreamExtensions
     }
 
     private static DurableAdapter Create(IServiceProvider services, string name) => new(
-        name, services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>(), new SilentClients(services, name), services.GetService<RepeatedWarnings>() ?? services.GetRequiredService<ILoggerFactory>().Guarded());
+        name, services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>(), services, services.GetService<RepeatedWarnings>() ?? services.GetRequiredService<ILoggerFactory>().Guarded());
 }

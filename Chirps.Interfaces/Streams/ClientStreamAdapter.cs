@@ -2,7 +2,7 @@ using Orleans.Streams;
 
 namespace Chirps.Grains.MeshStream;
 
-/// <summary>The client's side of a stream provider that it can only read. The queues are on the silos, which deliver to the client.</summary>
+/// <summary>A stream provider without queues, as in a client, to which the silos deliver. Derived classes can publish.</summary>
 internal class ClientStreamAdapter(string name) : IQueueAdapterFactory, IQueueAdapter
 {
     public string Name { get; } = name;

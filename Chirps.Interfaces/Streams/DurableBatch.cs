@@ -36,12 +36,14 @@ internal sealed class DurableBatch : IBatchContainer, IDurableDelivery
 
     object IDurableDelivery.Identity => Token;
 
+    bool IDurableDelivery.StaysUnread(bool isSilo) => !WasRead && (!isSilo || Token.IsNamed);
+
     public static DurableBatch News(StreamId stream, DurableToken token) => new(stream, token);
 
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
         WasRead = true;
-        return Entry is T entry ? [Tuple.Create<T, StreamSequenceToken>(entry, At)] : [];
+        return Entry is null ? [] : [DurableEvents.ToEvent<T>(Entry, At)];
     }
 
     public bool ImportRequestContext() => false;

@@ -20,26 +20,6 @@ internal sealed class DurableClientAdapter(string name, IGrainFactory grains) : 
         }
 
         var channel = streamId.GetKeyAsString()!;
-        var publisher = FindPublisher();
-        try
-        {
-            await publisher.Publish(channel, entries);
-        }
-        catch (Exception exception) when (exception is not (DurablePublishException or ArgumentException))
-        {
-            throw new DurablePublishException($"The silo did not confirm {entries.Length} messages for channel {channel}: {exception.Message}", mayHaveBeenStored: true);
-        }
-    }
-
-    private IDurablePublisherGrain FindPublisher()
-    {
-        try
-        {
-            return grains.GetGrain<IDurablePublisherGrain>(0);
-        }
-        catch (ArgumentException)
-        {
-            throw new DurablePublishException("No silo of this cluster publishes for clients. That needs a version of Chirps.Grains after 0.3.0.", mayHaveBeenStored: false);
-        }
+        await ClientPublishing.CallAsync(() => grains.GetGrain<IDurablePublisherGrain>(0), publisher => publisher.Publish(channel, entries), channel, "0.3.0");
     }
 }

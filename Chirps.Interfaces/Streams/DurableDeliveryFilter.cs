@@ -9,14 +9,11 @@ internal interface IDurableDelivery
 {
     StreamId StreamId { get; }
 
-    /// <summary>The position behind the messages.</summary>
-    DurableToken Token { get; }
-
-    /// <summary>Whether the subscriber has taken a message in this attempt.</summary>
-    bool WasRead { get; }
-
     /// <summary>Equal for all attempts of one delivery.</summary>
     object Identity { get; }
+
+    /// <summary>Whether the attempt must fail, because no observer has taken a message in it.</summary>
+    bool StaysUnread(bool isSilo);
 }
 
 /// <summary>Corrects two things that Orleans does with a durable message on the side of the subscriber. That can be another process, where a call filter is the only code of Chirps in the call.</summary>
@@ -62,7 +59,7 @@ internal sealed class DurableDeliveryFilter(bool isSilo) : IIncomingGrainCallFil
         }
 
         // With a result, the subscriber asks the silo for another position, and the message does not count as delivered either.
-        if (!delivery.WasRead && context.Result is null && (!isSilo || delivery.Token.IsNamed))
+        if (context.Result is null && delivery.StaysUnread(isSilo))
         {
             throw new InvalidOperationException($"The subscriber of {delivery.StreamId} has unsubscribed, or has not resumed its subscription. The message stays unread.");
         }

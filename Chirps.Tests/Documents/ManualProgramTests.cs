@@ -86,6 +86,8 @@ public sealed class ManualProgramTests(ManualPrograms programs) : IClassFixture<
         await step.StartAsync("b");
         await step.ReachesStoreAsync(5001);
         await step.ReachesStoreAsync(5002);
+        await step.RunAsync("curl -X POST localhost:5001/stamps");
+        await step.PrintsAsync("Stamped 2 cups for ann", "a", "b");
         await step.RunAsync("curl -X POST localhost:5001");
         await step.RunAsync("curl -X POST localhost:5002");
         await step.PrintsAsync("Billed ann for tea", "a", "b");

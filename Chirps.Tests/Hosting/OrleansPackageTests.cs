@@ -36,6 +36,7 @@ public sealed partial class OrleansPackageTests(OutsideFolder outside)
         using var shop = client.Start("shop", $"--GatewayPort={gateway}");
 
         await shop.WordAfterAsync("b says hello to a");
+        await shop.WordAfterAsync("ann has deposited ");
         await shop.WordAfterAsync("was billed on ");
         Assert.Equal(0, (await b.StopAsync()).Code);
         await shop.WordAfterAsync("b is Left");

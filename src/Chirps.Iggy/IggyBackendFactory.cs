@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
@@ -27,6 +28,9 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     /// <summary>The services of all readers on this node.</summary>
     internal ReadServices Reading => LazyInitializer.EnsureInitialized(ref _reading, CreateReading);
 
+    /// <summary>The channels that are not created by the configuration of the node, by name.</summary>
+    internal ConcurrentDictionary<string, ChannelLayout> Layouts { get; } = new(StringComparer.Ordinal);
+
     /// <summary>The names of the readers on this node.</summary>
     internal ReaderNames ReaderNames { get; } = new();
 
@@ -40,7 +44,7 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     public IStoringBackend Create(MeshNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        Link = new IggyLink(node, time, loggers.Guarded());
+        Link = new IggyLink(node, time, loggers.Guarded()) { Layouts = Layouts };
         var backend = new IggyBackend(node, Link, _feeds, Reading, ReaderNames, time, loggers.Guarded());
         _backend = backend;
         return backend;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Unicode;
 using Chirps.Hosting.Http;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
@@ -98,7 +99,10 @@ internal static class ReplayCommand
 
         var message = data.Deserialize<ReplayMessage>(NodeClient.Json)!;
         var key = message.Key is null ? "" : $"[{DisplayFormat.Line(message.Key)}] ";
+
+        // The topic of an event of an Orleans stream is its type, which its binary payload does not show.
+        var topic = message.Topic is null || Utf8.IsValid(payload.Span) ? "" : $"{DisplayFormat.Line(message.Topic)} ";
         var failure = message.Dead is { } dead ? $"  ({DisplayFormat.Line(dead.Error ?? dead.Reason)}; {DisplayFormat.Line(dead.Consumer ?? dead.Subscription)})" : "";
-        MessageOutput.WriteText(call.Output, $"{$"{message.Partition}:{message.Offset}",-10}  {Time(message.StoredAt)}  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}", payload.Span, HeaderOption.Text(message.Headers) + failure);
+        MessageOutput.WriteText(call.Output, $"{$"{message.Partition}:{message.Offset}",-10}  {Time(message.StoredAt)}  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}{topic}", payload.Span, HeaderOption.Text(message.Headers) + failure);
     }
 }

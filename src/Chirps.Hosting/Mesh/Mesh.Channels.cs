@@ -42,31 +42,12 @@ internal sealed partial class Mesh
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout ?? TimeSpan.MaxValue, TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.HandoverTimeout, TimeSpan.Zero, nameof(options));
-        if (Encoding.UTF8.GetByteCount(channel) + Encoding.UTF8.GetByteCount(group) > NamesBytesMax)
-        {
-            throw new ArgumentException($"The names of the channel and the group must not exceed {NamesBytesMax} bytes of UTF-8 together.", nameof(channel));
-        }
-
-        if (DurableChannels.IsReserved(channel) || DurableChannels.IsReserved(group))
-        {
-            throw new ArgumentException($"Names that start with {DurableChannels.ReservedPrefix} are reserved.", nameof(channel));
-        }
-
-        var backend = _durable.Backend ?? throw new InvalidOperationException("This node has no route for durable messages. Check Chirps:Routes.");
-        if (_consumers.Keys.Any(one => one.Settings.Channel == channel && one.Settings.Group == group))
-        {
-            throw new InvalidOperationException($"This node already consumes channel '{channel}' as '{group}'. To handle more messages at the same time, set ConsumeOptions.Concurrency.");
-        }
-
-        backend.Use();
         var settings = new ConsumerSettings(channel, group, options.Concurrency, options.Retry.ToRule(), HandleAsync, options.OnError is { } onError ? (message, exception) => onError(Raw(message), exception) : null)
         {
             Timeout = options.Timeout,
             HandoverTimeout = options.HandoverTimeout,
         };
-        var consumer = new GroupConsumer(_node, backend, _requests, settings, _logger);
-        _consumers[consumer] = true;
-        return new ChannelConsumer(channel, consumer, EndConsumerAsync);
+        return Consume(settings);
 
         async ValueTask HandleAsync(ConsumedMessage message, int attempt, CancellationToken cancellationToken)
         {
@@ -135,6 +116,36 @@ internal sealed partial class Mesh
             }
 
             yield return read;
+        }
+    }
+
+    /// <summary>Joins a group.</summary>
+    internal IMeshSubscription Consume(ConsumerSettings settings)
+    {
+        var (channel, group) = (settings.Channel, settings.Group);
+        CheckNames(channel, group);
+        var backend = _durable.Backend ?? throw new InvalidOperationException("This node has no route for durable messages. Check Chirps:Routes.");
+        if (_consumers.Keys.Any(one => one.Settings.Channel == channel && one.Settings.Group == group))
+        {
+            throw new InvalidOperationException($"This node already consumes channel '{channel}' as '{group}'. To handle more messages at the same time, set ConsumeOptions.Concurrency.");
+        }
+
+        backend.Use();
+        var consumer = new GroupConsumer(_node, backend, _requests, settings, _logger);
+        _consumers[consumer] = true;
+        return new ChannelConsumer(channel, consumer, EndConsumerAsync);
+    }
+
+    private static void CheckNames(string channel, string group)
+    {
+        if (Encoding.UTF8.GetByteCount(channel) + Encoding.UTF8.GetByteCount(group) > NamesBytesMax)
+        {
+            throw new ArgumentException($"The names of the channel and the group must not exceed {NamesBytesMax} bytes of UTF-8 together.", nameof(channel));
+        }
+
+        if (DurableChannels.IsReserved(channel) || DurableChannels.IsReserved(group))
+        {
+            throw new ArgumentException($"Names that start with {DurableChannels.ReservedPrefix} are reserved.", nameof(channel));
         }
     }
 

@@ -124,6 +124,9 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     /// <summary>Raised when a node announces or withdraws a server, and when a member joins or leaves.</summary>
     internal ChangeSignal Announced { get; } = new();
 
+    /// <inheritdoc cref="IggyBackendFactory.Layouts" />
+    internal IReadOnlyDictionary<string, ChannelLayout>? Layouts { get; init; }
+
     private IggyOptions Options => _node.Options.Backends.Iggy;
 
     /// <summary>Returns the number of partitions of a channel. Creates the channel if it does not exist.</summary>
@@ -158,7 +161,8 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             return known.Count;
         }
 
-        var retention = Options.Retention;
+        var layout = Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.Partitions, Options.Retention, ReplacesRetention: false);
+        var retention = layout.Retention;
         var isOwnInbox = DurableChannels.NodeOf(channel) == _node.Membership.Self.Id;
         if (DurableChannels.IsInbox(channel) && !isOwnInbox)
         {
@@ -166,14 +170,14 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             expiry ??= retention > TimeSpan.Zero && await _node.KnowsOlderMemberAsync(cancellationToken).ConfigureAwait(false) ? 0 : InboxExpiry.UntilOwnerComes(retention);
         }
 
-        var partitions = await ChannelMaker.PartitionsAsync(server.Client, Stream, channel, Options.Partitions, expiry ?? (ulong)retention.TotalMicroseconds, ReportCaveat, () => CheckNotReplaced(server), cancellationToken, Options.Copies).ConfigureAwait(false);
+        var partitions = await ChannelMaker.PartitionsAsync(server.Client, Stream, channel, layout.Partitions, expiry ?? (ulong)retention.TotalMicroseconds, ReportCaveat, () => CheckNotReplaced(server), cancellationToken, Options.Copies).ConfigureAwait(false);
         RecordProtocol(server);
         // The configured retention also applies to existing channels: the broadcast channel and this node's own inbox.
-        if (isOwnInbox || (retention > TimeSpan.Zero && channel == DurableChannels.Broadcast))
+        if (layout.ReplacesRetention || isOwnInbox || (retention > TimeSpan.Zero && channel == DurableChannels.Broadcast))
         {
             try
             {
-                await ChannelMaker.RetainAsync(server.Client, Stream, channel, retention, isExplicit: false, cancellationToken).ConfigureAwait(false);
+                await ChannelMaker.RetainAsync(server.Client, Stream, channel, retention, isExplicit: layout.ReplacesRetention, cancellationToken).ConfigureAwait(false);
             }
             catch (IggyException exception) when (exception.Failure == IggyFailure.Refused)
             {

@@ -15,6 +15,12 @@ internal sealed record ConsumerSettings(
 
     /// <summary>How long running handlers may delay the release of their partition.</summary>
     public required TimeSpan HandoverTimeout { get; init; }
+
+    /// <summary>Called when this member gets or releases a partition, and when its offsets start again.</summary>
+    public Action<int>? PartitionChanged { get; init; }
+
+    /// <summary>Returns the encoded headers for the dead letter of a message, or <see langword="null"/> to keep those of the sender.</summary>
+    public Func<ConsumedMessage, byte[]?>? DeadLetterHeaders { get; init; }
 }
 
 /// <summary>The exception that is thrown when a message cannot be deserialized as the type that its handler expects. It is not retried.</summary>

@@ -83,13 +83,14 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
     private async Task ConsumeAsync(PartitionClaim claim)
     {
-        using var partition = new PartitionConsumer(_services, claim, _gate, Pump);
+        using var partition = new PartitionConsumer(_services, claim, _gate, Pump) { Restarted = _settings.PartitionChanged };
         using var stopping = new CancellationTokenSource();
         lock (_gate)
         {
             _partitions.Add(partition);
         }
 
+        _settings.PartitionChanged?.Invoke(claim.Partition);
         var reading = partition.RunAsync(stopping.Token);
         while (!claim.Revoked.IsCompleted)
         {
@@ -99,6 +100,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         }
 
         await DrainAsync(partition).ConfigureAwait(false);
+        _settings.PartitionChanged?.Invoke(claim.Partition);
         await stopping.CancelAsync().ConfigureAwait(false);
         await reading.ConfigureAwait(false);
     }
@@ -384,6 +386,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             Attempts = attempt.Item.Attempts,
         };
         var header = message.Header ?? new DurableHeader(DurableCodec.MessageIdOf(message.Id == 0 ? 1 : message.Id), self, _settings.Channel, default);
+        header = header with { Headers = _settings.DeadLetterHeaders?.Invoke(message) ?? header.Headers };
         var outcome = DeadLetterWriter.WhyNone(_settings.Channel)
             ?? (await _backend.DeadLetterAsync(header, message.Payload, dead, _log, () => attempt.Partition.Claim.Revoked.IsCompleted).ConfigureAwait(false))?.ToString();
         if (outcome is null)

@@ -33,6 +33,9 @@ internal sealed class PartitionConsumer : IDisposable
 
     public PartitionClaim Claim { get; }
 
+    /// <summary>Called with the partition when it has other messages than those that were read.</summary>
+    public Action<int>? Restarted { get; init; }
+
     /// <summary>The messages that are read and not processed. Use it only with the lock held.</summary>
     public PartitionWork Work { get; } = new();
 
@@ -193,6 +196,7 @@ internal sealed class PartitionConsumer : IDisposable
             Work.Begin(_services.Now, Math.Min(first, Work.Done));
         }
 
+        Restarted?.Invoke(Claim.Partition);
         _progress.Restart();
         ChannelReader.LogEmptied(_services.Log, Claim.Partition, Claim.State.Channel, offset.Value);
     }

@@ -1,0 +1,23 @@
+using Orleans.Streams;
+
+namespace Chirps.Grains;
+
+/// <summary>Options of a stream provider that <c>AddChirpsStreams(name)</c> adds. Use the same ones on every silo.</summary>
+public sealed class ChirpsStreamProviderOptions
+{
+    /// <summary>The number of partitions of the provider's channel, from 1 to 1,000. One silo reads each. It applies when the channel is created.</summary>
+    /// <value>8.</value>
+    public int Partitions { get; set; } = 8;
+
+    /// <summary>How long events are kept at least, handled or not. Zero keeps them forever. It also applies to an existing channel.</summary>
+    /// <value><see langword="null"/>: a new channel keeps events for 7 days, and an existing one stays as it is.</value>
+    public TimeSpan? Retention { get; set; }
+
+    /// <summary>How an event is delivered again after a subscriber has failed. After the last attempt it becomes a dead letter.</summary>
+    /// <value><see langword="null"/>: as in <c>Chirps:Backends:Iggy:StreamRetry</c>, for 10 minutes.</value>
+    public RetryOptions? Retry { get; set; }
+
+    /// <summary>The kinds of subscriptions. <see cref="StreamPubSubType.ImplicitOnly"/> saves one grain and one read of the storage for each stream.</summary>
+    /// <value>Explicit and implicit ones.</value>
+    public StreamPubSubType PubSubType { get; set; } = StreamPubSubType.ExplicitGrainBasedAndImplicit;
+}

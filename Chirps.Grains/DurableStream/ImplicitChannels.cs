@@ -1,0 +1,45 @@
+using Chirps.Grains.OrleansInternals;
+using Chirps.Iggy.Backend;
+using Microsoft.Extensions.Logging;
+using Orleans.Streams;
+
+namespace Chirps.Grains.DurableStream;
+
+/// <summary>
+/// Decides which channels Orleans learns of. It activates a grain of each class with an implicit subscription for every stream that it knows, and fails again and again
+/// if the name of a channel cannot be the key of such a grain. Any thread.
+/// </summary>
+internal sealed partial class ImplicitChannels(IServiceProvider services, ILogger log)
+{
+    private readonly Lazy<IStreamPubSub> _implicit = new(() => OrleansStreams.PubSub(services, StreamPubSubType.ImplicitOnly));
+    private readonly Lazy<IStreamPubSub> _explicit = new(() => OrleansStreams.PubSub(services, StreamPubSubType.ExplicitGrainBasedOnly));
+    private bool _hasWarned;
+
+    public async Task<bool> MayAnnounceAsync(StreamId channel)
+    {
+        var stream = new QualifiedStreamId(ChirpsStreams.DurableProvider, channel);
+        var isReserved = DurableChannels.IsReserved(channel.GetKeyAsString()!);
+        try
+        {
+            var subscribers = await _implicit.Value.GetAllSubscriptions(stream);
+            return !isReserved || subscribers.Count == 0 || await _explicit.Value.ConsumerCount(stream) > 0;
+        }
+        catch (ArgumentException)
+        {
+            if (!isReserved && !Interlocked.Exchange(ref _hasWarned, true))
+            {
+                LogUnfitKey(log, channel.GetKeyAsString()!);
+            }
+
+            return false;
+        }
+        catch (Exception)
+        {
+            // The subscribers are unknown. The channel is announced again in a moment.
+            return !isReserved;
+        }
+    }
+
+    [LoggerMessage(4113, LogLevel.Warning, "Provider chirps-durable does not deliver channel {Channel} and others like it: a class with an implicit subscription to chirps.durable cannot have that name as its key")]
+    private static partial void LogUnfitKey(ILogger logger, string channel);
+}

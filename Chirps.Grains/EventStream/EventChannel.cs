@@ -1,0 +1,79 @@
+using Chirps.Grains.DurableStream;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Consumers;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Serialization;
+
+namespace Chirps.Grains.EventStream;
+
+/// <summary>
+/// The channel of one stream provider in a silo. The silos read it as a consumer group, with the stream as the key of each message. So order, retries, dead letters, progress and the
+/// moving of partitions are those of groups; see <c>docs/decisions/0017-a-group-reads-for-the-stream-provider.md</c>.
+/// </summary>
+internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>
+{
+    private const string Group = "orleans";
+
+    private static readonly TimeSpan _defaultRetention = TimeSpan.FromDays(7);
+
+    /// <summary>All streams of a moving partition wait for its slowest subscriber, so this is short. The next owner asks that subscriber how far it came.</summary>
+    private static readonly TimeSpan _handoverTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly IServiceProvider _services;
+    private readonly ChirpsStreamProviderOptions _options;
+    private readonly DurableStreamOptions _durable;
+    private readonly DurableWriter _writer;
+    private readonly string _name;
+    private IMeshSubscription? _consumer;
+
+    public EventChannel(string provider, IServiceProvider services)
+    {
+        var backends = services.GetService<IggyBackendFactory>();
+        var durable = services.GetService<DurableStreamOptions>();
+        if (backends is null || durable is null)
+        {
+            throw new OrleansConfigurationException($"The stream provider '{provider}' needs a mesh node. Call silo.AddChirps() too.");
+        }
+
+        (_services, _durable) = (services, durable);
+        _options = services.GetOptionsByName<ChirpsStreamProviderOptions>(provider);
+        _name = $"orleans/{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}/{provider}";
+        backends.Layouts[_name] = new ChannelLayout(_options.Partitions, _options.Retention ?? _defaultRetention, ReplacesRetention: _options.Retention is not null);
+        _writer = new DurableWriter(durable);
+        Adapter = new EventStreamAdapter(provider, services.GetRequiredService<Serializer>(), StoreAsync);
+    }
+
+    public EventStreamAdapter Adapter { get; }
+
+    /// <inheritdoc cref="DurableWriter.WriteAsync" />
+    public Task StoreAsync(DurableEntry entry) => _writer.WriteAsync(_name, [entry]);
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        lifecycle.Subscribe<EventChannel>(ServiceLifecycleStage.Active, cancellationToken => Task.Run(Start, cancellationToken));
+        _services.GetRequiredService<StreamStop>().AddBefore(StopAsync);
+    }
+
+    private void Start()
+    {
+        var retry = _options.Retry?.ToRule() ?? _durable.RetryRule;
+        var reader = new EventReader(new DeliveryServices(Adapter.Name, _name, _options, retry, _services));
+
+        // No limit of concurrency, because slow grains would use it up. Each partition limits its open messages.
+        var settings = new ConsumerSettings(_name, Group, int.MaxValue, retry, (message, _, stop) => reader.HandleAsync(message, stop), reader.GivenUp)
+        {
+            HandoverTimeout = _handoverTimeout,
+            PartitionChanged = reader.Forget,
+            DeadLetterHeaders = reader.DeadLetterHeaders,
+        };
+        _consumer = _services.GetRequiredService<Mesh>().Consume(settings);
+    }
+
+    private async Task StopAsync(CancellationToken cancellationToken)
+    {
+        using var consumer = _consumer;
+        await Task.Run(() => consumer?.DisposeAsync().AsTask(), CancellationToken.None).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

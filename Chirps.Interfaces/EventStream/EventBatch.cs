@@ -1,0 +1,59 @@
+using Chirps.Grains.DurableStream;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Providers.Streams.Common;
+using Orleans.Serialization;
+using Orleans.Streams;
+
+namespace Chirps.Grains.EventStream;
+
+/// <summary>The events of one stored message, on their way to a subscriber.</summary>
+[GenerateSerializer, Immutable, Alias("Chirps.EventBatch"), SerializationCallbacks(typeof(OnDeserializedCallbacks))]
+internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeserialized
+{
+    [Id(0)]
+    private readonly StoredEvents _stored;
+
+    [Id(1)]
+    private readonly DeliveryMark _mark;
+
+    /// <summary>The subscriber's token may point into the middle of the message.</summary>
+    [Id(2)]
+    private readonly int _first;
+
+    [NonSerialized]
+    private Serializer _serializer;
+
+    public EventBatch(StoredEvents stored, DeliveryMark mark, int first, Serializer serializer) => (_stored, _mark, _first, _serializer) = (stored, mark, first, serializer);
+
+    public StreamId StreamId => _stored.Stream;
+
+    public StreamSequenceToken SequenceToken => _mark;
+
+    object IDurableDelivery.Identity => _mark;
+
+    /// <summary>Returns new copies of the events. Their tokens are of Orleans' own type, which every grain storage can keep.</summary>
+    public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
+    {
+        var events = _serializer.Deserialize<object?[]>(_stored.Events);
+        for (var index = _first; index < events.Length; index++)
+        {
+            yield return new((T)events[index]!, new EventSequenceToken(_mark.SequenceNumber, index));
+        }
+    }
+
+    public bool ImportRequestContext()
+    {
+        if (_stored.Context is not { } context)
+        {
+            return false;
+        }
+
+        RequestContextExtensions.Import(_serializer.Deserialize<Dictionary<string, object>>(context));
+        return true;
+    }
+
+    /// <summary>As with other providers, Orleans logs and drops the events of a subscription that has no observer.</summary>
+    bool IDurableDelivery.StaysUnread(bool isSilo) => false;
+
+    void IOnDeserialized.OnDeserialized(DeserializationContext context) => _serializer = context.ServiceProvider.GetRequiredService<Serializer>();
+}

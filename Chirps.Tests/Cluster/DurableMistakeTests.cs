@@ -1,0 +1,112 @@
+using System.Collections.Concurrent;
+using Chirps.Iggy.Backend;
+using Chirps.Tests.Node;
+using Chirps.Tests.StreamProvider;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
+using Orleans.Streams;
+using Orleans.Streams.Core;
+
+namespace Chirps.Tests.Cluster;
+
+/// <summary>Deactivates after each message, and resumes with the token of the last one.</summary>
+public sealed class ShortLivedListener(Ledger ledger, ConcurrentQueue<string> activated) : Grain, IGrainWithStringKey, IStreamSubscriptionObserver
+{
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory)
+    {
+        var inbox = ledger.Of(handleFactory.StreamId);
+        return handleFactory.Create<DurableEntry>().ResumeAsync(HandleAsync, inbox.Tokens.LastOrDefault());
+
+        Task HandleAsync(DurableEntry entry, StreamSequenceToken? token)
+        {
+            DeactivateOnIdle();
+            return inbox.OnNextAsync(DurableObserver.Number(entry), token);
+        }
+    }
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        activated.Enqueue(this.GetPrimaryKeyString());
+        return Task.CompletedTask;
+    }
+}
+
+/// <summary>Programs that use <c>chirps-durable</c> as they would use another provider.</summary>
+public sealed class DurableMistakeTests
+{
+    private readonly ConcurrentQueue<string> _activated = new();
+
+    [Fact]
+    public async Task An_implicit_subscriber_continues_after_its_token_and_is_not_activated_for_reserved_channels()
+    {
+        await using var cluster = await StartAsync<ShortLivedListener>();
+
+        foreach (var number in Enumerable.Range(0, 5))
+        {
+            await Durable<DurableEntry>(cluster, ChirpsStreams.Durable("orders")).OnNextAsync(DurableCluster.Entry(number));
+            await cluster.Ledger.Of("orders").AssertGetsAsync([.. Enumerable.Range(0, number + 1)]);
+        }
+
+        Assert.NotNull(await cluster.Channels.FindAsync(DurableChannels.Broadcast));
+        Assert.DoesNotContain(_activated, DurableChannels.IsReserved);
+    }
+
+    [Fact]
+    [Expects(4113)]
+    public async Task A_class_with_Guid_keys_gets_its_channel_and_causes_no_errors_for_the_others()
+    {
+        await using var cluster = await StartAsync<GuidListener>();
+        var channel = Guid.NewGuid().ToString("N");
+
+        await Durable<DurableEntry>(cluster, ChirpsStreams.Durable("orders")).OnNextAsync(DurableCluster.Entry(1));
+        await Durable<DurableEntry>(cluster, ChirpsStreams.Durable(channel)).OnNextAsync(DurableCluster.Entry(2));
+
+        await cluster.Ledger.Of(channel).AssertGetsAsync(2);
+    }
+
+    [Fact]
+    [Expects(4100, "Orleans")]
+    public async Task Another_namespace_is_refused_and_another_type_makes_dead_letters()
+    {
+        await using var cluster = await DurableCluster.StartAsync();
+        var provider = cluster.Silo.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider);
+        var inbox = new Inbox<string>();
+        await cluster.Stream().OnNextAsync(DurableCluster.Entry(1));
+
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(() => provider.GetStream<string>("accounts-of-users", "ann").SubscribeAsync(inbox));
+        await provider.GetStream<string>(ChirpsStreams.Durable(DurableCluster.Channel)).SubscribeAsync(inbox, DurableToken.Resume("billing"));
+
+        Assert.Contains("AddChirpsStreams(name)", refusal.Message, StringComparison.Ordinal);
+        await MeshFixture.Eventually("the subscriber is told", () => !inbox.Errors.IsEmpty);
+        await (await cluster.SubscribeAsync(DurableToken.Beginning, channel: "orders.dead")).Until(1);
+    }
+
+    private static IAsyncStream<T> Durable<T>(StreamCluster cluster, StreamId id)
+        => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<T>(id);
+
+    private async Task<StreamCluster> StartAsync<TGrain>()
+    {
+        var cluster = new StreamCluster { Silos = 1, Configure = silo => silo.Services.AddSingleton(_activated).AddSingleton<IGrainPropertiesProvider, ImplicitBinding<TGrain>>() };
+        await cluster.InitializeAsync();
+        return cluster;
+    }
+
+    /// <summary>In place of the attribute, which would apply to the silos of all tests.</summary>
+    private sealed class ImplicitBinding<TGrain>(IServiceProvider services) : IGrainPropertiesProvider
+    {
+        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
+        {
+            var binding = new ImplicitStreamSubscriptionAttribute(ChirpsStreams.DurableNamespace).GetBindings(services, grainClass, grainType).Single();
+            foreach (var (key, value) in grainClass == typeof(TGrain) ? binding : [])
+            {
+                properties[$"{WellKnownGrainTypeProperties.BindingPrefix}.test.{key}"] = value!;
+            }
+        }
+    }
+}
+
+public sealed class GuidListener(Ledger ledger) : Grain, IGrainWithGuidKey, IStreamSubscriptionObserver
+{
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory)
+        => handleFactory.Create<DurableEntry>().ResumeAsync((entry, token) => ledger.Of(handleFactory.StreamId).OnNextAsync(DurableObserver.Number(entry), token));
+}

@@ -1,0 +1,169 @@
+using Chirps.Iggy.Durable;
+using Orleans.Providers.Streams.Common;
+using Orleans.Streams;
+
+namespace Chirps.Tests.StreamProvider;
+
+/// <summary>What the provider promises beyond those of Orleans.</summary>
+public sealed class ProviderDurabilityTests : IAsyncLifetime
+{
+    private static readonly Func<int, Task> _succeed = static _ => Task.CompletedTask;
+
+    private readonly StreamId _account = StreamId.Create(AccountReader.Namespace, Guid.NewGuid());
+    private readonly StreamId _shortLived = StreamId.Create(ShortLivedReader.Namespace, "ann");
+    private readonly StreamCluster _cluster = new() { Silos = 1 };
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task All_streams_share_one_channel_whose_messages_name_stream_and_type()
+    {
+        await _cluster.InitializeAsync();
+
+        await _cluster.Stream<IAccountEvent>(StreamId.Create("unread", "ann")).OnNextAsync(new Deposited(1));
+        await _cluster.DrainAsync();
+
+        var channel = await _cluster.Channels.FindAsync("orleans/bank/events");
+        var stored = await (await _cluster.Channels.ReplayAsync(channel!.Name, new ReplaySettings())).SingleAsync();
+        Assert.Equal((8, TimeSpan.FromDays(7)), (channel.Partitions.Count, channel.Retention));
+        Assert.Equal(("unread/ann", typeof(Deposited).FullName), (stored.Header?.OrderingKey, stored.Header?.Topic));
+    }
+
+    [Fact]
+    [Expects(3270)]
+    public async Task An_unhandled_event_survives_a_stop_of_the_cluster_and_is_not_read_by_another_service()
+    {
+        await _cluster.InitializeAsync();
+        var inbox = _cluster.Ledger.Of(_account);
+        inbox.Handler = FailAt(2);
+        await _cluster.PublishAsync(_account, 1, 2, 3);
+        await inbox.AssertGetsAsync(1);
+
+        _cluster.ServiceId = "shop";
+        await _cluster.RestartAsync();
+        inbox.Handler = _succeed;
+        await _cluster.PublishAsync(_account, 100);
+        await inbox.AssertGetsAsync(1, 100);
+        (_cluster.ServiceId, _cluster.Options) = ("bank", static options => options.Retention = TimeSpan.FromDays(30));
+        await _cluster.RestartAsync();
+
+        await inbox.AssertGetsAsync(1, 100, 2, 3);
+        Assert.Equal(TimeSpan.FromDays(30), (await _cluster.Channels.FindAsync(_cluster.Channel))!.Retention);
+    }
+
+    [Fact]
+    public async Task Tokens_from_before_a_restart_rewind_and_resume_also_inside_a_batch()
+    {
+        await _cluster.InitializeAsync();
+        var grain = _cluster.Ledger.Of(_shortLived);
+        await _cluster.Stream<int>(_shortLived).OnNextBatchAsync([1, 2, 3]);
+        await grain.AssertGetsAsync(1, 2, 3);
+
+        await _cluster.RestartAsync();
+        await _cluster.PublishAsync(_shortLived, 4);
+        var rewound = await _cluster.SubscribeAsync<int>(_shortLived, grain.Tokens[1]);
+        var migrated = await _cluster.SubscribeAsync<int>(_shortLived, new EventSequenceToken(DateTime.UtcNow.Ticks));
+
+        await Task.WhenAll(grain.AssertGetsAsync(1, 2, 3, 4), rewound.AssertGetsAsync(2, 3, 4), migrated.AssertGetsAsync(1, 2, 3, 4));
+    }
+
+    [Fact]
+    public async Task A_subscription_without_a_token_gets_only_later_events()
+    {
+        await _cluster.InitializeAsync();
+        await _cluster.PublishAsync(_account, 1);
+        await _cluster.DrainAsync();
+
+        var inbox = await _cluster.SubscribeAsync<int>(_account);
+        await _cluster.PublishAsync(_account, 2);
+
+        await inbox.AssertGetsAsync(2);
+    }
+
+    [Fact]
+    [Expects(3270, 3271)]
+    public async Task A_failing_event_becomes_a_dead_letter_that_is_resent_only_to_its_grain()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 2 };
+        await _cluster.InitializeAsync();
+        var (grain, client) = (_cluster.Ledger.Of(_account), await _cluster.SubscribeAsync<int>(_account));
+        grain.Handler = FailAt(1);
+        await _cluster.PublishAsync(_account, 1, 2);
+        await grain.AssertGetsAsync(2);
+
+        grain.Handler = _succeed;
+        Assert.Equal(1, await _cluster.Channels.ResendAsync($"{_cluster.Channel}.dead"));
+        await _cluster.PublishAsync(_account, 3);
+
+        await Task.WhenAll(grain.AssertGetsAsync(2, 1, 3), client.AssertGetsAsync(1, 2, 3));
+        Assert.IsType<StreamEventDeliveryFailureException>(Assert.Single(grain.Errors));
+        Assert.Empty(client.Errors);
+    }
+
+    [Fact]
+    [Expects(4182, 4183)]
+    public async Task An_event_that_fails_during_a_rewind_is_reported_and_costs_no_other()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 2 };
+        await _cluster.InitializeAsync();
+        await _cluster.PublishAsync(_account, 1, 2, 3);
+        await _cluster.DrainAsync();
+        var inbox = new Inbox<int> { Handler = FailAt(2) };
+
+        await _cluster.Stream<int>(_account).SubscribeAsync(inbox, new EventSequenceToken(0));
+
+        await inbox.AssertGetsAsync(1, 3);
+        Assert.IsType<StreamEventDeliveryFailureException>(Assert.Single(inbox.Errors));
+    }
+
+    [Fact]
+    [Expects(3270, 3271)]
+    public async Task Neither_a_failing_stream_nor_a_foreign_message_delays_its_partition()
+    {
+        _cluster.Options = static options => options.Partitions = 1;
+        await _cluster.InitializeAsync();
+        _cluster.Ledger.Of(_account).Handler = FailAt(1);
+
+        await Task.WhenAll(Enumerable.Range(0, 2000).Select(_ => _cluster.PublishAsync(_account, 1)));
+        await _cluster.Channels.PublishAsync(_cluster.Channel, "typed by hand"u8.ToArray(), new PublishSettings("short-lived/ann"));
+        await _cluster.PublishAsync(_shortLived, 7);
+
+        await _cluster.Ledger.Of(_shortLived).AssertGetsAsync(7);
+        Assert.Equal("unreadable", (await (await _cluster.Channels.ReplayAsync($"{_cluster.Channel}.dead", new ReplaySettings())).SingleAsync()).Dead?.Reason);
+    }
+
+    [Fact]
+    [Expects(3252, 3253)]
+    public async Task A_subscriber_gets_the_events_of_an_emptied_channel_although_their_offsets_are_not_new()
+    {
+        await _cluster.InitializeAsync();
+        await _cluster.PublishAsync(_account, 1, 2, 3);
+        await _cluster.DrainAsync();
+
+        await _cluster.Channels.EmptyAsync(_cluster.Channel);
+        await _cluster.PublishAsync(_account, 4);
+
+        await _cluster.Ledger.Of(_account).AssertGetsAsync(1, 2, 3, 4);
+    }
+
+    [Fact]
+    [Expects(3270, "Orleans")] // calls to grains of the stopping silo
+    public async Task Subscriptions_get_each_event_once_while_silos_come_and_go()
+    {
+        await _cluster.InitializeAsync();
+        StreamId[] ids = [.. Enumerable.Range(0, 32).Select(static number => StreamId.Create("moving", number))];
+        var inboxes = await Task.WhenAll(ids.Select(id => _cluster.SubscribeAsync<int>(id)));
+        await Task.WhenAll(ids.Select(id => _cluster.PublishAsync(id, 1)));
+
+        var second = await _cluster.Orleans.StartAdditionalSiloAsync();
+        await Task.WhenAll(ids.Select(id => _cluster.PublishAsync(id, 2, 3)));
+        await _cluster.Orleans.StopSiloAsync(second);
+        await Task.WhenAll(ids.Select(id => _cluster.PublishAsync(id, 4)));
+
+        await Task.WhenAll(inboxes.Select(static inbox => inbox.AssertGetsAsync(1, 2, 3, 4)));
+    }
+
+    private static Func<int, Task> FailAt(int poison) => number => number == poison ? throw new IOException("The database is away.") : Task.CompletedTask;
+}

@@ -1,0 +1,118 @@
+using Chirps.Grains;
+using Chirps.Iggy.Durable;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Streams;
+using Orleans.TestingHost;
+
+namespace Chirps.Tests.StreamProvider;
+
+/// <summary>Silos and a client with two stream providers. The first silo hosts the durable server.</summary>
+public class StreamCluster : IAsyncLifetime, IAsyncDisposable
+{
+    public const string Events = "events";
+    public const string Others = "others";
+
+    private readonly MeshFixture _mesh = new();
+    private readonly string _seed = MeshFixture.ReservedAddress();
+
+    public short Silos { get; init; } = 2;
+
+    public string ServiceId { get; set; } = "bank";
+
+    public Action<ChirpsStreamProviderOptions>? Options { get; set; }
+
+    public Action<ISiloBuilder>? Configure { get; init; }
+
+    public Ledger Ledger { get; } = new();
+
+    public InProcessTestCluster Orleans { get; private set; } = null!;
+
+    public string Channel => $"orleans/{ServiceId}/{Events}";
+
+    public IDurableChannels Channels => Orleans.Silos[0].ServiceProvider.GetRequiredService<IDurableChannels>();
+
+    public IAsyncStream<T> Stream<T>(StreamId id, string provider = Events) => Orleans.Client.GetStreamProvider(provider).GetStream<T>(id);
+
+    public async Task PublishAsync(StreamId id, params int[] numbers)
+    {
+        foreach (var number in numbers)
+        {
+            await Stream<int>(id).OnNextAsync(number);
+        }
+    }
+
+    public async Task<Inbox<T>> SubscribeAsync<T>(StreamId id, StreamSequenceToken? token = null, string? filter = null)
+    {
+        var inbox = new Inbox<T>();
+        inbox.Handle = await Stream<T>(id).SubscribeAsync(inbox, token, filter);
+        return inbox;
+    }
+
+    /// <summary>Waits until the provider has stored its progress behind all events.</summary>
+    public Task DrainAsync() => MeshFixture.Eventually("the provider has no lag", async ()
+        => (await Channels.LagAsync(Channel)).Any(static reader => reader is { Consumer: "orleans", Lag: 0 }));
+
+    public async Task InitializeAsync()
+    {
+        var builder = new InProcessTestClusterBuilder(Silos);
+        (builder.Options.ServiceId, builder.Options.ConfigureFileLogging) = (ServiceId, false);
+        builder.ConfigureSilo((silo, orleans) =>
+        {
+            _mesh.Warnings.Watch(orleans.Services.AddSingleton(Ledger));
+            orleans.AddStreamFilter<MultiplesFilter>(Events);
+            AddProviders(orleans, silo.SiloName.Split('_')[^1]);
+            Configure?.Invoke(orleans);
+        });
+        builder.ConfigureClient(AddProviders);
+        Orleans = builder.Build();
+        await Orleans.DeployAsync();
+    }
+
+    /// <summary>Stops all silos, the host of the server last, and starts new ones on their disks.</summary>
+    public async Task RestartAsync()
+    {
+        await StopAsync();
+        await InitializeAsync();
+    }
+
+    public async Task DisposeAsync()
+    {
+        _mesh.Warnings.BeginTeardown();
+        await StopAsync();
+        await _mesh.DisposeAsync();
+    }
+
+    async ValueTask IAsyncDisposable.DisposeAsync()
+    {
+        await DisposeAsync();
+        GC.SuppressFinalize(this);
+    }
+
+    protected virtual void AddProviders(ISiloBuilder silo, string number)
+    {
+        var options = _mesh.Options($"n{number}", _seed);
+        if (number == "0")
+        {
+            (options.Mesh.ListenAddress, options.Mesh.Seeds.Nodes) = (_seed, []);
+        }
+
+        silo.AddChirps(options).AddChirpsStreams(Events, Options).AddChirpsStreams(Others);
+
+        // On a busy machine, the server may need longer for its start than a publisher waits.
+        silo.AddStartupTask(static (services, _) => MeshFixture.Eventually("the server is reached", () => services.GetRequiredService<IDurableChannels>().Status.IsConnected));
+    }
+
+    protected virtual void AddProviders(IClientBuilder client) => client.AddChirpsStreams(Events).AddChirpsStreams(Others);
+
+    private async Task StopAsync()
+    {
+        await Orleans.StopClusterClientAsync();
+        foreach (var silo in Orleans.GetActiveSilos().OrderByDescending(static silo => silo.Name, StringComparer.Ordinal).ToArray())
+        {
+            await Orleans.StopSiloAsync(silo);
+        }
+
+        await Orleans.DisposeAsync();
+    }
+}

@@ -1,0 +1,72 @@
+using System.Globalization;
+using Orleans.Streams;
+using Orleans.Streams.Core;
+using Orleans.Streams.Filtering;
+
+namespace Chirps.Tests.StreamProvider;
+
+public interface IAuditor : IGrainWithStringKey
+{
+    Task Subscribe(StreamId stream);
+
+    Task Publish(StreamId stream, int number);
+
+    Task Deactivate();
+}
+
+public interface IAccountEvent;
+
+[GenerateSerializer]
+public sealed record Deposited(decimal Amount, IAuditor? Auditor = null) : IAccountEvent;
+
+[GenerateSerializer]
+public readonly record struct Closed((string Reason, double Fee) Details) : IAccountEvent;
+
+/// <summary>Subscribes explicitly, or is subscribed by others.</summary>
+public sealed class Auditor(Ledger ledger) : Grain, IAuditor, IStreamSubscriptionObserver
+{
+    public Task Subscribe(StreamId stream) => this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).SubscribeAsync(ledger.Of(this.GetPrimaryKeyString()));
+
+    public Task Publish(StreamId stream, int number) => this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).OnNextAsync(number);
+
+    public Task Deactivate()
+    {
+        DeactivateOnIdle();
+        return Task.CompletedTask;
+    }
+
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<int>().ResumeAsync(ledger.Of(this.GetPrimaryKeyString()));
+}
+
+[ImplicitStreamSubscription(Namespace)]
+public sealed class AccountReader(Ledger ledger) : Grain, IGrainWithGuidKey, IStreamSubscriptionObserver
+{
+    public const string Namespace = "accounts";
+
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<int>().ResumeAsync(ledger.Of(handleFactory.StreamId));
+}
+
+/// <summary>Deactivates after each event, and resumes with the token of the last one.</summary>
+[ImplicitStreamSubscription(Namespace)]
+public sealed class ShortLivedReader(Ledger ledger) : Grain, IGrainWithStringKey, IStreamSubscriptionObserver
+{
+    public const string Namespace = "short-lived";
+
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory)
+    {
+        var inbox = ledger.Of(handleFactory.StreamId);
+        return handleFactory.Create<int>().ResumeAsync(HandleAsync, inbox.OnErrorAsync, inbox.Tokens.LastOrDefault());
+
+        Task HandleAsync(int number, StreamSequenceToken? token)
+        {
+            DeactivateOnIdle();
+            return inbox.OnNextAsync(number, token);
+        }
+    }
+}
+
+/// <summary>Passes the multiples of the subscription's number.</summary>
+public sealed class MultiplesFilter : IStreamFilter
+{
+    public bool ShouldDeliver(StreamId streamId, object item, string? filterData) => filterData is null || (int)item % int.Parse(filterData, CultureInfo.InvariantCulture) == 0;
+}
