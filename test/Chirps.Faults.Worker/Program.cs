@@ -38,6 +38,10 @@ switch (settings["Role"])
             .UseChirpsClustering()
             .UseChirpsFailover());
         builder.Services.AddHostedService<OrleansWorkload>();
+#if !RELEASED
+        builder.UseOrleans(static silo => silo.AddChirpsStreams(EventWorkload.Name));
+        builder.Services.AddHostedService<EventWorkload>();
+#endif
         break;
     default:
         builder.Services.AddChirps(settings);

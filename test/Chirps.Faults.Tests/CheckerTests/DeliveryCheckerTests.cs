@@ -15,6 +15,7 @@ public sealed class DeliveryCheckerTests
     [InlineData(Flow.Broadcast)]
     [InlineData(Flow.GrainMessage)]
     [InlineData(Flow.GrainChannel)]
+    [InlineData(Flow.GrainEvent)]
     public void A_confirmed_message_that_no_handler_got_is_rejected_even_during_a_graceful_stop(Flow flow)
         => Assert.Equal(["lost"], _story.Fault(FaultKind.Stop, "n2", 149, 151).Send(150, flow, 1).Rules(CheckerOf(flow)));
 
@@ -29,6 +30,7 @@ public sealed class DeliveryCheckerTests
     [InlineData(Flow.Request)]
     [InlineData(Flow.Channel)]
     [InlineData(Flow.GrainChannel)]
+    [InlineData(Flow.GrainEvent)]
     public void A_refused_message_that_was_handled_is_rejected(Flow flow)
         => Assert.Equal(["untruthful"], _story.Fault(FaultKind.Kill, "n2", 149, 151).Send(150, flow, 1, Outcome.Refused).Handle(150, flow, 1).Rules(CheckerOf(flow)));
 
@@ -49,6 +51,7 @@ public sealed class DeliveryCheckerTests
     [InlineData(Flow.Channel)]
     [InlineData(Flow.Inbox)]
     [InlineData(Flow.GrainChannel)]
+    [InlineData(Flow.GrainEvent)]
     public void A_message_that_overtakes_an_earlier_one_is_rejected(Flow flow)
         => Assert.Equal(["out-of-order"], _story.Send(150, flow, 1).Send(150, flow, 2).Handle(151, flow, 2).Handle(152, flow, 1).Rules(CheckerOf(flow)));
 

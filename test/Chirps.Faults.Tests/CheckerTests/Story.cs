@@ -73,7 +73,7 @@ internal sealed class Story
 
     private static (string Target, string[] Handlers)[] TargetsOf(Flow flow) => flow switch
     {
-        Flow.Channel or Flow.GrainCall => [("a", [A]), ("b", [B]), ("c", [A])],
+        Flow.Channel or Flow.GrainCall or Flow.GrainEvent => [("a", [A]), ("b", [B]), ("c", [A])],
         Flow.Broadcast or Flow.Emit => [("", [A, B])],
         Flow.GrainChannel => [("", [A])],
         _ => [("n1", [A]), ("n2", [B])],

@@ -2,14 +2,16 @@ using Chirps.Faults.Histories;
 
 namespace Chirps.Faults.Checkers;
 
-/// <summary>Silos with <c>UseChirpsClustering</c>: they form one cluster, and a grain gets what was confirmed to the senders of both kinds of stream.</summary>
+/// <summary>Silos with <c>UseChirpsClustering</c>: they form one cluster, and a grain gets what was confirmed to the senders of each kind of stream.</summary>
 internal sealed class OrleansChecker() : DeliveryChecker("orleans", resumeSeconds: 45)
 {
-    private static readonly Flow[] _flows = [Flow.GrainCall, Flow.GrainMessage, Flow.GrainChannel];
+    private static readonly Flow[] _flows = [Flow.GrainCall, Flow.GrainMessage, Flow.GrainChannel, Flow.GrainEvent];
+    private static readonly Flow[] _stored = [Flow.GrainChannel, Flow.GrainEvent];
+    private static readonly string[] _keys = ["a", "b", "c"];
 
     public override IEnumerable<Finding> Unfinished(History history) =>
     [
-        .. Lost(history, Flow.GrainChannel, sent => DurableChecker.WasOnLostDisk(history, sent) ? [] : [AnyNode]),
+        .. _stored.SelectMany(flow => Lost(history, flow, sent => DurableChecker.WasOnLostDisk(history, sent) ? [] : [AnyNode])),
 
         // A silo that fails loses the Control messages that it has not passed on. That takes up to 5 s.
         .. Lost(history, Flow.GrainMessage, sent => HasFailureAsCause(history, sent.Began, sent.At + 5) ? [] : [AnyNode]),
@@ -20,15 +22,22 @@ internal sealed class OrleansChecker() : DeliveryChecker("orleans", resumeSecond
         .. _flows.SelectMany(flow => Untruthful(history, flow)),
         .. _flows.SelectMany(flow => FailedWithoutCause(history, flow)),
         .. _flows.SelectMany(flow => Repeated(history, flow, (first, again) => Causes(history, first.At, again.At).Any())),
-        .. OutOfOrder(history, Flow.GrainChannel),
+        .. _stored.SelectMany(flow => OutOfOrder(history, flow)),
         .. ActiveTwice(history),
     ];
 
-    protected override IEnumerable<string> Tasks(History history)
-        => [.. TasksOf(history, Flow.GrainCall, ["a", "b", "c"]), .. TasksOf(history, Flow.GrainMessage, history.Nodes), .. TasksOf(history, Flow.GrainChannel, [""])];
+    protected override IEnumerable<string> Tasks(History history) =>
+    [
+        .. TasksOf(history, Flow.GrainCall, _keys),
+        .. TasksOf(history, Flow.GrainMessage, history.Nodes),
+        .. TasksOf(history, Flow.GrainChannel, [""]),
+        .. history.Workers
+            .Where(worker => !history.Processes.Exists(process => process.Name == worker && process.IsReleased))
+            .SelectMany(static worker => _keys.Select(key => TaskOf(Flow.GrainEvent, worker, key))),
+    ];
 
     protected override IEnumerable<Success> Successes(History history, double since)
-        => [.. Answered(history, Flow.GrainCall, since), .. Arrived(history, Flow.GrainMessage, since), .. Arrived(history, Flow.GrainChannel, since)];
+        => [.. Answered(history, Flow.GrainCall, since), .. Arrived(history, Flow.GrainMessage, since), .. _stored.SelectMany(flow => Arrived(history, flow, since))];
 
     /// <summary>Finds grains whose calls alternate between two activations at the end. Orleans allows that only while its members change.</summary>
     private static IEnumerable<Finding> ActiveTwice(History history)

@@ -80,6 +80,7 @@ public enum Flow
     GrainMessage,
     GrainChannel,
     Emit,
+    GrainEvent,
 }
 
 /// <summary>What the caller of an operation was told.</summary>

@@ -16,14 +16,14 @@ public sealed class OrleansWorkload(Worker worker, IMesh mesh, IClusterClient cl
         await Task.WhenAll(
             SendAsync(Flow.GrainCall, static () => [ReaderGrain.Key, "a", "b", "c"], CallAsync),
             SendAsync(Flow.GrainMessage, Peers, async note => OutcomeOf(await node.SendTo(new NodeId(note.Key), JsonSerializer.SerializeToUtf8Bytes(note), MessageProfile.Control, "notes"))),
-            RepeatAsync(() => RecordAsync(Flow.GrainChannel, new Note(Worker.Name, ++_published, ""), note => PublishAsync(orders, note))));
+            RepeatAsync(() => RecordAsync(Flow.GrainChannel, new Note(Worker.Name, ++_published, ""), note => PublishAsync(orders, new DurableEntry(JsonSerializer.SerializeToUtf8Bytes(note))))));
     }
 
-    private static async Task<(Outcome, string)> PublishAsync(IAsyncStream<DurableEntry> orders, Note note)
+    internal static async Task<(Outcome, string)> PublishAsync<T>(IAsyncStream<T> stream, T item)
     {
         try
         {
-            await orders.OnNextAsync(new DurableEntry(JsonSerializer.SerializeToUtf8Bytes(note)));
+            await stream.OnNextAsync(item);
             return (Outcome.Confirmed, "");
         }
         catch (DurablePublishException exception) when (!exception.MayHaveBeenStored)
