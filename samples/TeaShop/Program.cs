@@ -6,6 +6,7 @@ using TeaShop;
 var builder = WebApplication.CreateBuilder(args);
 builder.UseOrleans(silo => silo
     .AddChirps()
+    .AddChirpsStreams("events")
     .UseChirpsClustering()
     .UseChirpsFailover()
     .UseChirpsNetworking(options => options.CloseSiloPort = true));
@@ -17,6 +18,7 @@ var app = builder.Build();
 app.MapChirps();
 app.MapCarts();
 app.MapPrices();
+app.MapStamps();
 app.MapOrders();
 Console.WriteLine($"Process {Environment.ProcessId}");
 app.Run();

@@ -10,7 +10,7 @@ using Orleans.Streams;
 var builder = Host.CreateApplicationBuilder(args);
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
 var gateway = builder.Configuration.GetValue("GatewayPort", 30000);
-builder.UseOrleansClient(client => client.UseLocalhostClustering(gateway).AddChirpsStreams());
+builder.UseOrleansClient(client => client.UseLocalhostClustering(gateway).AddChirpsStreams().AddChirpsStreams("events"));
 using var host = builder.Build();
 await host.StartAsync();
 var client = host.Services.GetRequiredService<IClusterClient>();
@@ -34,7 +34,12 @@ foreach (var member in await nodeB.Members())
     await Print($"{member.Id} at {member.Address}: round trip {link?.SmoothedRtt.TotalMilliseconds:F1} ms");
 }
 
-// Durable streams: the call that publishes returns when the message is stored.
+// Ordinary Orleans streams. The call that publishes returns when the event is stored.
+var events = client.GetStreamProvider("events");
+var receipts = await events.GetStream<string>("receipts", "ann").SubscribeAsync((text, _) => Print(text));
+await events.GetStream<decimal>("deposits", "ann").OnNextAsync(12m);
+
+// Channels as bytes, which programs without Orleans can share.
 var durable = client.GetStreamProvider(ChirpsStreams.DurableProvider);
 var orders = durable.GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
 var invoices = await durable.GetStream<DurableEntry>(ChirpsStreams.Durable("invoices")).SubscribeAsync(
@@ -56,7 +61,7 @@ while (!stopping.IsCancellationRequested)
     await Task.Delay(2000, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }
 
-await Task.WhenAll(changes.UnsubscribeAsync(), greetings.UnsubscribeAsync(), invoices.UnsubscribeAsync());
+await Task.WhenAll(changes.UnsubscribeAsync(), greetings.UnsubscribeAsync(), receipts.UnsubscribeAsync(), invoices.UnsubscribeAsync());
 await host.StopAsync();
 
 static Task Print(string line) => Console.Out.WriteLineAsync(line);

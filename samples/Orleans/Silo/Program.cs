@@ -12,5 +12,6 @@ builder.UseOrleans(silo => silo
     .AddChirps()            // the mesh node; its options are in the section "Chirps"
     .UseChirpsFailover()    // Orleans learns of a dead silo within seconds
     .AddChirpsDashboard()   // at /dashboard
+    .AddChirpsStreams("events")
     .AddStartupTask(BillingGrain.StartAsync));
 builder.Build().Run();
