@@ -48,7 +48,7 @@ internal static class StreamsBench
                 ("messages", () => MessagesAsync(table, mesh, quick ? 3 : 7)),
                 ("failures", () => FailuresAsync(table, mesh, directory, quick ? 2 : 5)),
                 ("links", () => LinksAsync(table, directory)),
-                ("orleans", () => OrleansAsync(table, directory, quick)),
+                ("silos", () => OrleansAsync(table, directory, quick)),
                 .. _requestSections.Select(section => (section, (Func<Task>)(() => RequestsAsync(section, table, mesh, directory, server, quick)))),
             ]);
             await host.StopAsync();

@@ -35,7 +35,7 @@ internal sealed class AkkaClient(WorkerSettings settings, FlowControl flow) : IC
     public async ValueTask SendAsync(string topic, byte[] payload)
     {
         _receiver ??= await FindAsync(Topics.Direct);
-        _receiver.Tell(payload, Payloads.IsMarked(payload) ? _counts : ActorRefs.NoSender);
+        _receiver.Tell(payload, Bodies.IsMarked(payload) ? _counts : ActorRefs.NoSender);
     }
 
     private IActorRef Spawn(string name, Action<byte[], IActorRef> receive) => _system.ActorOf(Props.Create(() => new Handler(receive)), name);

@@ -64,7 +64,7 @@ internal sealed class GrpcClient(WorkerSettings settings, FlowControl flow) : IC
     public ValueTask SendAsync(string topic, byte[] payload)
     {
         _stream ??= OpenStream();
-        _stream.WriteOptions = Payloads.IsMarked(payload) ? WriteOptions.Default : _buffered;
+        _stream.WriteOptions = Bodies.IsMarked(payload) ? WriteOptions.Default : _buffered;
         return new(_stream.WriteAsync(payload));
     }
 

@@ -44,6 +44,12 @@ internal sealed class Contenders(string directory, string natsServer) : IDisposa
             servers == 1 ? "" : $"cluster {{ name: c{ports[0]}, listen: '127.0.0.1:{routePort}', routes: [{routes}] }}");
     }
 
+    public Task<Contender> StartNatsSiloAsync(string name)
+    {
+        var port = FreePort.Take();
+        return StartAsync(name, "silo", "nats", workers: 1, [port], [StartServer(port, $"jetstream {{ store_dir: '{directory}/jetstream-{port}' }}")]);
+    }
+
     public void Dispose() => _started.ForEach(static process => process.Dispose());
 
     private static int[] TakePorts(int count) => [.. Enumerable.Range(0, count).Select(static _ => FreePort.Take())];

@@ -8,7 +8,7 @@ namespace Chirps.Rivals.Comparison;
 /// <summary>The command <c>./chirps bench rivals [quick] [ROW...]</c>.</summary>
 internal static class RivalsBench
 {
-    private static readonly string[] _rows = [.. MessageComparison.Names, .. DurableComparison.Names];
+    private static readonly string[] _rows = [.. MessageComparison.Names, .. DurableComparison.Names, StreamComparison.Name];
 
     public static async Task<int> RunAsync(string[] arguments)
     {
@@ -28,7 +28,7 @@ internal static class RivalsBench
 
         var (rounds, seconds) = arguments.Contains("quick") ? (3, 0.7) : (5, 1.5);
         Machine.Print();
-        Console.WriteLine($"nats-server {version}; {Payloads.Size} bytes; {rounds} rounds of {seconds} s. The ratio is the median of the rounds; above 1, Chirps is ahead.");
+        Console.WriteLine($"nats-server {version}; {Bodies.Size} bytes; {rounds} rounds of {seconds} s. The ratio is the median of the rounds; above 1, Chirps is ahead.");
         Console.WriteLine("Processor time is per operation, in all processes of a system. Allocation is per operation, in the process that measures.");
 
         var directory = Directory.CreateTempSubdirectory("chirps-rivals-").FullName;
@@ -60,6 +60,12 @@ internal static class RivalsBench
                 using var contenders = new Contenders(directory, natsServer);
                 await DurableComparison.RunAsync(contenders, runner, names, syncs);
             }
+        }
+
+        if (names.Contains(StreamComparison.Name))
+        {
+            using var contenders = new Contenders(directory, natsServer);
+            await StreamComparison.RunAsync(contenders, runner);
         }
     }
 

@@ -12,6 +12,9 @@ internal sealed record Row(string Name, string Title, Contender[] Contenders, Fu
     /// <summary>Whether the systems are compared by the median time of an operation, and not by their rate.</summary>
     public bool ComparesTimes { get; init; }
 
+    /// <summary>The runs before the first round. The runtime compiles hot code twice more in the background, the second time with a profile.</summary>
+    public int WarmUps { get; init; } = 4;
+
     /// <summary>What the printed time means.</summary>
     public string TimeName { get; init; } = "p50";
 }

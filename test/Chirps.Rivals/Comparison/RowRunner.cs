@@ -8,8 +8,6 @@ namespace Chirps.Rivals.Comparison;
 /// <param name="seconds">The time of one system in one round.</param>
 internal sealed class RowRunner(int rounds, double seconds)
 {
-    // The runtime compiles hot code twice more in the background, the second time with a profile.
-    private const int WarmUps = 4;
     private const double WarmUpSeconds = 0.5;
 
     /// <summary>Whether a measurement has failed.</summary>
@@ -47,7 +45,7 @@ internal sealed class RowRunner(int rounds, double seconds)
 
     private static async Task WarmUpAsync(Row row)
     {
-        for (var pass = 0; pass < WarmUps; pass++)
+        for (var pass = 0; pass < row.WarmUps; pass++)
         {
             await Task.WhenAll(row.Contenders.Select(contender => row.Run(contender, WarmUpSeconds)));
             await WaitUntilIdleAsync(row.Contenders);

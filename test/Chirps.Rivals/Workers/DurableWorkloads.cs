@@ -17,7 +17,7 @@ internal sealed class DurableWorkloads(IDurableClient client)
     public Task<int> CreateAsync(string channel) => client.CreateAsync(channel);
 
     public Task<Measurement> PublishAsync(string channel, int concurrency, TimeSpan time, long limit)
-        => Loops.RunAsync(concurrency, time, () => client.PublishAsync(channel, Payloads.Unmarked), limit);
+        => Loops.RunAsync(concurrency, time, () => client.PublishAsync(channel, Bodies.Unmarked), limit);
 
     /// <summary>New groups read the channel until the time is over. The rate counts from the first message to the last; the percentiles are the wait for the first.</summary>
     public async Task<Measurement> ConsumeBacklogAsync(string channel, long stored, TimeSpan time)
@@ -56,7 +56,7 @@ internal sealed class DurableWorkloads(IDurableClient client)
     /// <summary>Starts a consumer that records how long each message took from its publisher.</summary>
     public Task FollowAsync(string channel) => client.ConsumeAsync(channel, "live", message =>
     {
-        var published = Payloads.TimeOf(message);
+        var published = Bodies.TimeOf(message);
         lock (_delays)
         {
             _delays.Add(Stopwatch.GetElapsedTime(published).TotalMicroseconds);
@@ -80,7 +80,7 @@ internal sealed class DurableWorkloads(IDurableClient client)
     {
         for (var start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time; await Task.Delay(3))
         {
-            await client.PublishAsync(channel, Payloads.WithTime());
+            await client.PublishAsync(channel, Bodies.WithTime());
         }
     }
 
@@ -89,7 +89,7 @@ internal sealed class DurableWorkloads(IDurableClient client)
     {
         for (var start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time; await Task.Delay(50))
         {
-            var attempt = client.PublishAsync(channel, Payloads.WithTime()).AsTask().WaitAsync(_attemptTimeout);
+            var attempt = client.PublishAsync(channel, Bodies.WithTime()).AsTask().WaitAsync(_attemptTimeout);
             await attempt.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (attempt.IsCompletedSuccessfully)
             {

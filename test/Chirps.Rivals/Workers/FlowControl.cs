@@ -17,7 +17,7 @@ internal sealed class FlowControl(int worker) : IDisposable
     public byte[]? Receive(ReadOnlySpan<byte> message)
     {
         var count = Interlocked.Increment(ref _received);
-        return Payloads.IsMarked(message) ? [(byte)worker, .. BitConverter.GetBytes(count)] : null;
+        return Bodies.IsMarked(message) ? [(byte)worker, .. BitConverter.GetBytes(count)] : null;
     }
 
     /// <summary>Takes the answer of a receiver at the sender.</summary>

@@ -10,7 +10,7 @@ internal sealed class MessageWorkloads(IClient client, FlowControl flow)
 
     public Task<Measurement> RequestAsync(int concurrency, TimeSpan time) => Loops.RunAsync(concurrency, time, async () =>
     {
-        if ((await client.RequestAsync(Payloads.Unmarked)).Length != Payloads.Size)
+        if ((await client.RequestAsync(Bodies.Unmarked)).Length != Bodies.Size)
         {
             throw new InvalidDataException("The reply has another length than the request.");
         }
@@ -28,7 +28,7 @@ internal sealed class MessageWorkloads(IClient client, FlowControl flow)
             await flow.WaitAsync(receivers, FlowControl.Window - Block);
             for (var number = 1; number <= Block; number++)
             {
-                await client.SendAsync(topic, number == Block ? Payloads.Marked : Payloads.Unmarked);
+                await client.SendAsync(topic, number == Block ? Bodies.Marked : Bodies.Unmarked);
             }
 
             flow.CountSent(receivers, Block);
@@ -46,7 +46,7 @@ internal sealed class MessageWorkloads(IClient client, FlowControl flow)
         for (var start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time; await Task.Delay(5))
         {
             var before = Stopwatch.GetTimestamp();
-            await client.SendAsync(Topics.OneSubscriber, Payloads.Marked);
+            await client.SendAsync(Topics.OneSubscriber, Bodies.Marked);
             await client.DrainAsync();
             flow.CountSent([1], 1);
             await flow.WaitAsync([1], 0);

@@ -19,6 +19,13 @@ internal static class WorkerProcess
     public static async Task<int> RunAsync(WorkerSettings settings)
     {
         var commands = ReadCommands();
+        if (settings.System == "silo")
+        {
+            var silo = new StreamSilo();
+            await silo.StartAsync(settings);
+            return await AnswerAsync(commands, words => ExecuteAsync(words, silo));
+        }
+
         using var flow = new FlowControl(settings.Index);
         IClient client = settings.System switch
         {
@@ -32,12 +39,17 @@ internal static class WorkerProcess
         await client.StartAsync();
         var messages = new MessageWorkloads(client, flow);
         var durable = client is IDurableClient store ? new DurableWorkloads(store) : null;
+        return await AnswerAsync(commands, words => ExecuteAsync(words, messages, durable));
+    }
+
+    private static async Task<int> AnswerAsync(ChannelReader<string[]> commands, Func<string[], Task<object>> execute)
+    {
         Console.WriteLine($"{Result}ready");
         await foreach (var words in commands.ReadAllAsync())
         {
             try
             {
-                Console.WriteLine($"{Result}{await ExecuteAsync(words, messages, durable)}");
+                Console.WriteLine($"{Result}{await execute(words)}");
             }
             catch (Exception error)
             {
@@ -62,6 +74,14 @@ internal static class WorkerProcess
         (["delays"], { } store) => store.TakeDelays(),
         (["newest"], { } store) => store.Newest,
         _ => throw new NotSupportedException($"This system has no command '{string.Join(' ', words)}'."),
+    };
+
+    private static async Task<object> ExecuteAsync(string[] words, StreamSilo silo) => words switch
+    {
+        ["publish", var streams, var time] => await silo.PublishAsync(Number(streams), Seconds(time)),
+        ["publish-slowly", var time] => await silo.PublishSlowlyAsync(Seconds(time)),
+        ["activate", var streams] => await silo.ActivateAsync(Number(streams)),
+        _ => throw new NotSupportedException($"A silo has no command '{string.Join(' ', words)}'."),
     };
 
     /// <summary>Reads on a separate thread, so that the process also exits while a command waits for a process that has ended.</summary>

@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Chirps.Rivals.Workers;
 
 /// <summary>The messages of all workloads: a mark in the first byte, an optional time, and random bytes.</summary>
-internal static class Payloads
+internal static class Bodies
 {
     public const int Size = 256;
 
