@@ -1,4 +1,5 @@
 using Chirps.Iggy.Durable;
+using Chirps.Tests.Iggy.Embedded;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 
@@ -12,10 +13,15 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     private readonly StreamId _account = StreamId.Create(AccountReader.Namespace, Guid.NewGuid());
     private readonly StreamId _shortLived = StreamId.Create(ShortLivedReader.Namespace, "ann");
     private readonly StreamCluster _cluster = new() { Silos = 1 };
+    private ServerKit? _server;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public Task DisposeAsync() => _cluster.DisposeAsync();
+    public async Task DisposeAsync()
+    {
+        await _cluster.DisposeAsync();
+        await (_server?.DisposeAsync() ?? default);
+    }
 
     [Fact]
     public async Task All_streams_share_one_channel_whose_messages_name_stream_and_type()
@@ -67,6 +73,26 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
         var migrated = await _cluster.SubscribeAsync<int>(_shortLived, new EventSequenceToken(DateTime.UtcNow.Ticks));
 
         await Task.WhenAll(grain.AssertGetsAsync(1, 2, 3, 4), rewound.AssertGetsAsync(2, 3, 4), migrated.AssertGetsAsync(1, 2, 3, 4));
+    }
+
+    [Fact]
+    public async Task A_token_whose_event_has_expired_gets_the_gap_and_then_the_oldest_event()
+    {
+        _server = await ServerKit.StartAsync(static options => options with { SegmentBytes = 64 * 1024 });
+        (_cluster.ServerUrl, _cluster.Options) = (_server.Url, static options => options.Partitions = 1);
+        await _cluster.InitializeAsync();
+        await _cluster.PublishAsync(_account, 1);
+        await _cluster.Stream<byte[]>(StreamId.Create("unread", "filler")).OnNextAsync(new byte[100_000]);
+        await _cluster.PublishAsync(_account, 2);
+        await _cluster.DrainAsync();
+        await _server.Connect().DeleteSegmentsAsync(_cluster.Channels.Status.Stream, _cluster.Channel, 0, 1);
+
+        var rewound = await _cluster.SubscribeAsync<int>(_account, _cluster.Ledger.Of(_account).Tokens[0]);
+        var oldest = await _cluster.SubscribeAsync<int>(_account, new EventSequenceToken(0));
+
+        await Task.WhenAll(rewound.AssertGetsAsync(2), oldest.AssertGetsAsync(2));
+        Assert.Equal(0ul, Assert.IsType<DurableGapException>(Assert.Single(rewound.Errors)).Wanted);
+        Assert.Empty(oldest.Errors);
     }
 
     [Fact]

@@ -22,6 +22,9 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
 
     public Action<ChirpsStreamProviderOptions>? Options { get; set; }
 
+    /// <summary>A durable server outside of the mesh.</summary>
+    public string ServerUrl { get; set; } = "";
+
     public Action<ISiloBuilder>? Configure { get; init; }
 
     public Ledger Ledger { get; } = new();
@@ -92,6 +95,7 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     protected virtual void AddProviders(ISiloBuilder silo, string number)
     {
         var options = _mesh.Options($"n{number}", _seed);
+        options.Backends.Iggy.Url = ServerUrl;
         if (number == "0")
         {
             (options.Mesh.ListenAddress, options.Mesh.Seeds.Nodes) = (_seed, []);
