@@ -18,7 +18,7 @@ internal static class ExitCode
     /// <summary>The node refuses access: the token is missing or wrong.</summary>
     public const int Refused = 4;
 
-    /// <summary>The node failed to serve the request; its log says more.</summary>
+    /// <summary>The node failed to serve the request; its log says more. Also a restore that stopped halfway.</summary>
     public const int Failed = 5;
 
     /// <summary>Interrupted by Ctrl-C before there was a result.</summary>

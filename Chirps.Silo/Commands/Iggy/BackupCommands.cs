@@ -49,6 +49,10 @@ internal static class BackupCommands
                 await parsed.InvocationConfiguration.Output.WriteLineAsync(DisplayFormat.Line($"Restored to {directory}.{(former is null ? "" : $" The former store is in {former}.")}"));
                 return ExitCode.Ok;
             }
+            catch (PartialRestoreException exception)
+            {
+                throw new CommandException(ExitCode.Failed, exception.Message);
+            }
             catch (Exception exception) when (FileErrors.Is(exception) || exception is InvalidDataException or ArgumentException)
             {
                 throw new CommandException(ExitCode.Usage, FileErrors.Explain(parsed.GetRequiredValue(file), exception));

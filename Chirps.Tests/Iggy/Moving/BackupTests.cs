@@ -4,6 +4,7 @@ using Chirps.Iggy.Backup;
 using Chirps.Iggy.Protocol;
 using Chirps.Silo.Commands;
 using Chirps.Tests.Iggy.Embedded;
+using Chirps.Tests.Operations;
 using Chirps.Tests.Silo;
 
 namespace Chirps.Tests.Iggy.Moving;
@@ -125,6 +126,31 @@ public sealed class BackupTests : IDisposable
         await File.WriteAllBytesAsync(Archive, complete);
         Assert.Equal(ExitCode.Ok, (await RestoreAsync("--replace")).Code);
         Assert.True(StoreFiles.HasStore(Path.Combine(Restored, "former-1")));
+    }
+
+    [Fact]
+    [NeedsStrace]
+    public async Task A_restore_that_fails_moves_the_former_store_back_or_says_where_it_is()
+    {
+        await using var server = await ServerKit.StartAsync();
+        await (await server.ConnectWithTopicAsync()).SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(1));
+        await BackUpAsync(server);
+        await RestoreAsync();
+        var (former, files) = (Path.Combine(Restored, "former-1"), Directory.GetFileSystemEntries(Restored, "*", SearchOption.AllDirectories).Order().ToArray());
+
+        var (code, output) = await FailingSync.RunAsync("EIO", former, "iggy", "restore", Archive, "--data", Restored, "--replace");
+
+        Assert.Equal(ExitCode.Usage, code);
+        Assert.Contains(former, output, StringComparison.Ordinal);
+        Assert.Equal(files, Directory.GetFileSystemEntries(Restored, "*", SearchOption.AllDirectories).Order());
+
+        // A directory in place of the catalog makes the last step fail.
+        File.Delete(Path.Combine(Restored, StoreFiles.CatalogName));
+        Directory.CreateDirectory(Path.Combine(Restored, StoreFiles.CatalogName));
+        var late = await RestoreAsync("--replace");
+
+        Assert.Equal(ExitCode.Failed, late.Code);
+        Assert.Contains($"The former store is in {former}.", late.ErrorLine, StringComparison.Ordinal);
     }
 
     [Theory]

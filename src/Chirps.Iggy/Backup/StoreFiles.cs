@@ -73,6 +73,7 @@ internal static partial class StoreFiles
     /// <returns>That folder; <see langword="null"/> if there was no store.</returns>
     /// <exception cref="IOException">A server uses the directory, or the disk has failed.</exception>
     /// <exception cref="InvalidDataException">The archive is not a complete backup. Nothing was changed.</exception>
+    /// <exception cref="PartialRestoreException">The disk failed after the directory had changed.</exception>
     public static async Task<string?> RestoreAsync(Stream archive, string directory, CancellationToken cancellationToken)
     {
         _ = new DiskDirectory(directory);
@@ -87,7 +88,7 @@ internal static partial class StoreFiles
             }
 
             CompleteExtraction(incoming);
-            return Install(directory);
+            return InstallBackup(directory);
         }
         catch (EndOfStreamException exception)
         {
@@ -148,7 +149,7 @@ internal static partial class StoreFiles
         return former;
     }
 
-    /// <summary>Moves the current store to a new folder inside its directory.</summary>
+    /// <summary>Moves the current store to a new folder inside its directory, and back if that fails.</summary>
     /// <returns>That folder; <see langword="null"/> if there was no store.</returns>
     public static string? Retire(string directory)
     {
@@ -157,21 +158,44 @@ internal static partial class StoreFiles
             return null;
         }
 
-        var former = Enumerable.Range(1, int.MaxValue).Select(number => Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"former-{number}"))).First(static path => !Path.Exists(path));
-        _ = new DiskDirectory(former);
-        if (HasStore(directory))
+        var former = NextFormer(directory);
+        try
         {
-            File.Move(Path.Combine(directory, CatalogName), Path.Combine(former, CatalogName));
+            _ = new DiskDirectory(former);
+            MoveCatalog(directory, former);
             DiskSync.Directory(directory);
+            MoveFolders(directory, former);
+            DiskSync.Directory(former);
+            return former;
         }
-
-        MoveFolders(directory, former);
-        DiskSync.Directory(former);
-        return former;
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException && Directory.Exists(former))
+        {
+            MoveFolders(former, directory);
+            MoveCatalog(former, directory);
+            Directory.Delete(former);
+            throw;
+        }
     }
 
     /// <summary>Deletes what was extracted and not installed.</summary>
     public static void DeleteExtracted(string directory) => new ServerDisk(directory).Remove(IncomingName);
+
+    private static string NextFormer(string directory)
+        => Enumerable.Range(1, int.MaxValue).Select(number => Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"former-{number}"))).First(static path => !Path.Exists(path));
+
+    private static string? InstallBackup(string directory)
+    {
+        var (hadStore, former) = (HasStore(directory), NextFormer(directory));
+        try
+        {
+            return Install(directory);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException && (!hadStore || Directory.Exists(former)))
+        {
+            var place = Directory.Exists(former) ? $" The former store is in {former}." : "";
+            throw new PartialRestoreException($"{exception.Message.TrimEnd('.')}. The restore is incomplete: repeat it with --replace before you start the node.{place}", exception);
+        }
+    }
 
     private static InvalidDataException Incomplete(Exception? cause) => new("The archive is incomplete, or is not a backup of Chirps.", cause);
 
@@ -237,6 +261,14 @@ internal static partial class StoreFiles
         foreach (var folder in deepestFirst.Where(static folder => !Directory.EnumerateFileSystemEntries(folder).Any()))
         {
             Directory.Delete(folder);
+        }
+    }
+
+    private static void MoveCatalog(string from, string to)
+    {
+        if (HasStore(from))
+        {
+            File.Move(Path.Combine(from, CatalogName), Path.Combine(to, CatalogName));
         }
     }
 
