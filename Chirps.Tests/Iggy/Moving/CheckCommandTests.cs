@@ -91,6 +91,18 @@ public sealed class CheckCommandTests
     }
 
     [Fact]
+    public async Task An_empty_password_file_is_named()
+    {
+        await using var server = await ServerKit.StartAsync();
+        var file = Path.Combine(server.Options.DataDirectory, "empty-password");
+        await File.WriteAllTextAsync(file, "\n");
+
+        var typed = await CheckAsync($"iggy://{server.Server.LocalEndPoint}?password-file={Uri.EscapeDataString(file)}");
+
+        Assert.Contains("empty-password is empty", typed.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_certificate_of_a_server_with_tls_is_checked()
     {
         using var key = ECDsa.Create();

@@ -60,7 +60,7 @@ internal static class LoginFactory
     {
         try
         {
-            return path is null ? null : File.ReadAllText(path).TrimEnd('\r', '\n');
+            return path is null ? null : NotEmpty(File.ReadAllText(path).TrimEnd('\r', '\n'), path);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -69,5 +69,7 @@ internal static class LoginFactory
     }
 
     private static string? FromVariable(string? name)
-        => name is null ? null : Environment.GetEnvironmentVariable(name) ?? throw IggyException.NotConnected($"The environment variable {name} is not set.");
+        => name is null ? null : NotEmpty(Environment.GetEnvironmentVariable(name) ?? throw IggyException.NotConnected($"The environment variable {name} is not set."), name);
+
+    private static string NotEmpty(string secret, string source) => secret.Length > 0 ? secret : throw IggyException.NotConnected($"The secret in {source} is empty.");
 }
