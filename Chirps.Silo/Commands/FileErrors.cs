@@ -4,12 +4,18 @@ namespace Chirps.Silo.Commands;
 internal static class FileErrors
 {
     private const int SecretCharactersMax = 4096;
+    private const int InputOutputError = 5; // EIO
+    private const int NoSpace = 28; // ENOSPC
 
     /// <summary>Whether an exception is caused by a file, not by a defect of the program.</summary>
     public static bool Is(Exception exception) => exception is IOException or UnauthorizedAccessException;
 
     /// <summary>Returns why a file could not be read. For a directory, .NET only reports that access is denied.</summary>
     public static string Explain(string path, Exception exception) => Directory.Exists(path) ? $"{path} is a directory, not a file" : exception.Message;
+
+    /// <summary>Returns a problem as a sentence, followed by advice: on the disk if that has failed or is full, otherwise on the path.</summary>
+    public static string WithAdvice(string problem, Exception exception, string pathAdvice)
+        => $"{problem.TrimEnd('.')}. {(exception.HResult is InputOutputError or NoSpace ? "Check the disk and its free space." : pathAdvice)}";
 
     /// <summary>Returns the first line of a file that holds a secret, without surrounding white space.</summary>
     /// <param name="option">The option that names the file.</param>

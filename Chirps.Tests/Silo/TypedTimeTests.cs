@@ -15,6 +15,7 @@ public sealed class TypedTimeTests
     [InlineData("minutes or months", "lock", "job", "true", "--once-per", " 1.5M")]
     [InlineData("year first", "replay", "orders", "--from", "01/12/2027")]
     [InlineData("year first", "replay", "orders", "--from", "08:00 01-12-2027")]
+    [InlineData("exists in the calendar", "replay", "orders", "--from", "2026-02-30")]
     [InlineData("year first", "replay", "orders", "--from", "1.5")]
     [InlineData("year first", "replay", "orders", "--from", "2000.5")]
     public async Task An_ambiguous_time_is_refused_before_a_node_is_asked(string cause, params string[] arguments)

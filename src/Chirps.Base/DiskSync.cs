@@ -105,7 +105,7 @@ internal static partial class DiskSync
         File(directory);
     }
 
-    /// <summary>Returns the first path whose file system cannot sync, once in the life of the process. Such a sync does not fail.</summary>
+    /// <summary>Returns the first directory whose file system cannot sync, once in the life of the process. Such a sync does not fail.</summary>
     public static bool TryTakeUnsupported([NotNullWhen(true)] out string? path)
     {
         path = Volatile.Read(ref _unsupportedPath);
@@ -139,7 +139,7 @@ internal static partial class DiskSync
 
         if (error is Invalid or NotSupported)
         {
-            _unsupportedPath ??= PathOf(file);
+            _unsupportedPath ??= DirectoryOf(PathOf(file));
         }
         else if (error != 0)
         {
@@ -148,6 +148,8 @@ internal static partial class DiskSync
     }
 
     private static string PathOf(SafeFileHandle file) => new FileInfo($"/proc/self/fd/{file.DangerousGetHandle()}").LinkTarget ?? "a file";
+
+    private static string DirectoryOf(string path) => System.IO.File.Exists(path) ? Path.GetDirectoryName(path)! : path;
 
     private static IOException Failure(string path, int error) => new($"Could not sync {path} to stable storage: {Marshal.GetPInvokeErrorMessage(error)}", error);
 

@@ -95,7 +95,8 @@ internal static class CertsCommand
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            parsed.InvocationConfiguration.Error.WriteLine(DisplayFormat.Line($"chirps: {exception.Message} Check that the directory exists and is accessible, or choose another one with --directory."));
+            var message = FileErrors.WithAdvice(exception.Message, exception, "Check that the directory exists and is accessible, or choose another one with --directory.");
+            parsed.InvocationConfiguration.Error.WriteLine(DisplayFormat.Line($"chirps: {message}"));
             return ExitNoDirectory;
         }
     }

@@ -142,7 +142,8 @@ internal static class KeysCommand
         }
         catch (Exception exception) when (FileErrors.Is(exception))
         {
-            parsed.InvocationConfiguration.Error.WriteLine(DisplayFormat.Line($"chirps: {FileErrors.Explain(path, exception)}. Check the permissions of the file and its directory, or choose another file with --file."));
+            var message = FileErrors.WithAdvice(FileErrors.Explain(path, exception), exception, "Check the permissions of the file and its directory, or choose another file with --file.");
+            parsed.InvocationConfiguration.Error.WriteLine(DisplayFormat.Line($"chirps: {message}"));
             return ExitNoFile;
         }
     }

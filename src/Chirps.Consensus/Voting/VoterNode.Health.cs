@@ -97,7 +97,10 @@ internal sealed partial class VoterNode
         // A group that was just founded or recovered gets time for its first election.
         var since = _problemSince?.Group == Origin ? _problemSince.Value.Timestamp : _time.GetTimestamp();
         _problemSince = (Origin, since);
-        var isAffected = _stop == StopPhase.None && (_isUsed || IsVoter || _waiting is not null);
+
+        // A failed replica hears no leader even if the others work, and has logged its own event.
+        var hasFailed = _running?.Raft.Failure.IsCompleted == true;
+        var isAffected = !hasFailed && _stop == StopPhase.None && (_isUsed || IsVoter || _waiting is not null);
         var duration = _time.GetElapsedTime(since);
         var warns = _hasWorked || duration >= _startTime;
         if (!isAffected || duration < _reportAfter || (problem == _reported && warns == _hasWarned))

@@ -8,7 +8,7 @@ namespace Chirps.Hosting.Http;
 internal static partial class ReplayFrom
 {
     /// <summary>What is valid, for messages.</summary>
-    public const string Expected = "beginning, now, an offset, or a time with the year first, like 2026-01-31 or 2026-01-31T12:00:00Z";
+    public const string Expected = "beginning, now, an offset, or a date that exists in the calendar, with the year first, like 2026-01-31 or 2026-01-31T12:00:00Z";
 
     private const string YearFirst = @"^\s*[0-9]{4}(-[0-9]{2}|([-/. ]+[0-9]{1,2}){2})";
     private const string TimeOfDay = @"^\s*[0-9]{1,2}:[0-9]{2}(:[0-9]{2}(\.[0-9]+)?)?\s*([AP]M|Z|[-+][0-9:]+)?\s*$";
