@@ -1,4 +1,5 @@
 using Chirps.Node;
+using Chirps.Node.Credentials;
 using Chirps.Silo.Commands;
 using Chirps.Tests.Consensus;
 using Chirps.Tests.Fakes;
@@ -72,16 +73,32 @@ public sealed class DiskSyncTests : IDisposable
     [NeedsStrace]
     [InlineData("EINVAL", 0, "cannot sync, so a power failure")]
     [InlineData("EOPNOTSUPP", 0, "cannot sync, so a power failure")]
-    [InlineData("EIO", ExitCode.Usage, "to stable storage: Input/output error")]
+    [InlineData("EIO", ExitCode.Usage, "to stable storage: Input/output error. Check the disk")]
     public async Task A_command_fails_with_its_sync_and_only_warns_where_the_file_system_has_none(string error, int expectedCode, string text)
     {
-        string[] failing = ["-f", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=fsync,fdatasync", "-e", $"inject=fsync,fdatasync:error={error}"];
+        var (code, output) = await FailingSync.RunAsync(error, null, "certs", "init", "--directory", _directory);
 
-        var (code, output) = await ExternalProgram.RunAsync("strace", "", [.. failing, "dotnet", typeof(ExitCode).Assembly.Location, "certs", "init", "--directory", _directory]);
-
+        Assert.Contains(code == 0 ? $"{_directory} cannot" : _directory, output, StringComparison.Ordinal);
         Assert.Single(output.Split('\n'), line => line.Contains(text, StringComparison.Ordinal));
         Assert.Equal(expectedCode, code);
     }
+
+    [Theory]
+    [NeedsStrace]
+    [InlineData("n.crt.new", "rotate", "n")]
+    [InlineData("ca.key.new", "init", "--force")]
+    public async Task A_key_and_its_certificate_are_both_kept_if_one_cannot_be_synced(string failing, string command, string argument)
+    {
+        AuthorityStore.At(_directory).IssueFiles("chirps", "n");
+        var before = Contents();
+
+        var (code, _) = await FailingSync.RunAsync("EIO", Path.Combine(_directory, failing), "certs", command, argument, "--directory", _directory);
+
+        Assert.Equal(ExitCode.Usage, code);
+        Assert.Equal(before, Contents());
+    }
+
+    private string[] Contents() => [.. Directory.GetFiles(_directory).Order(StringComparer.Ordinal).Select(File.ReadAllText)];
 
     private static IAgreedValues Values(IHost host) => host.Services.GetRequiredService<IAgreedValues>();
 }

@@ -21,21 +21,49 @@ internal static class AtomicFile
 
     /// <summary>Replaces the file by renaming a complete one over it. Creates the directory if necessary. The file and its name are on stable storage when this returns.</summary>
     /// <exception cref="IOException">The directory cannot be written; the file has its old or its new content.</exception>
-    public static void Write(string path, string text, UnixFileMode mode)
+    public static void Write(string path, string text, UnixFileMode mode) => WriteAll([(path, text, mode)]);
+
+    /// <summary>As <see cref="Write"/>, for files that belong together: a failed write or sync leaves all of them old, or all new. They are renamed in order, and a crash can interrupt that.</summary>
+    public static void WriteAll(IReadOnlyList<(string Path, string Text, UnixFileMode Mode)> files)
+    {
+        string[] paths = [.. files.Select(static file => file.Path).Distinct()];
+        try
+        {
+            foreach (var (path, text, mode) in files)
+            {
+                WriteTemporary(path + TemporarySuffix, text, mode);
+            }
+        }
+        catch (IOException)
+        {
+            foreach (var temporary in paths.Select(static path => path + TemporarySuffix).Where(File.Exists))
+            {
+                File.Delete(temporary);
+            }
+
+            throw;
+        }
+
+        foreach (var path in paths)
+        {
+            File.Move(path + TemporarySuffix, path, overwrite: true);
+        }
+
+        foreach (var path in paths.DistinctBy(static path => Path.GetDirectoryName(path)))
+        {
+            DiskSync.Name(path);
+        }
+    }
+
+    private static void WriteTemporary(string path, string text, UnixFileMode mode)
     {
         DiskSync.MakeDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
 
         // A file that was left behind by a killed process would keep its mode.
-        var temporary = path + TemporarySuffix;
-        File.Delete(temporary);
-        using (var stream = Create(temporary, mode))
-        {
-            stream.Write(Encoding.UTF8.GetBytes(text));
-            DiskSync.File(stream);
-        }
-
-        File.Move(temporary, path, overwrite: true);
-        DiskSync.Name(path);
+        File.Delete(path);
+        using var stream = Create(path, mode);
+        stream.Write(Encoding.UTF8.GetBytes(text));
+        DiskSync.File(stream);
     }
 
     /// <summary>Creates a file with its permissions, so that there is no moment in which others can open it.</summary>

@@ -81,9 +81,9 @@ public sealed partial class AuthorityStore
                 + "'chirps certs rotate --authority' changes it without a gap, --force overwrites it");
         }
 
+        store.Make(name, lifetime, []);
         File.Delete(store._files.NextKeyPath);
         File.Delete(store._files.OldPath);
-        store.Make(name, lifetime, []);
         return store;
     }
 
@@ -120,7 +120,7 @@ public sealed partial class AuthorityStore
     public TlsOptions IssueFiles(string cluster, string node)
     {
         using var directoryLock = _files.Lock();
-        return Write(State(), new NodeRequest(cluster, node, DevelopmentNodeLifetime, ExtraNames.None));
+        return Write(State(), [new NodeRequest(cluster, node, DevelopmentNodeLifetime, ExtraNames.None)])[0];
     }
 
     /// <summary>Issues certificates for nodes that have none yet, and stores them in the directory of the authority. All or none.</summary>
@@ -150,7 +150,7 @@ public sealed partial class AuthorityStore
             }
         }
 
-        return [.. requests.Select(request => Write(state, request))];
+        return Write(state, requests);
     }
 
     /// <summary>Issues certificates with new keys in place of those that the nodes have, for the same cluster and names. All or none.</summary>
@@ -198,8 +198,8 @@ public sealed partial class AuthorityStore
         var made = DevelopmentCertificates.CreateAuthority(name, lifetime, _clock.GetUtcNow());
 
         // The certificate comes first: until its key follows, the previous authority continues to issue.
-        _files.WriteTrusted([.. CertificateText.Split(made.CertificatePem), .. others]);
-        PrivateFile.Write(_files.KeyPath, made.KeyPem);
+        var trusted = string.Concat(CertificateText.Split(made.CertificatePem).Concat(others));
+        AtomicFile.WriteAll([(_files.TrustedPath, trusted, AtomicFile.Everybody), (_files.KeyPath, made.KeyPem, AtomicFile.OwnerOnly)]);
     }
 
     private TlsMaterial Issue(AuthorityState state, NodeRequest request)
@@ -216,13 +216,19 @@ public sealed partial class AuthorityStore
         return issued with { CertificatePem = CertificateText.WithIntermediates(issued.CertificatePem, state.Trusted), AuthorityPem = state.TrustedPem };
     }
 
-    private TlsOptions Write(AuthorityState state, NodeRequest request)
+    private List<TlsOptions> Write(AuthorityState state, IReadOnlyList<NodeRequest> requests)
     {
-        var files = _files.Of(request.Node);
-        var issued = Issue(state, request);
-        PrivateFile.Write(files.KeyPath, issued.KeyPem);
-        AtomicFile.Write(files.CertPath, issued.CertificatePem, AtomicFile.Everybody);
-        return files;
+        List<(string Path, string Text, UnixFileMode Mode)> contents = [];
+        foreach (var request in requests)
+        {
+            var files = _files.Of(request.Node);
+            var issued = Issue(state, request);
+            contents.Add((files.KeyPath, issued.KeyPem, AtomicFile.OwnerOnly));
+            contents.Add((files.CertPath, issued.CertificatePem, AtomicFile.Everybody));
+        }
+
+        AtomicFile.WriteAll(contents);
+        return [.. requests.Select(request => _files.Of(request.Node))];
     }
 
     private StoredCertificate Find(string node)
@@ -242,7 +248,7 @@ public sealed partial class AuthorityStore
             // Without the time by which it was backdated, which Issue adds again.
             ? new NodeRequest(identity.Cluster, identity.Node, lifetime ?? one.Until - one.From - SigningAuthority.ClockSkew, one.Extra)
             : throw new AuthorityException($"{one.File}: {one.Warnings[^1]}. Remove it, or issue it again with 'chirps certs issue --force'")).ToList();
-        return [.. requests.Select(request => Write(state, request))];
+        return Write(state, requests);
     }
 
     private List<StoredCertificate> List(IReadOnlyList<string> trusted, string? issuing)
