@@ -16,7 +16,7 @@ internal sealed class OrleansMeshSerializer(Serializer serializer) : IMeshSerial
 
     public void Write<T>(T value, IBufferWriter<byte> output) => serializer.Serialize<object?, IBufferWriter<byte>>(value, output);
 
-    public T Read<T>(ReadOnlySpan<byte> bytes) => serializer.Deserialize<object?>(bytes) switch
+    public T Read<T>(ReadOnlySpan<byte> bytes) => Deserialize(bytes) switch
     {
         T value => value,
         null when default(T) is null => default!,
@@ -25,8 +25,20 @@ internal sealed class OrleansMeshSerializer(Serializer serializer) : IMeshSerial
 
     public JsonMeshSerializer? JsonReaderOf(ReadOnlySpan<byte> bytes)
     {
-        // Of the characters that begin a JSON value, only 0 and 8 can also be Orleans' first byte.
-        var isJson = !bytes.ContainsAnyExcept(_number) || (bytes[0] & FieldIdMask) != 0;
+        // Of the characters that begin a JSON value, only 0 and 8 can also be Orleans' first byte. A space would be a value that does not name its type.
+        var isJson = !bytes.ContainsAnyExcept(_number) || (bytes[0] & FieldIdMask) != 0 || bytes[0] == ' ';
         return isJson ? _json : null;
+    }
+
+    private object? Deserialize(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return serializer.Deserialize<object?>(bytes);
+        }
+        catch (UnsupportedWireTypeException exception)
+        {
+            throw new FormatException("The message has a class that this silo does not know, or a member whose type has changed. A class needs [Alias] before it is renamed or moved.", exception);
+        }
     }
 }

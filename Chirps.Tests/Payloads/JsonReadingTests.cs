@@ -42,10 +42,26 @@ public sealed class JsonReadingTests
         Assert.Empty(Differences<JsonElement>("{'any':1}"));
         Assert.Empty(Differences<Envelope<object>>("{'number':1,'content':{'any':1}}"));
         Assert.Empty(Differences<NodeId>("{'value':'a','any':1}"));
-        Assert.Empty(Differences<Bid>("{}"));
         Assert.Empty(Differences<Customer>("{'name':'a'}"));
         Assert.Empty(Differences<NotedPayment>("{'customer':'a','amount':1}"));
         Assert.Empty(Differences<PartlyHidden>("{'number':0,'isFirst':true}"));
+    }
+
+    [Fact]
+    public void An_empty_object_is_reported_unless_the_type_may_write_it()
+    {
+        Assert.Equal("Bid gets no value for 'price'", Differences<Bid>("{}"));
+        Assert.Equal("Bid gets no value for 'price'", Differences<Envelope<Bid>>("{'number':1,'content':{}}"));
+        Assert.Equal("Account gets no value for 'number'", Differences<Account>("{ }"));
+        Assert.Empty(Differences<Signal>("{}"));
+        Assert.Empty(Differences<PartlyHidden>("{}", new JsonSerializerOptions { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault }));
+    }
+
+    [Fact]
+    public void A_read_only_object_is_replaced_only_by_data()
+    {
+        Assert.IsType<object>(new JsonMeshSerializer().Read<Locked>("""{"gate":{}}"""u8).Gate);
+        Assert.IsType<JsonElement>(new JsonMeshSerializer().Read<Locked>("""{"gate":{"a":1}}"""u8).Gate);
     }
 
     [Fact]
@@ -70,7 +86,7 @@ public sealed class JsonReadingTests
         Assert.Empty(Differences<Circle>("{'radius':1}"));
         Assert.Equal("Circle has no member 'size'", Differences<IFigure>("{'kind':1,'size':1}"));
         Assert.Equal("Circle is not the type '12'", Differences<Circle>("{'kind':12,'radius':1}"));
-        Assert.Equal("Deposited is not the type 'withdrawn'", Differences<Deposited>("{'$type':'withdrawn','amount':1}"));
+        Assert.Throws<JsonException>(static () => Differences<Deposited>("{'$type':'withdrawn','amount':1}"));
     }
 
     [Fact]

@@ -1,5 +1,7 @@
+using System.Numerics;
 using System.Text;
 using System.Text.Json;
+using Newtonsoft.Json.Linq;
 
 namespace Chirps.Tests.Payloads;
 
@@ -80,6 +82,25 @@ public sealed class JsonWritingTests
         Assert.Equal("{'name':'a'} without Password", Write<User>(new StoredUser("a", "b")));
         Assert.Equal("[{'name':'a'}] without Password", Write<List<User>>([new StoredUser("a", "b")]));
         Assert.Equal("{'name':'a'}", Write(new User("a")));
+    }
+
+    [Fact]
+    public void A_subclass_without_members_is_sent_as_its_base_and_reported()
+    {
+        Assert.StartsWith("{} without their type", Write<InvoiceStatus>(new Paid()), StringComparison.Ordinal);
+        Assert.StartsWith("[{}] without their type", Write<InvoiceStatus[]>([new Paid()]), StringComparison.Ordinal);
+        Assert.Equal("{}", Write(new Paid()));
+    }
+
+    [Fact]
+    public void Values_that_need_a_converter_are_reported()
+    {
+        const string Reported = " without their content, which needs a JsonConverter";
+
+        Assert.Equal("{'a':[]}" + Reported, Write<object>(new JObject { ["a"] = "b" }));
+        Assert.Equal("[[]]" + Reported, Write<object[]>([new JValue(5)]));
+        Assert.Equal("{}" + Reported, Write(new JObject()));
+        Assert.EndsWith(Reported, Write(new Envelope<BigInteger?>(1, 7)), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -119,6 +119,15 @@ internal record User(string Name);
 
 internal sealed record StoredUser(string Name, string Password) : User(Name);
 
+internal record InvoiceStatus;
+
+internal sealed record Paid : InvoiceStatus;
+
+internal sealed class Locked
+{
+    public readonly object Gate = new();
+}
+
 internal interface IMarker;
 
 internal interface INumbered

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Chirps.Grains;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Node;
@@ -39,11 +40,26 @@ public sealed class OrleansSerializerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_errors_for_a_missing_serializer_and_a_renamed_class_name_the_remedy()
+    {
+        var mesh = await StartAsync(topic: null);
+        var bytes = await EchoAsync<Wallet, byte[]>(mesh, "wallets", new Wallet(1));
+
+        var missing = Assert.Throws<JsonException>(() => new JsonMeshSerializer().Read<Payment>(bytes));
+        bytes[bytes.AsSpan().IndexOf("Wallet"u8)] = (byte)'M';
+        var renamed = await Assert.ThrowsAsync<MeshRequestException>(() => EchoAsync<byte[], Wallet>(mesh, "wallets", bytes));
+
+        Assert.Contains(nameof(ChirpsSerializerExtensions.UseChirpsOrleansSerializer), missing.Message, StringComparison.Ordinal);
+        Assert.Contains("[Alias]", renamed.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Messages_in_JSON_stay_readable()
     {
         var mesh = await StartAsync(topic: null);
 
         Assert.Equal(new Payment("a", 1), await EchoAsync<string, Payment>(mesh, "old", """{"customer":"a","amount":1}"""));
+        Assert.Equal(new Payment("a", 1), await EchoAsync<string, Payment>(mesh, "old", """ {"customer":"a","amount":1}"""));
         Assert.Equal(0.5, await EchoAsync<string, double>(mesh, "old", "0.5"));
         Assert.Equal(80, await EchoAsync<string, int>(mesh, "old", "80"));
     }

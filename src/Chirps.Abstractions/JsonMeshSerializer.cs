@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Unicode;
 using Chirps.Payloads;
 
 namespace Chirps;
@@ -62,7 +63,16 @@ public sealed class JsonMeshSerializer : IMeshSerializer
     /// <summary>Deserializes a value, and tells how the message differs from its type.</summary>
     internal T ReadChecked<T>(ReadOnlySpan<byte> bytes, out Mismatch mismatch)
     {
-        var value = JsonSerializer.Deserialize<T>(bytes, _reading)!;
+        T value;
+        try
+        {
+            value = JsonSerializer.Deserialize<T>(bytes, _reading)!;
+        }
+        catch (JsonException exception) when (IsBinary(bytes))
+        {
+            throw new JsonException("The message is not JSON in UTF-8. If its sender calls UseChirpsOrleansSerializer or registers an IMeshSerializer, do the same on this node.", exception);
+        }
+
         var shape = _shapes.Of(typeof(T));
         mismatch = shape is null || ExactMatch.IsMatch(bytes, shape) ? Mismatch.None : ShapeComparison.Compare(bytes, shape);
         return value;
@@ -70,4 +80,6 @@ public sealed class JsonMeshSerializer : IMeshSerializer
 
     /// <summary>Names the members in which a readable message differs from a type.</summary>
     internal string DescribeMismatch(ReadOnlySpan<byte> bytes, Type type) => ShapeComparison.Describe(bytes, _shapes.Of(type));
+
+    private static bool IsBinary(ReadOnlySpan<byte> bytes) => bytes.ContainsAnyInRange((byte)'\0', (byte)'\b') || !Utf8.IsValid(bytes);
 }

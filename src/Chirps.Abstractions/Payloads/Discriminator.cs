@@ -38,6 +38,18 @@ internal sealed record Discriminator(string Name, object Value)
         return value is null ? null : new Discriminator(settings?.TypeDiscriminatorPropertyName ?? DefaultName, value);
     }
 
+    /// <summary>Returns the discriminators that the ancestors of a type declare only for types that are neither its bases nor derived from it.</summary>
+    public static IEnumerable<Discriminator> OfSiblings(Type type)
+    {
+        var listed = type.WithAncestors().SelectMany(
+            static ancestor => ancestor.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false),
+            static (ancestor, one) => (Type: one.DerivedType, Discriminator: DeclaredBy(ancestor, one.DerivedType)));
+        return listed.GroupBy(static one => (one.Discriminator?.Name, one.Discriminator?.Value))
+            .Where(same => !same.Any(one => one.Type.IsAssignableTo(type) || one.Type.IsAssignableFrom(type)))
+            .Select(static same => same.First().Discriminator)
+            .OfType<Discriminator>();
+    }
+
     /// <summary>Makes a contract write this first, unless the type writes a member of that name itself.</summary>
     [RequiresUnreferencedCode(DefaultContracts.UsesReflection)]
     [RequiresDynamicCode(DefaultContracts.UsesReflection)]

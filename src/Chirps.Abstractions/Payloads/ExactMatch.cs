@@ -46,7 +46,7 @@ internal static class ExactMatch
                     return NoMatch;
                 }
             }
-            else if (member.IsNeeded)
+            else if (member.IsNeeded || json[(at - 1)..].StartsWith("{}"u8))
             {
                 return NoMatch;
             }

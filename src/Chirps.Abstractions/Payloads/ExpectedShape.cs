@@ -26,8 +26,9 @@ internal sealed class ExpectedShapes(JsonSerializerOptions options)
 /// <param name="Name">Its JSON name.</param>
 /// <param name="IsDropped">Whether it has state that the serializer cannot set.</param>
 /// <param name="IsNeeded">Whether it is a constructor parameter that every message should have.</param>
+/// <param name="IsExpected">Whether the type always writes and reads it, so that <c>{}</c> has lost it.</param>
 /// <param name="Shape">The shape of its value; <see langword="null"/> if the value is not compared.</param>
-internal sealed record ExpectedMember(string Name, bool IsDropped, bool IsNeeded, Lazy<ExpectedShape?> Shape)
+internal sealed record ExpectedMember(string Name, bool IsDropped, bool IsNeeded, bool IsExpected, Lazy<ExpectedShape?> Shape)
 {
     public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(Name);
 
@@ -55,6 +56,7 @@ internal sealed class ExpectedShape
             Named = [.. Named, (own, new Lazy<ExpectedShape?>(this))];
         }
 
+        Siblings = [.. Discriminator.OfSiblings(contract.Type).Where(sibling => sibling.Name == DiscriminatorName)];
         var unset = StateMember.NotIn(contract.Properties.Where(IsRead), contract.Type);
         Members = [.. contract.Properties.Where(static property => !property.IsExtensionData).Select(ToMember)];
         var hasMembers = contract.Properties.Any(IsRead) || Array.Exists(Members, static member => member.IsDropped) || unset.Exists(static member => member.IsData);
@@ -65,7 +67,7 @@ internal sealed class ExpectedShape
         ExpectedMember ToMember(JsonPropertyInfo property)
         {
             var compared = IsRead(property) && property.CustomConverter is null ? property.PropertyType : null;
-            return new ExpectedMember(property.Name, !IsRead(property) && HasState(property, unset), IsNeeded(property), ShapeOf(compared));
+            return new ExpectedMember(property.Name, !IsRead(property) && HasState(property, unset), IsNeeded(property), IsExpected(property), ShapeOf(compared));
         }
     }
 
@@ -83,6 +85,9 @@ internal sealed class ExpectedShape
 
     /// <summary>The discriminators that fit: that of the type, and those of its derived types if it is a polymorphic base.</summary>
     public (Discriminator Discriminator, Lazy<ExpectedShape?> Shape)[] Named { get; }
+
+    /// <summary>The discriminators that prove that a message is of another type.</summary>
+    public Discriminator[] Siblings { get; }
 
     private bool IsRead(JsonPropertyInfo property) => property.Set is not null || property.AssociatedParameter is not null || IsPopulated(property);
 
@@ -129,6 +134,14 @@ internal sealed class ExpectedShape
             && Contract.Type.IsValueType
             && Contract.Type.GetConstructors() is [var constructor]
             && Array.Exists(constructor.GetParameters(), one => !one.IsOptional && property.SourceName().Equals(one.Name, StringComparison.OrdinalIgnoreCase));
+    }
+
+    private bool IsExpected(JsonPropertyInfo property)
+    {
+        // Every public field has a condition, which PublicFields adds.
+        var hasCondition = property is { ShouldSerialize: not null, AttributeProvider: not FieldInfo }
+            || (IgnoreCondition(property) ?? Contract.Options.DefaultIgnoreCondition) != JsonIgnoreCondition.Never;
+        return !hasCondition && property is { Get: not null, Set: not null, AssociatedParameter: not { HasDefaultValue: true } };
     }
 
     private static JsonIgnoreCondition? IgnoreCondition(JsonPropertyInfo property) => (property.AttributeProvider as ClrMember)?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;

@@ -5,7 +5,7 @@ namespace Chirps.Payloads;
 /// <summary>How much of a value's state an <see cref="Omission"/> is.</summary>
 internal enum Loss
 {
-    /// <summary>Only delegates, or members that a polymorphic base leaves out on request.</summary>
+    /// <summary>Never a reason to refuse a message, such as delegates, or members that a polymorphic base leaves out on request.</summary>
     Tolerated,
     Part,
     All,
@@ -28,10 +28,9 @@ internal sealed record Omission(Type Type, string Members, Loss Loss)
             return null;
         }
 
-        if (contract.Type.IsOfFramework() && contract.Type.Name.EndsWith("Stack`1", StringComparison.Ordinal))
+        if (OfKnownType(contract.Type) is { } known)
         {
-            // System.Text.Json writes the top first, and also pushes it first.
-            return new Omission(runtime, "the order of its items, which arrive reversed", Loss.Part);
+            return known;
         }
 
         var writesNothing = contract.IsObject() && !contract.Properties.Any(static property => property is { Get: not null, AttributeProvider: not null });
@@ -43,13 +42,33 @@ internal sealed record Omission(Type Type, string Members, Loss Loss)
             { IsCallback: true } => false,
             _ => writesNothing || !member.Field.DeclaringType!.IsAssignableFrom(contract.Type),
         });
+        if (members.Count == 0)
+        {
+            var becomesBase = runtime != contract.Type && contract.IsObject() && contract is { Type.IsAbstract: false, PolymorphismOptions: null };
+            return becomesBase ? new Omission(runtime, $"their type, which {contract.Type.Name} does not list with [JsonDerivedType]", Loss.Tolerated) : null;
+        }
+
         var loss = writesNothing switch
         {
             _ when members.TrueForAll(static member => member.IsCallback) || contract.PolymorphismOptions is not null => Loss.Tolerated,
             true => Loss.All,
             false => Loss.Part,
         };
-        return members.Count == 0 ? null : new Omission(runtime, string.Join(", ", members.Select(static member => member.Name)), loss);
+        return new Omission(runtime, string.Join(", ", members.Select(static member => member.Name)), loss);
+    }
+
+    /// <summary>Returns the losses that the members of a type do not show.</summary>
+    private static Omission? OfKnownType(Type type)
+    {
+        if (type.IsOfFramework() && type.Name.EndsWith("Stack`1", StringComparison.Ordinal))
+        {
+            // System.Text.Json writes the top first, and also pushes it first.
+            return new Omission(type, "the order of its items, which arrive reversed", Loss.Part);
+        }
+
+        // A JToken is written as the list of its children, and a BigInteger as properties such as IsEven.
+        var opaque = type.WithBases().FirstOrDefault(static one => one.FullName is "Newtonsoft.Json.Linq.JToken" or "System.Numerics.BigInteger");
+        return opaque is null ? null : new Omission(opaque, "their content, which needs a JsonConverter", Loss.Tolerated);
     }
 
     private static bool MayDescribeItems(StateMember member) => member.Field.FieldType.IsCollection() || member.Name is "Count" or "IsReadOnly";

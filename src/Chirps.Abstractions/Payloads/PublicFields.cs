@@ -34,10 +34,20 @@ internal static class PublicFields
             added.ShouldSerialize = (owner, value) => condition?.Invoke(owner, value) != false && WriteSession.TryBeginField(field, value);
             if (field.IsInitOnly)
             {
-                added.Set = field.SetValue;
+                added.Set = field.FieldType == typeof(object) ? (owner, value) => SetUnlessLock(field, owner, value) : field.SetValue;
             }
 
             draft.Properties.Add(added);
+        }
+    }
+
+    /// <summary>A plain <c>new object()</c> is sent as <c>{}</c>. The receiver keeps its own.</summary>
+    private static void SetUnlessLock(FieldInfo field, object owner, object? value)
+    {
+        var isEmpty = value is JsonElement { ValueKind: JsonValueKind.Object } json && json.GetPropertyCount() == 0;
+        if (!isEmpty || field.GetValue(owner)?.GetType() != typeof(object))
+        {
+            field.SetValue(owner, value);
         }
     }
 

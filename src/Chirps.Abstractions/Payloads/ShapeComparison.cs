@@ -13,7 +13,7 @@ internal enum Mismatch
     /// <summary>The message has a member that the type does not keep.</summary>
     Dropped = 1,
 
-    /// <summary>The message lacks a constructor parameter.</summary>
+    /// <summary>The message lacks a constructor parameter, or is <c>{}</c> for a type that never writes that.</summary>
     Missing = 2,
 }
 
@@ -36,7 +36,7 @@ internal ref struct ShapeComparison
         _differences = differences;
     }
 
-    /// <exception cref="JsonException">The message and the type have members, and share none.</exception>
+    /// <exception cref="JsonException">The message and the type have members, and share none, or the message names a sibling of the type.</exception>
     public static Mismatch Compare(ReadOnlySpan<byte> json, ExpectedShape? shape)
     {
         var comparison = new ShapeComparison(json, differences: null);
@@ -88,9 +88,10 @@ internal ref struct ShapeComparison
         var shape = named ?? declared;
         var members = shape.Members;
         var isPresent = members.Length <= StackMembersMax ? stackalloc bool[StackMembersMax] : new bool[members.Length];
-        var (index, hasUnknown, isReference) = (-1, false, false);
+        var (index, hasUnknown, isReference, isEmpty) = (-1, false, false, true);
         while (NextMember(ref _reader))
         {
+            isEmpty = false;
             index = IndexOfMember(shape, likely: index + 1);
             if (index >= 0)
             {
@@ -109,6 +110,7 @@ internal ref struct ShapeComparison
             if (isDiscriminator && named is null)
             {
                 _reader.Read();
+                RefuseSibling(declared);
                 Note(Mismatch.Dropped, shape, "is not the type", _reader.ValueSpan);
             }
             else if (_reader.ValueSpan is [(byte)'$', ..])
@@ -131,9 +133,20 @@ internal ref struct ShapeComparison
 
         for (index = 0; index < members.Length && !isReference; index++)
         {
-            if (members[index].IsNeeded && !isPresent[index])
+            if ((members[index].IsNeeded && !isPresent[index]) || (isEmpty && members[index].IsExpected))
             {
                 Note(Mismatch.Missing, shape, "gets no value for", members[index].Utf8Name);
+            }
+        }
+    }
+
+    private void RefuseSibling(ExpectedShape declared)
+    {
+        foreach (var sibling in declared.Siblings)
+        {
+            if (sibling.IsAt(ref _reader))
+            {
+                throw new JsonException($"The message is of another type: it has {Encoding.UTF8.GetString(sibling.Json)}, which is not {declared.Contract.Type}.");
             }
         }
     }
