@@ -20,7 +20,7 @@ public static class ChirpsClientBuilderExtensions
         client.AddPersistentStreams(ChirpsStreams.Provider, static (_, name) => new ClientStreamAdapter(name), static _ => { });
         return client.HasDurableProvider()
             ? client
-            : client.AddPersistentStreams(ChirpsStreams.DurableProvider, static (services, name) => new DurableClientAdapter(name, services.GetRequiredService<IGrainFactory>()), static _ => { });
+            : client.AddPersistentStreams(ChirpsStreams.DurableProvider, static (services, name) => new DurableClientAdapter(name, services), static _ => { });
     }
 
     /// <summary>Adds a stream provider that the silos have from <c>AddChirpsStreams(name)</c>. The client publishes and reads through them, so it needs no access to the durable server.</summary>
@@ -35,9 +35,8 @@ public static class ChirpsClientBuilderExtensions
 
         static EventStreamAdapter CreateAdapter(IServiceProvider services, string name)
         {
-            var grains = services.GetRequiredService<IGrainFactory>();
-            return new(name, services.GetRequiredService<Serializer>(), entry
-                => ClientPublishing.CallAsync(() => grains.GetGrain<IEventPublisherGrain>(name), publisher => publisher.Publish(entry), name, "0.4.0"));
+            var publishing = new ClientPublishing<IEventPublisherGrain>(services, grains => grains.GetGrain<IEventPublisherGrain>(name), "0.4.0");
+            return new(name, services.GetRequiredService<Serializer>(), entry => publishing.CallAsync(name, entry.Payload.Length, publisher => publisher.Publish(entry)));
         }
     }
 

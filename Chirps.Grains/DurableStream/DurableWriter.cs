@@ -39,9 +39,11 @@ internal sealed class DurableWriter : IPublishRules
         {
             var failure = messages.Select(message => message.Failure).OfType<Exception>().FirstOrDefault();
             var cause = failure is null or OperationCanceledException ? "The durable server did not answer in time." : failure.Message;
-            throw new DurablePublishException(
-                $"{messages.Length - stored} of {messages.Length} messages for channel {channel} were not confirmed to be stored: {cause}",
-                stored > 0 || results.Any(result => result.Outcome == Outcome.Unknown));
+            var isUnknown = results.Any(result => result.Outcome == Outcome.Unknown);
+
+            // Messages that waited behind a failed request get its error, although they were never sent.
+            var verdict = isUnknown ? "were not confirmed to be stored" : "were not stored, because their request or an earlier one failed";
+            throw new DurablePublishException($"{messages.Length - stored} of {messages.Length} messages for channel {channel} {verdict}: {cause}", stored > 0 || isUnknown);
         }
     }
 

@@ -3,7 +3,7 @@ using Orleans.Metadata;
 namespace Chirps.Grains.EventStream;
 
 /// <summary>Delivers the messages of one stream to all its subscribers. The group passes one message at a time, and a <see cref="RunAhead"/> may work beside it.</summary>
-internal sealed class ActiveStream(DeliveryServices services, PartitionHistory history, QualifiedStreamId id)
+internal sealed class ActiveStream(DeliveryServices services, PartitionHistory history, QualifiedStreamId id) : IDisposable
 {
     private readonly Lock _gate = new();
     private Subscriber[] _subscribers = [];
@@ -75,8 +75,8 @@ internal sealed class ActiveStream(DeliveryServices services, PartitionHistory h
         return LookUpAsync(cluster, lookup, cancellationToken);
     }
 
-    /// <summary>Ends its work in the background, for good.</summary>
-    public void Close()
+    /// <summary>Ends its work in the background, for good. A running delivery continues.</summary>
+    public void Dispose()
     {
         lock (_gate)
         {

@@ -23,6 +23,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>
 
     private readonly IServiceProvider _services;
     private readonly ChirpsStreamProviderOptions _options;
+    private readonly IggyBackendFactory _backends;
     private readonly DurableStreamOptions _durable;
     private readonly DurableWriter _writer;
     private readonly string _name;
@@ -37,7 +38,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>
             throw new OrleansConfigurationException($"The stream provider '{provider}' needs a mesh node. Call silo.AddChirps() too.");
         }
 
-        (_services, _durable) = (services, durable);
+        (_services, _backends, _durable) = (services, backends, durable);
         _options = services.GetOptionsByName<ChirpsStreamProviderOptions>(provider);
         _name = $"orleans/{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}/{provider}";
         backends.Layouts[_name] = new ChannelLayout(_options.Partitions, _options.Retention ?? _defaultRetention, ReplacesRetention: _options.Retention is not null);
@@ -48,7 +49,13 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>
     public EventStreamAdapter Adapter { get; }
 
     /// <inheritdoc cref="DurableWriter.WriteAsync" />
-    public Task StoreAsync(DurableEntry entry) => _writer.WriteAsync(_name, [entry]);
+    public Task StoreAsync(DurableEntry entry)
+    {
+        var limit = _backends.Backend?.PayloadBytesMax;
+        return entry.Payload.Length > limit
+            ? Task.FromException(new DurablePublishException($"The events have {entry.Payload.Length} bytes, and Chirps:Limits:DurableBytes allows {limit}.", mayHaveBeenStored: false))
+            : _writer.WriteAsync(_name, [entry]);
+    }
 
     public void Participate(ISiloLifecycle lifecycle)
     {

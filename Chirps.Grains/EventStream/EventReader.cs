@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Consumers;
 
 namespace Chirps.Grains.EventStream;
@@ -7,6 +8,8 @@ namespace Chirps.Grains.EventStream;
 /// <summary>The handler of a provider's consumer group: passes each message to its stream. Thread-safe.</summary>
 internal sealed class EventReader(DeliveryServices services)
 {
+    private const int QuickAttemptsMax = 10;
+
     private readonly ConcurrentDictionary<int, PartitionStreams> _partitions = new();
 
     /// <summary>The streams of the messages that wait for a retry.</summary>
@@ -21,7 +24,10 @@ internal sealed class EventReader(DeliveryServices services)
         var stream = partition.Find(message.Stored.Stream);
         try
         {
-            await stream.DeliverAsync(message, cancellationToken);
+            for (var attempt = 1; !await TryDeliverAsync(stream, message, attempt, cancellationToken); attempt++)
+            {
+                await Task.Delay(DurableBackoff.QuickPause(attempt), cancellationToken);
+            }
         }
         catch
         {
@@ -49,6 +55,20 @@ internal sealed class EventReader(DeliveryServices services)
         if (_partitions.TryRemove(partition, out var streams))
         {
             streams.Close();
+        }
+    }
+
+    /// <returns><see langword="false"/> if Orleans has rejected a call, as it does for a moment when a silo stops. That is no failure of a subscriber.</returns>
+    private static async ValueTask<bool> TryDeliverAsync(ActiveStream stream, StreamMessage message, int attempt, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await stream.DeliverAsync(message, cancellationToken);
+            return true;
+        }
+        catch (Exception exception) when (exception is OrleansMessageRejectionException or SiloUnavailableException && attempt < QuickAttemptsMax)
+        {
+            return false;
         }
     }
 }

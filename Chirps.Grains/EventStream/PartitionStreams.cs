@@ -46,7 +46,7 @@ internal sealed class PartitionStreams(DeliveryServices services, int partition)
     {
         foreach (var stream in _older.Values)
         {
-            stream.Close();
+            stream.Dispose();
         }
 
         (_older, _recent, _generationEnd) = (_recent, [], Environment.TickCount64 + GenerationMilliseconds);

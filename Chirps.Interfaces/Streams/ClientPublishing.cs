@@ -1,19 +1,37 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>Publishes through a grain, and tells a failed call from an uncertain one.</summary>
-internal static class ClientPublishing
+/// <param name="services">The services of the client.</param>
+/// <param name="find">Returns the grain.</param>
+/// <param name="lackingVersion">The last version of Chirps without the grain.</param>
+internal sealed class ClientPublishing<TGrain>(IServiceProvider services, Func<IGrainFactory, TGrain> find, string lackingVersion)
 {
-    /// <param name="find">Returns the grain.</param>
-    /// <param name="publish">Calls it.</param>
+    /// <summary>Room for the key, the topic and Orleans' own fields.</summary>
+    private const int ReservedBytes = 1024;
+
+    private readonly IGrainFactory _grains = services.GetRequiredService<IGrainFactory>();
+    private readonly int _bytesMax = services.GetRequiredService<IOptions<ClientMessagingOptions>>().Value.MaxMessageBodySize - ReservedBytes;
+
     /// <param name="target">The channel or provider, for an error.</param>
-    /// <param name="lackingVersion">The last version of Chirps without the grain.</param>
+    /// <param name="bytes">The size of the payloads.</param>
+    /// <param name="publish">Calls the grain.</param>
     /// <exception cref="DurablePublishException">The messages were not stored, or that is unknown.</exception>
-    public static async Task CallAsync<TGrain>(Func<TGrain> find, Func<TGrain, Task> publish, string target, string lackingVersion)
+    public async Task CallAsync(string target, long bytes, Func<TGrain, Task> publish)
     {
+        // Orleans would send such a call again and again, and break the client's connections each time.
+        if (bytes > _bytesMax)
+        {
+            throw new DurablePublishException($"The messages for {target} have {bytes} bytes, and Orleans' MaxMessageBodySize allows {_bytesMax}.", mayHaveBeenStored: false);
+        }
+
         TGrain publisher;
         try
         {
-            publisher = find();
+            publisher = find(_grains);
         }
         catch (ArgumentException)
         {

@@ -4,8 +4,10 @@ using Orleans.Streams;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>The client's side of provider <see cref="ChirpsStreams.DurableProvider"/>. It publishes through a silo.</summary>
-internal sealed class DurableClientAdapter(string name, IGrainFactory grains) : ClientStreamAdapter(name)
+internal sealed class DurableClientAdapter(string name, IServiceProvider services) : ClientStreamAdapter(name)
 {
+    private readonly ClientPublishing<IDurablePublisherGrain> _publishing = new(services, static grains => grains.GetGrain<IDurablePublisherGrain>(0), "0.3.0");
+
     public override bool IsRewindable => true;
 
     public override StreamProviderDirection Direction => StreamProviderDirection.ReadWrite;
@@ -20,6 +22,6 @@ internal sealed class DurableClientAdapter(string name, IGrainFactory grains) : 
         }
 
         var channel = streamId.GetKeyAsString()!;
-        await ClientPublishing.CallAsync(() => grains.GetGrain<IDurablePublisherGrain>(0), publisher => publisher.Publish(channel, entries), channel, "0.3.0");
+        await _publishing.CallAsync(channel, entries.Sum(static entry => (long)entry.Payload.Length), publisher => publisher.Publish(channel, entries));
     }
 }

@@ -95,6 +95,21 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
         Assert.Empty(oldest.Errors);
     }
 
+    [Theory]
+    [InlineData(17, "DurableBytes")]
+    [InlineData(101, "MaxMessageBodySize")]
+    public async Task An_event_that_is_too_large_is_refused_with_the_limit_and_the_client_keeps_working(int megabytes, string limit)
+    {
+        await _cluster.InitializeAsync();
+
+        var refusal = await Assert.ThrowsAsync<DurablePublishException>(() => _cluster.Stream<byte[]>(StreamId.Create("unread", "large")).OnNextAsync(new byte[megabytes << 20]));
+        await _cluster.PublishAsync(_account, 1);
+
+        Assert.False(refusal.MayHaveBeenStored);
+        Assert.Contains(limit, refusal.Message, StringComparison.Ordinal);
+        await _cluster.Ledger.Of(_account).AssertGetsAsync(1);
+    }
+
     [Fact]
     public async Task A_subscription_without_a_token_gets_only_later_events()
     {
