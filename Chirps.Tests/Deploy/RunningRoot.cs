@@ -28,7 +28,12 @@ internal sealed class RunningRoot : IDisposable
     /// <returns>Its exit code and its output.</returns>
     public Task<(int Code, string Printed)> TryAsync(params string[] command)
     {
-        // All namespaces change together, and this one is opened first: if it is the new one, the others are too.
+        // A program that joined before the first process exists would take its place, and its end would close the namespace.
+        if (FirstProcess().Length == 0)
+        {
+            return Task.FromResult((125, "It is not running."));
+        }
+
         var spaces = $"/proc/{_outer.Id}/ns";
         return ExternalProgram.RunAsync(
             "nsenter", "", [$"--mount={spaces}/mnt", $"--pid={spaces}/pid_for_children", $"--net={spaces}/net", $"--ipc={spaces}/ipc", $"--cgroup={spaces}/cgroup", "sh", "-c", Inside, "sh", .. command]);
@@ -53,7 +58,7 @@ internal sealed class RunningRoot : IDisposable
     public void Dispose()
     {
         // Killing the first process ends the others too. The outer process ends after all of them, so the files are no longer in use then.
-        if (!_outer.HasExited && File.ReadAllText($"/proc/{_outer.Id}/task/{_outer.Id}/children").Trim() is { Length: > 0 } first)
+        if (FirstProcess() is { Length: > 0 } first)
         {
             using var inner = Process.GetProcessById(int.Parse(first, CultureInfo.InvariantCulture));
             inner.Kill();
@@ -61,5 +66,18 @@ internal sealed class RunningRoot : IDisposable
 
         _outer.WaitForExit(MeshFixture.WaitTimeout);
         _outer.Dispose();
+    }
+
+    /// <summary>Returns the id of the first process; empty before it has started, and after it has ended.</summary>
+    private string FirstProcess()
+    {
+        try
+        {
+            return HasEnded ? "" : File.ReadAllText($"/proc/{_outer.Id}/task/{_outer.Id}/children").Trim();
+        }
+        catch (IOException)
+        {
+            return "";
+        }
     }
 }
