@@ -43,7 +43,7 @@ internal sealed class ActiveStream(DeliveryServices services, PartitionHistory h
         }
         catch
         {
-            Failed = delivery.Unfinished;
+            Failed = [.. delivery.Unfinished.Select(static stall => stall.Subscriber)];
             throw;
         }
 
@@ -101,7 +101,7 @@ internal sealed class ActiveStream(DeliveryServices services, PartitionHistory h
         }
     }
 
-    private void RunAheadOf(Subscriber[] stalled, ulong offset, CancellationToken cancellationToken)
+    private void RunAheadOf(Stall[] stalled, ulong offset, CancellationToken cancellationToken)
     {
         lock (_gate)
         {

@@ -8,21 +8,24 @@ internal sealed class Fanout
 
     private readonly Subscriber[] _subscribers;
     private readonly Task[] _deliveries;
+    private readonly ulong _offset;
 
     public Fanout(Subscriber[] subscribers, StreamMessage message, CancellationToken cancellationToken)
     {
-        _subscribers = subscribers;
+        (_subscribers, _offset) = (subscribers, message.Offset);
         _deliveries = Array.ConvertAll(subscribers, subscriber => subscriber.DeliverAsync(message, cancellationToken));
         Completion = Task.WhenAll(_deliveries);
     }
 
     public Task Completion { get; }
 
-    /// <summary>The subscribers that have failed, or are still working.</summary>
-    public Subscriber[] Unfinished => Completion.IsCompletedSuccessfully ? [] : [.. _subscribers.Where((_, index) => !_deliveries[index].IsCompletedSuccessfully)];
+    /// <summary>The deliveries that have failed, or are still running.</summary>
+    public Stall[] Unfinished => Completion.IsCompletedSuccessfully
+        ? []
+        : [.. _subscribers.Zip(_deliveries, (subscriber, delivery) => new Stall(subscriber, _offset, delivery)).Where(static stall => !stall.IsOver)];
 
-    /// <summary>Waits a moment for all subscribers, and returns the <see cref="Unfinished"/> ones.</summary>
-    public async ValueTask<Subscriber[]> StalledAsync()
+    /// <summary>Waits a moment for all subscribers, and returns the <see cref="Unfinished"/> deliveries.</summary>
+    public async ValueTask<Stall[]> StalledAsync()
     {
         await Completion.WaitAsync(_stallTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Unfinished;

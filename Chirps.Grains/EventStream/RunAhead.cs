@@ -9,14 +9,14 @@ internal sealed class RunAhead : IDisposable
     private readonly ActiveStream _stream;
     private readonly CancellationTokenSource _stopping;
     private readonly Task _running;
-    private volatile Subscriber[] _stalled;
+    private volatile Stall[] _stalled;
     private ulong _reached;
 
     /// <param name="stream">The stream.</param>
     /// <param name="stalled">The subscribers that have not handled the message at <paramref name="offset"/>.</param>
     /// <param name="offset">The message at which the group waits.</param>
     /// <param name="claim">Canceled before another silo can take the partition over.</param>
-    public RunAhead(ActiveStream stream, Subscriber[] stalled, ulong offset, CancellationToken claim)
+    public RunAhead(ActiveStream stream, Stall[] stalled, ulong offset, CancellationToken claim)
     {
         (_stream, _stalled, _reached) = (stream, stalled, offset);
         _stopping = CancellationTokenSource.CreateLinkedTokenSource(claim);
@@ -29,13 +29,15 @@ internal sealed class RunAhead : IDisposable
     public ulong Reached => Volatile.Read(ref _reached);
 
     /// <summary>Whether it still runs, and has left out no other subscribers than these.</summary>
-    public bool ServesAllBut(Subscriber[] stalled) => !_running.IsCompleted && !_stalled.Except(stalled).Any();
+    public bool ServesAllBut(Stall[] stalled) => !_running.IsCompleted && !SubscribersOf(_stalled).Except(SubscribersOf(stalled)).Any();
 
     public void Dispose()
     {
         _stopping.Cancel();
         _stopping.Dispose();
     }
+
+    private static IEnumerable<Subscriber> SubscribersOf(Stall[] stalled) => stalled.Select(static stall => stall.Subscriber);
 
     private async Task RunAsync(ulong from, CancellationToken stopping)
     {
@@ -52,13 +54,21 @@ internal sealed class RunAhead : IDisposable
             {
                 stopping.ThrowIfCancellationRequested();
                 Volatile.Write(ref _reached, message.Offset);
-                var delivery = new Fanout([.. (await _stream.SubscribersAsync(message, stopping)).Except(_stalled)], message, stopping);
+                var delivery = new Fanout([.. (await _stream.SubscribersAsync(message, stopping)).Except(SubscribersOf(_stalled))], message, stopping);
                 delivery.Completion.Ignore();
                 _stalled = [.. _stalled, .. await delivery.StalledAsync()];
             }
 
             await Task.Delay(next == from ? PartitionHistory.EndMilliseconds : 0, stopping);
-            from = next;
+            from = Math.Min(next, TakeBack());
         }
+    }
+
+    /// <summary>Includes the subscribers that were slow only for a moment again, and returns the first offset that one of them lacks.</summary>
+    private ulong TakeBack()
+    {
+        var over = Array.FindAll(_stalled, static stall => stall.IsOver);
+        _stalled = [.. _stalled.Except(over)];
+        return over.Length == 0 ? ulong.MaxValue : over.Min(static stall => stall.Offset) + 1;
     }
 }

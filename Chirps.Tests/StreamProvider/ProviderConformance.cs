@@ -202,4 +202,16 @@ public abstract partial class ProviderConformance(StreamCluster cluster)
 
         await Task.WhenAll(slow.AssertGetsAsync(1, 2, 3, 4), quick.AssertGetsAsync(1, 2, 3, 4), late.AssertGetsAsync(3, 4));
     }
+
+    [Fact]
+    public async Task A_subscriber_that_was_slow_once_does_not_wait_for_one_that_still_is()
+    {
+        var (slow, paused, quick) = (await cluster.SubscribeAsync<int>(_id), await cluster.SubscribeAsync<int>(_id), await cluster.SubscribeAsync<int>(_id));
+        paused.Handler = _ => quick.AssertGetsAsync(1, 2, 3);
+        slow.Handler = _ => paused.AssertGetsAsync(1, 2, 3);
+
+        await cluster.PublishAsync(_id, 1, 2, 3);
+
+        await slow.AssertGetsAsync(1, 2, 3);
+    }
 }
