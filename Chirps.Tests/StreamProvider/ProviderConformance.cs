@@ -206,7 +206,9 @@ public abstract partial class ProviderConformance(StreamCluster cluster)
     [Fact]
     public async Task A_subscriber_that_was_slow_once_does_not_wait_for_one_that_still_is()
     {
-        var (slow, paused, quick) = (await cluster.SubscribeAsync<int>(_id), await cluster.SubscribeAsync<int>(_id), await cluster.SubscribeAsync<int>(_id));
+        var (slow, paused, quick) = (cluster.Ledger.Of(_key), cluster.Ledger.Of($"{_key}-paused"), await cluster.SubscribeAsync<int>(_id));
+        await Auditor.Subscribe(_id);
+        await cluster.Orleans.Client.GetGrain<IAuditor>($"{_key}-paused").Subscribe(_id);
         paused.Handler = _ => quick.AssertGetsAsync(1, 2, 3);
         slow.Handler = _ => paused.AssertGetsAsync(1, 2, 3);
 
