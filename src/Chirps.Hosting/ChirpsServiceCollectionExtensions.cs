@@ -81,6 +81,7 @@ public static class ChirpsServiceCollectionExtensions
         services.AddSingleton<MeshNodeHost>();
         services.AddSingleton(provider => provider.GetRequiredService<MeshNodeHost>().Node);
         services.AddSingleton<IMeshNode>(provider => provider.GetRequiredService<MeshNode>());
+        services.AddSingleton<INodeContext>(provider => provider.GetRequiredService<MeshNode>());
         services.AddSingleton<GrainMeter>();
         services.TryAddSingleton<IMeshSerializer>(new JsonMeshSerializer());
         services.AddSingleton(provider => new TypeWarnings(options.Mesh.StrictTypes, provider.GetRequiredService<MeshNode>().Counters, provider.GetRequiredService<ILogger<Mesh>>()));

@@ -17,8 +17,6 @@ public sealed partial class MeshNode
 
     private static readonly TimeSpan _lagMin = TimeSpan.FromSeconds(5);
 
-    private volatile Func<HealthCheck>[] _added = [];
-
     /// <summary>Returns whether the node works and whether it can serve. Cheap and thread-safe.</summary>
     public NodeHealth Health()
     {
@@ -53,7 +51,7 @@ public sealed partial class MeshNode
         }
 
         checks.AddRange(Certificates.Health());
-        checks.AddRange(_added.Select(static check => check()));
+        checks.AddRange(_addedChecks.Select(static check => check()));
         if (!DataDirectory.HasRoom(_options.Mesh.DataDirectory))
         {
             // The check passes: the node still serves what is stored.
@@ -64,7 +62,7 @@ public sealed partial class MeshNode
     }
 
     /// <summary>Adds the health check of a component that runs on this node. It must be cheap and thread-safe.</summary>
-    internal void AddCheck(Func<HealthCheck> check) => _added = [.. _added, check];
+    internal void AddCheck(Func<HealthCheck> check) => _addedChecks.Enqueue(check);
 
     private HealthCheck JoinedHealth()
     {

@@ -1,6 +1,5 @@
 using Chirps.Engine.Membership;
 using Chirps.Engine.State;
-using Chirps.Node.Credentials;
 
 namespace Chirps.Node;
 
@@ -11,13 +10,13 @@ public sealed partial class MeshNode
     public const string QuicAddressKey = "chirps/quic";
 
     /// <summary>The reserved key under which the node that hosts the server of Durable messages publishes its address as <c>ip:port</c>.</summary>
-    public const string IggyAddressKey = "chirps/iggy";
+    public const string IggyAddressKey = ReservedKeys.Iggy;
 
     /// <summary>The reserved key under which a node publishes what it knows about the voters of leases and agreed values.</summary>
-    internal const string VoterKey = "chirps/voter";
+    internal const string VoterKey = ReservedKeys.Voter;
 
     /// <summary>The reserved key under which the node that hosts that server publishes when its store was created, in microseconds since 1970.</summary>
-    public const string IggyStoreKey = "chirps/iggy/store";
+    public const string IggyStoreKey = ReservedKeys.IggyStore;
 
     /// <inheritdoc />
     public IReadOnlyList<NodeStateView> ClusterState => _state.Current;
@@ -40,7 +39,7 @@ public sealed partial class MeshNode
         return _loop.RunAsync((engine, now) => afterGrace ? engine.DeleteAfterTtl(now, key) : engine.Delete(now, key), cancellationToken);
     }
 
-    /// <summary>Writes a reserved key, see <see cref="IsReserved"/>.</summary>
+    /// <inheritdoc cref="INodeContext.SetReservedAsync" />
     internal Task<StateWriteResult> SetReservedAsync(string key, byte[] value, CancellationToken cancellationToken)
         => _loop.RunAsync((engine, now) => engine.Set(now, key, value), cancellationToken);
 
@@ -65,12 +64,9 @@ public sealed partial class MeshNode
     /// <inheritdoc />
     public StateFeed WatchState(string? prefix = null) => _state.Watch(prefix);
 
-    /// <summary>Returns whether only the node itself may write a key.</summary>
-    internal static bool IsReserved(string key) => key is QuicAddressKey or IggyAddressKey or VoterKey or MemberLabels.Key || NodeCertificates.IsReserved(key) || key.StartsWith(IggyAddressKey + "/", StringComparison.Ordinal);
-
     private static void RefuseReserved(string key)
     {
-        if (IsReserved(key))
+        if (ReservedKeys.Contains(key))
         {
             throw new ArgumentException($"The key {key} is reserved for the node itself.", nameof(key));
         }

@@ -75,6 +75,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _state = new StateLog(options.State.Feed);
         _connections = new PeerConnections(self, generation.Value, options, _subscribers, _metrics, this, wallClock, loggers.CreateLogger<PeerConnections>());
         _sending = new MessageSender(_connections, _metrics);
+        _requests = new(() => new Requests.NodeRequests(this));
         Streams = new Streams.NodeStreams(this, self, _subscribers, _metrics, wallClock, OpenStreamEndpoint);
 
         // Peers can connect from here on. Their callbacks wait until Begin, because the rest of the node needs the port.
@@ -118,8 +119,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <summary>The metrics of this node.</summary>
     public MetricTable Metrics => _metrics.Table;
 
-    /// <summary>Hands over what the mesh needs from this node. Called before it leaves.</summary>
-    internal Func<CancellationToken, Task>? BeforeLeave { get; set; }
+    /// <inheritdoc cref="INodeContext.OnLeaving" />
+    internal Func<CancellationToken, Task> BeforeLeave { set => _handovers.Enqueue(value); }
 
     /// <summary>The links to the peers.</summary>
     internal PeerConnections Connections => _connections;
@@ -208,7 +209,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <inheritdoc />
     public async Task LeaveAsync(CancellationToken cancellationToken = default)
     {
-        await (BeforeLeave?.Invoke(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
+        await Task.WhenAll(_handovers.Select(handOver => handOver(cancellationToken))).ConfigureAwait(false);
         _leaving = true;
         _bootstrap.Save(Membership);
         while (!_loop.TryPost((engine, now) => engine.Leave(now)) && !_loop.Left.IsCompleted)

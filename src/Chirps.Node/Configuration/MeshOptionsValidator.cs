@@ -200,7 +200,7 @@ internal static class MeshOptionsValidator
             {
                 yield return ("Chirps:State:Initial", $"'{pair}' is not key=value");
             }
-            else if (MeshNode.IsReserved(pair[..split]))
+            else if (ReservedKeys.Contains(pair[..split]))
             {
                 yield return ("Chirps:State:Initial", $"'{pair[..split]}' is reserved for the node itself");
             }

@@ -1,0 +1,85 @@
+using System.Net;
+using System.Net.Sockets;
+using Chirps.Engine.Membership;
+using Chirps.Engine.Messaging;
+using Chirps.Engine.State;
+using Chirps.Node.Metrics;
+using Chirps.Node.Requests;
+using Chirps.Node.Streams;
+using Chirps.Quic;
+using Microsoft.Extensions.Logging;
+
+namespace Chirps.Node;
+
+/// <summary>The contract between the node and its extensions: consensus, durable messages, and calls between clusters. Thread-safe.</summary>
+/// <remarks>Membership, key-values, sending and subscribing come from <see cref="IMeshNode"/>. No member exposes the node's connections, membership loop or transport.</remarks>
+internal interface INodeContext : IMeshNode
+{
+    // Identity
+
+    /// <summary>The name of this node.</summary>
+    MemberId Self { get; }
+
+    /// <summary>The configuration. A reload changes it in place.</summary>
+    MeshOptions Options { get; }
+
+    /// <summary>The certificate, key and authorities. A renewal replaces them, so read this for each connection.</summary>
+    TlsMaterial Material { get; }
+
+    // Membership
+
+    /// <summary>Raised with the name of a node whose certificate was revoked.</summary>
+    event Action<string> NodeRevoked;
+
+    /// <summary>Returns whether a member of version 0.1.0 has been heard since this process started.</summary>
+    Task<bool> KnowsOlderMemberAsync(CancellationToken cancellationToken);
+
+    // Reserved keys
+
+    /// <summary>Writes a key of this node, which may be one of <see cref="ReservedKeys"/>.</summary>
+    /// <exception cref="ObjectDisposedException">The node has stopped.</exception>
+    Task<StateWriteResult> SetReservedAsync(string key, byte[] value, CancellationToken cancellationToken);
+
+    /// <summary>Deletes such a key.</summary>
+    /// <exception cref="ObjectDisposedException">The node has stopped.</exception>
+    Task<StateWriteResult> DeleteReservedAsync(string key, CancellationToken cancellationToken);
+
+    // Messages, requests and streams
+
+    /// <summary>Sends and answers requests.</summary>
+    NodeRequests Requests { get; }
+
+    /// <inheritdoc cref="SubscriberTable.Take" />
+    IDisposable Receive(string topic, Func<InboundMessage, RefusalReason?> take);
+
+    /// <inheritdoc cref="NodeStreams.Listen" />
+    IDisposable Listen(string service, Func<NodeStream, bool> take);
+
+    /// <inheritdoc cref="NodeStreams.OpenAsync(MemberId, string, bool, CancellationToken)" />
+    Task<NodeStream> OpenStreamAsync(MemberId target, string service, bool isAnswer, CancellationToken cancellationToken);
+
+    // The port
+
+    /// <summary>The local address at which the node accepts connections.</summary>
+    IPEndPoint LocalEndPoint { get; }
+
+    /// <inheritdoc cref="ITransportEndpoint.TryShareTcpPort" />
+    bool TryShareTcpPort(byte first, Action<Socket>? take);
+
+    // Health and leaving
+
+    /// <summary>The node's log, for failures of timers and of work on the thread pool.</summary>
+    ILogger Log { get; }
+
+    /// <summary>The node's metrics, to which an extension adds its instruments.</summary>
+    MetricTable Metrics { get; }
+
+    /// <summary>Counts a failure of one of the application's handlers.</summary>
+    void CountHandlerFailure(HandlerFailure failure);
+
+    /// <summary>Adds a check to the node's health. It must be cheap and thread-safe.</summary>
+    void AddCheck(Func<HealthCheck> check);
+
+    /// <summary>Adds work that each <see cref="IMeshNode.LeaveAsync"/> awaits first, while the node can still send.</summary>
+    void OnLeaving(Func<CancellationToken, Task> handOver);
+}

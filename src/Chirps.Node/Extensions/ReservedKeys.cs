@@ -1,0 +1,19 @@
+using Chirps.Node.Credentials;
+
+namespace Chirps.Node;
+
+/// <summary>The key-values that an application cannot write. Other members act on them, so they are reserved even on a node that does not run their extension.</summary>
+internal static class ReservedKeys
+{
+    /// <summary>What a node knows about the voters of leases and agreed values.</summary>
+    public const string Voter = "chirps/voter";
+
+    /// <summary>The address of the server of Durable messages. All keys below this one are reserved too.</summary>
+    public const string Iggy = "chirps/iggy";
+
+    /// <summary>When the store of that server was created.</summary>
+    public const string IggyStore = Iggy + "/store";
+
+    public static bool Contains(string key)
+        => key is MeshNode.QuicAddressKey or MemberLabels.Key or Voter or Iggy || key.StartsWith(Iggy + "/", StringComparison.Ordinal) || NodeCertificates.IsReserved(key);
+}

@@ -1,0 +1,61 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Chirps.Engine.Membership;
+using Chirps.Engine.Messaging;
+using Chirps.Engine.State;
+using Chirps.Node.Requests;
+using Chirps.Node.Streams;
+using Chirps.Quic;
+using Microsoft.Extensions.Logging;
+
+namespace Chirps.Node;
+
+/// <content>What the node offers to its extensions.</content>
+public sealed partial class MeshNode : INodeContext
+{
+    private readonly ConcurrentQueue<Func<HealthCheck>> _addedChecks = [];
+    private readonly ConcurrentQueue<Func<CancellationToken, Task>> _handovers = [];
+
+    // Lazy, because a node without a host does not announce that it supports requests. The host disposes of them after its handlers.
+    private readonly Lazy<NodeRequests> _requests;
+
+    event Action<string> INodeContext.NodeRevoked
+    {
+        add => Certificates.NodeRevoked += value;
+        remove => Certificates.NodeRevoked -= value;
+    }
+
+    MemberId INodeContext.Self => _claim.Self;
+
+    MeshOptions INodeContext.Options => _options;
+
+    TlsMaterial INodeContext.Material => Certificates.Material;
+
+    NodeRequests INodeContext.Requests => _requests.Value;
+
+    IPEndPoint INodeContext.LocalEndPoint => _endpoint.LocalEndPoint;
+
+    ILogger INodeContext.Log => _logger;
+
+    Task<bool> INodeContext.KnowsOlderMemberAsync(CancellationToken cancellationToken) => _loop.RunAsync((engine, _) => !engine.OlderMember.IsDefault, cancellationToken);
+
+    Task<StateWriteResult> INodeContext.SetReservedAsync(string key, byte[] value, CancellationToken cancellationToken) => SetReservedAsync(key, value, cancellationToken);
+
+    Task<StateWriteResult> INodeContext.DeleteReservedAsync(string key, CancellationToken cancellationToken) => _loop.RunAsync((engine, now) => engine.Delete(now, key), cancellationToken);
+
+    IDisposable INodeContext.Receive(string topic, Func<InboundMessage, RefusalReason?> take) => _subscribers.Take(topic, take);
+
+    IDisposable INodeContext.Listen(string service, Func<NodeStream, bool> take) => Streams.Listen(service, take);
+
+    Task<NodeStream> INodeContext.OpenStreamAsync(MemberId target, string service, bool isAnswer, CancellationToken cancellationToken)
+        => Streams.OpenAsync(target, service, isAnswer, cancellationToken);
+
+    bool INodeContext.TryShareTcpPort(byte first, Action<Socket>? take) => _endpoint.TryShareTcpPort(first, take);
+
+    void INodeContext.CountHandlerFailure(HandlerFailure failure) => _metrics.HandlerFailed(failure);
+
+    void INodeContext.AddCheck(Func<HealthCheck> check) => _addedChecks.Enqueue(check);
+
+    void INodeContext.OnLeaving(Func<CancellationToken, Task> handOver) => _handovers.Enqueue(handOver);
+}
