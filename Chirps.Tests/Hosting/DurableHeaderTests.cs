@@ -61,6 +61,35 @@ public sealed class DurableHeaderTests : IAsyncLifetime
         Assert.Equal(("pen", _headers), await NextAsync());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Expects(2700, 2703, 3271)]
+    public async Task A_message_that_is_given_up_and_resent_twice_keeps_its_id(bool isPublished)
+    {
+        var services = (await _hosts.StartHostAsync("a")).Services;
+        var (mesh, channels) = (services.GetRequiredService<IMesh>(), services.GetRequiredService<IDurableChannels>());
+        await using var reader = isPublished
+            ? mesh.Consume<string>("orders", "billing", FailTwice, new ConsumeOptions { Retry = _once })
+            : mesh.Subscribe<string>("orders", FailTwice, new SubscribeOptions { Retry = _once });
+        var receipt = isPublished ? await mesh.PublishAsync("orders", "pen") : await mesh.SendToAsync(mesh.Self.Id, "pen", MessageProfile.Durable, "orders");
+
+        await MeshFixture.Eventually("the dead letter is stored", async () => await channels.FindAsync("orders.dead") is { Messages: 1 });
+        Assert.Equal(1, await channels.ResendAsync("orders.dead"));
+        await MeshFixture.Eventually("the second dead letter is stored", async () => await channels.FindAsync("orders.dead") is { Messages: 2 });
+        Assert.Equal(1, await channels.ResendAsync("orders.dead"));
+
+        var handled = await _received.Reader.ReadAllAsync().Take(3).ToListAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout);
+        var dead = await mesh.ReplayAsync<string>("orders.dead").ToListAsync();
+        Assert.All(handled.Concat(dead), message => Assert.Equal((receipt.MessageId, null), (message.MessageId, message.Key)));
+
+        ValueTask FailTwice(string value, MeshMessage<string> message, CancellationToken cancellationToken)
+        {
+            _received.Writer.TryWrite(message);
+            return Interlocked.Increment(ref _attempts) <= 2 ? throw new TimeoutException("no database") : default;
+        }
+    }
+
     [Fact]
     [Expects(3003)]
     public async Task A_message_in_the_outbox_keeps_its_headers_across_a_restart()

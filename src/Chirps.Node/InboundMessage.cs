@@ -56,6 +56,9 @@ public sealed class InboundMessage : IDisposable
     /// <summary>The headers, as a <see cref="Engine.Messaging.HeaderBlock"/>; <see langword="null"/> for none, and after <see cref="Dispose"/>.</summary>
     internal byte[]? Headers => Body?.Headers;
 
+    /// <summary>The id under which a resent dead letter is stored; <see langword="null"/> for other messages.</summary>
+    internal Guid? ResentId => Body?.ResentId;
+
     /// <summary>The size that counts toward the limit of a queue: the payload and the headers.</summary>
     internal int Bytes => Payload.Length + (Headers?.Length ?? 0);
 

@@ -88,7 +88,7 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<IggyBackend?> 
             Consumer = self,
             Attempts = attempts,
         };
-        var header = new DurableHeader(message.MessageId, message.From, message.Topic, default) { Headers = message.Headers };
+        var header = new DurableHeader(message.MessageId, message.From, message.Topic, default) { Headers = message.Headers, ResentId = message.ResentId };
         if (await durable.DeadLetterAsync(header, message.Payload, dead, logger, hasEnded).ConfigureAwait(false) is not { } outcome)
         {
             return false;

@@ -152,7 +152,7 @@ internal sealed partial class Mesh
     private static MeshMessage<T> ToMessage<T>(string channel, DurableHeader? header, T value, int partition, ulong offset, DateTimeOffset storedAt)
         => new(header?.Sender.ToNodeId() ?? default, header?.Topic ?? channel, MessageProfile.Durable, header?.MessageId ?? default, value, IsBroadcast: false)
         {
-            Key = header is { OrderingKey: { } key } known && key != DurableChannels.SingleKey(known.MessageId) ? key : null,
+            Key = header is { OrderingKey: { } key } known && key != DurableChannels.SingleKey(known.StoredId) ? key : null,
             Partition = partition,
             Offset = offset,
             StoredAt = storedAt,

@@ -39,7 +39,8 @@ internal static class DeadLetterSender
                     var result = await SendAsync(backend, header, item).ConfigureAwait(false);
                     if (result.Outcome is not (Outcome.Persisted or Outcome.Queued))
                     {
-                        throw new ChannelException(ChannelFault.Unavailable, $"{sent} messages were resent. The one at partition {item.Partition}, offset {item.Offset}, was not accepted: {result.Reason}");
+                        throw new ChannelException(
+                            ChannelFault.Unavailable, $"{sent} messages were resent. The one at partition {item.Partition}, offset {item.Offset}, was not accepted: {result.Reason}");
                     }
 
                     sent++;
@@ -57,9 +58,10 @@ internal static class DeadLetterSender
 
     private static ValueTask<SendResult> SendAsync(IggyBackend backend, DurableHeader header, ReplayItem item)
     {
-        // Use a new id, because the server would ignore the message as a duplicate of the original. Derive it from the dead letter, so that a repeated call stores the message only once.
-        var id = item.Dead is { } dead ? DurableCodec.MessageIdOf(dead.IdOf(DurableCodec.IdOf(header.MessageId))) : Guid.NewGuid();
-        var next = header with { MessageId = id, OrderingKey = header.OrderingKey == DurableChannels.SingleKey(header.MessageId) ? DurableChannels.SingleKey(id) : header.OrderingKey };
+        // The new id is derived from the dead letter, so that a repeated call stores the message only once.
+        var id = item.Dead is { } dead ? DurableCodec.MessageIdOf(dead.IdOf(DurableCodec.IdOf(header.StoredId))) : Guid.NewGuid();
+        var hasNoKey = header.OrderingKey == DurableChannels.SingleKey(header.StoredId);
+        var next = header with { ResentId = id, OrderingKey = hasNoKey ? DurableChannels.SingleKey(id) : header.OrderingKey };
         if (item.Dead is { Partition: not DeadLetterHeaders.NoPartition } from)
         {
             return backend.StoreAsync(from.Channel, next with { Group = from.Consumer is null ? null : from.Subscription }, item.Payload);

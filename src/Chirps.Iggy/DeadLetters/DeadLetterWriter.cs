@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Backend;
 
-/// <summary>The rule for dead letters of all readers: a message counts as processed only when its dead letter is stored or in the outbox. Until then, storing is repeated and reported as a problem.</summary>
+/// <summary>
+/// The rule for dead letters of all readers: a message counts as processed only when its dead letter is stored or in the outbox. Until then, storing is repeated and reported as a problem.
+/// </summary>
 internal static partial class DeadLetterWriter
 {
     private const long LongestPauseMilliseconds = 1000;
@@ -65,6 +67,7 @@ internal static partial class DeadLetterWriter
         }
     }
 
-    [LoggerMessage(3272, LogLevel.Warning, "The dead letter for the message of channel {Channel}, partition {Partition}, offset {Offset}, could not be stored, and will be retried: {Reason}", EventName = "LogNotBuried")]
+    [LoggerMessage(3272, LogLevel.Warning, "The dead letter for the message of channel {Channel}, partition {Partition}, offset {Offset}, could not be stored, and will be retried: {Reason}",
+        EventName = "LogNotBuried")]
     private static partial void LogNotStored(ILogger logger, string channel, int partition, ulong offset, string reason);
 }

@@ -34,6 +34,10 @@ public static class DurableCodec
     /// <summary>The header of the only group that should handle the message: text. Only in dead letters that were resent.</summary>
     public const string GroupKey = "chirps.group";
 
+    /// <summary>The header of the id that handlers see, if <see cref="IdKey"/> has a new one. Only in dead letters that were resent.</summary>
+    /// <remarks>It cannot be the other way around: 0.4.0 derives the id of a dead letter from <see cref="IdKey"/>, so the server would drop the second one of a message.</remarks>
+    private const string OriginalIdKey = "chirps.original";
+
     private const int IdBytes = 16;
 
     /// <summary>Creates an Iggy message. It references <paramref name="payload"/>, which must not be modified until the message is sent.</summary>
@@ -46,7 +50,7 @@ public static class DurableCodec
         }
 
         Span<byte> id = stackalloc byte[IdBytes];
-        header.MessageId.TryWriteBytes(id, bigEndian: true, out _);
+        header.StoredId.TryWriteBytes(id, bigEndian: true, out _);
         var headers = new UserHeadersBuilder()
             .Add(IdKey, HeaderKind.Raw, id)
             .Add(SenderKey, header.Sender.ToString())
@@ -72,9 +76,15 @@ public static class DurableCodec
             headers.Add(GroupKey, only);
         }
 
+        if (header.ResentId is not null)
+        {
+            header.MessageId.TryWriteBytes(id, bigEndian: true, out _);
+            headers.Add(OriginalIdKey, HeaderKind.Raw, id);
+        }
+
         StoredHeaders.AddTo(headers, header.Headers);
         header.Dead?.AddTo(headers);
-        var iggyId = IdOf(header.MessageId);
+        var iggyId = IdOf(header.StoredId);
         return new IggyMessage(payload) { Id = header.Dead?.IdOf(iggyId) ?? iggyId, UserHeaders = headers.Encoded };
     }
 
@@ -124,6 +134,11 @@ public static class DurableCodec
             Group = UserHeaders.TryFind(userHeaders, "chirps.group"u8, out var group) && TryReadText(group, out var only) ? only : null,
             Headers = StoredHeaders.Read(userHeaders),
         };
+        if (UserHeaders.TryFind(userHeaders, "chirps.original"u8, out var original) && original.Value.Length == IdBytes && original.Value.ContainsAnyExcept((byte)0))
+        {
+            header = header with { MessageId = new Guid(original.Value, bigEndian: true), ResentId = header.MessageId };
+        }
+
         return true;
     }
 

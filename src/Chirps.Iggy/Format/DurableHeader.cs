@@ -22,6 +22,12 @@ public readonly record struct DurableHeader(
     string? OrderingKey = null,
     TraceContext Trace = default)
 {
+    /// <summary>The id under which a resent dead letter is stored, because a server would drop <see cref="MessageId"/> as a duplicate; <see langword="null"/> for other messages.</summary>
+    internal Guid? ResentId { get; init; }
+
+    /// <summary>The id by which the server detects duplicates.</summary>
+    internal Guid StoredId => ResentId ?? MessageId;
+
     /// <summary>The only group that should handle the message; <see langword="null"/> for all groups.</summary>
     internal string? Group { get; init; }
 

@@ -134,7 +134,7 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
                 TakeAll();
             }
 
-            if (!HasRoom(bytes) || !table.Offer(subscription, header.Sender, header.MessageId, header.Topic, payload, header.Trace, isBroadcast, this, offset, header.Headers))
+            if (!HasRoom(bytes) || !table.Offer(subscription, header.Sender, header.MessageId, header.Topic, payload, header.Trace, isBroadcast, this, offset, header.Headers, header.ResentId))
             {
                 (_isFull, _resumeAt) = (true, _waiting / 2);
                 return false;

@@ -39,6 +39,9 @@ internal sealed class MessageBody
     /// <summary>The headers, as a <see cref="HeaderBlock"/> that is never reused; <see langword="null"/> for none.</summary>
     public byte[]? Headers { get; private set; }
 
+    /// <inheritdoc cref="InboundMessage.ResentId" />
+    public Guid? ResentId { get; private set; }
+
     /// <summary>Takes a body from the pool and fills it. It has one reference, which belongs to the caller.</summary>
     /// <param name="payload">The payload.</param>
     /// <param name="headers">The headers; empty for none.</param>
@@ -69,7 +72,7 @@ internal sealed class MessageBody
         => _activity = MeshTracing.Source.HasListeners() ? MeshTracing.StartReceive(node, message, _trace) : null;
 
     /// <summary>Sets the source that is notified when a stored message is finished. Such a body belongs to one subscriber only.</summary>
-    public void SetSource(IStoredSource? source, ulong offset) => (_source, _offset) = (source, offset);
+    public void SetSource(IStoredSource? source, ulong offset, Guid? resentId = null) => (_source, _offset, ResentId) = (source, offset, resentId);
 
     public void AddReference() => Interlocked.Increment(ref _references);
 
@@ -88,7 +91,7 @@ internal sealed class MessageBody
 
         if (_source is { } source)
         {
-            _source = null;
+            (_source, ResentId) = (null, null);
             source.Finished(_offset, _length + (Headers?.Length ?? 0));
         }
 

@@ -157,12 +157,12 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
     /// <returns>Whether its queue had room.</returns>
     public bool Offer(
         MeshSubscription subscription, MemberId from, Guid id, string topic, ReadOnlySpan<byte> payload, in TraceContext trace, bool isBroadcast, IStoredSource source, ulong offset,
-        ReadOnlySpan<byte> headers = default)
+        ReadOnlySpan<byte> headers = default, Guid? resentId = null)
     {
         var body = MessageBody.Rent(payload, headers, trace);
         var message = new InboundMessage(from, topic, Profile.Durable, id, isBroadcast, body);
         body.StartTrace(node, message);
-        body.SetSource(source, offset);
+        body.SetSource(source, offset, resentId);
         body.Release();
         if (subscription.TryTake(message))
         {
