@@ -45,6 +45,25 @@ public sealed class LeaseHttpTests(LeaseSilo node) : IClassFixture<LeaseSilo>, I
     }
 
     [Fact]
+    public async Task A_client_that_waited_for_a_run_is_skipped_even_if_the_run_took_longer_than_the_period()
+    {
+        var request = new { name = _name, oncePerMilliseconds = 1000 };
+        await using var blocker = await node.Leases.AcquireAsync(_name);
+        using var first = await OpenAsync(_http, HttpMethod.Post, "/api/leases/hold", request);
+        await node.HeldAsync(_name, waiting: 1);
+        using var second = await OpenAsync(_http, HttpMethod.Post, "/api/leases/hold", request);
+        await node.HeldAsync(_name, waiting: 2);
+        await blocker.DisposeAsync();
+        var id = (await first.NextAsync("held")).GetProperty("id").GetGuid();
+        var running = Stopwatch.StartNew();
+        await MeshFixture.Eventually("the period is over", () => running.ElapsedMilliseconds > request.oncePerMilliseconds);
+
+        (await _http.PostAsJsonAsync("/api/leases/release", new { id, completed = true })).EnsureSuccessStatusCode();
+
+        await second.NextAsync("done");
+    }
+
+    [Fact]
     public async Task A_client_that_is_revoked_or_falls_silent_keeps_its_lease_for_the_promised_time()
     {
         using var revoked = await OpenAsync(_http, HttpMethod.Get, $"/api/leases/hold?name={_name}");

@@ -29,6 +29,7 @@ internal sealed class HeldLeases(LeaseService leases, ConsensusClient client, Co
     /// <returns>The events; see <see cref="HeldEvent"/>.</returns>
     public async IAsyncEnumerable<SseItem<HeldEvent>> HoldAsync(HoldRequest request, bool isConfirming, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        var askedAt = time.GetUtcNow();
         yield return new SseItem<HeldEvent>(default, HeldEvent.Waiting);
         var margin = isConfirming ? TimeSpan.Zero : Min(_lateKill, options.LeaseTime / 4);
         var leaseTime = options.LeaseTime + margin + TimeSpan.FromMilliseconds(request.GraceMilliseconds ?? 0);
@@ -45,7 +46,7 @@ internal sealed class HeldLeases(LeaseService leases, ConsensusClient client, Co
         var mayBeInUse = false;
         try
         {
-            if (await FindRunAsync(request, hold, cancellationToken).ConfigureAwait(false) is { } skipped)
+            if (await FindRunAsync(request, askedAt, hold, cancellationToken).ConfigureAwait(false) is { } skipped)
             {
                 await lease.DisposeAsync().ConfigureAwait(false);
                 yield return skipped;
@@ -114,9 +115,9 @@ internal sealed class HeldLeases(LeaseService leases, ConsensusClient client, Co
         }
     }
 
-    /// <summary>Looks for a completed run within the period of the request.</summary>
+    /// <summary>Looks for a completed run within the period before the request. The wait in line does not count, or each waiter would repeat a run that outlasts the period.</summary>
     /// <returns>The last event of the stream; <see langword="null"/> if the client may run.</returns>
-    private async Task<SseItem<HeldEvent>?> FindRunAsync(HoldRequest request, RemoteHold hold, CancellationToken cancellationToken)
+    private async Task<SseItem<HeldEvent>?> FindRunAsync(HoldRequest request, DateTimeOffset askedAt, RemoteHold hold, CancellationToken cancellationToken)
     {
         if (request.OncePerMilliseconds is not { } period)
         {
@@ -127,13 +128,12 @@ internal sealed class HeldLeases(LeaseService leases, ConsensusClient client, Co
         try
         {
             var last = await runs.ReadLastRunAsync(request.Name, either.Token).ConfigureAwait(false);
-            var now = time.GetUtcNow();
-            if (last is not null && last.IsWithin(TimeSpan.FromMilliseconds(period), now))
+            if (last is not null && last.IsWithin(TimeSpan.FromMilliseconds(period), askedAt))
             {
                 return new SseItem<HeldEvent>(new HeldEvent { StartedAt = last.StartedAt, Node = last.Node }, HeldEvent.Done);
             }
 
-            hold.Run = new LastRun(now, mesh.Self.Id.Value);
+            hold.Run = new LastRun(time.GetUtcNow(), mesh.Self.Id.Value);
             return null;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
