@@ -47,10 +47,12 @@ public sealed class CronScheduleTests
     [Theory]
     [InlineData("0 4 * * *", "06-01 12:00", "wait 06-02 04:00+00")] // 04:00 of today was not missed
     [InlineData("0 2 * * *", "06-01 12:00", "wait 06-02 02:00+00")]
-    [InlineData("0 4 * * *", "06-02 03:30", "run 06-02 03:00+00, wait 06-02 04:00+00")] // the old expression has missed one
-    [InlineData("0 4 * * *", "06-05 12:00", "run 06-02 03:00+00, wait 06-06 04:00+00")]
+    [InlineData("0 4 * * *", "06-02 03:30", "wait 06-02 04:00+00")] // only the old expression has missed one
+    [InlineData("0 4 * * *", "06-05 12:00", "run 06-05 04:00+00, wait 06-06 04:00+00")] // both have missed some
+    [InlineData("0 3,15 * * *", "06-02 03:30", "run 06-02 03:00+00, wait 06-02 15:00+00")]
+    [InlineData("@yearly", "06-05 12:00", "wait 01-01 00:00+00")]
     [InlineData("0  3  *  *  *", "06-05 12:00", "run 06-05 03:00+00, wait 06-06 03:00+00")] // not a change
-    public void A_changed_expression_counts_from_the_start_of_its_node(string changed, string startedAt, string expected)
+    public void A_changed_expression_makes_up_only_its_own_occurrence_of_a_downtime(string changed, string startedAt, string expected)
     {
         var schedule = Utc(changed, startedAt);
         var stored = Finished(Nightly, "06-01 03:00");

@@ -37,11 +37,9 @@ internal sealed class CronSchedule
         }
 
         // A node replaces another expression only once, so that old and new nodes do not overwrite each other during an update.
-        if (stored.Schedule != _id && stored.DoneUntil < _startedAt)
+        if (stored.Schedule != _id && stored.DoneUntil < _startedAt && !HaveBothMissedOne(stored))
         {
-            return stored.Next <= _startedAt
-                ? new ScheduleStep.Run(TimeZoneInfo.ConvertTime(stored.Next, _zone), ProgressAt(_startedAt))
-                : new ScheduleStep.Begin(ProgressAt(_startedAt));
+            return new ScheduleStep.Begin(ProgressAt(_startedAt));
         }
 
         var next = NextAfter(stored.DoneUntil);
@@ -68,6 +66,9 @@ internal sealed class CronSchedule
             throw new ArgumentException($"'{schedule}' is not a cron expression such as '0 3 * * *'. {exception.Message}", nameof(schedule), exception);
         }
     }
+
+    /// <summary>Whether the stored expression has missed an occurrence, which shows that no node ran, and this expression has had one since.</summary>
+    private bool HaveBothMissedOne(ScheduleProgress stored) => stored.Next <= _startedAt && _expression.GetNextOccurrence(stored.Next, _zone, inclusive: true) <= _startedAt;
 
     /// <summary>Finds the latest occurrence by bisection. <c>GetPreviousOccurrence</c> of Cronos disagrees with <c>GetNextOccurrence</c> about a time that daylight saving skips.</summary>
     private DateTimeOffset LatestBetween(DateTimeOffset after, DateTimeOffset now)
