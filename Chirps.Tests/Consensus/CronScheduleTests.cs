@@ -116,6 +116,26 @@ public sealed class CronScheduleTests
         => Assert.Equal("schedule", Assert.Throws<ArgumentException>(() => Utc(expression, "06-01 12:00")).ParamName);
 
     [Theory]
+    [InlineData("0 3 13 * FRI", true)]
+    [InlineData("0 0 3 1-7 * 1", true)]
+    [InlineData("0 0 3 * * 1", false)]
+    [InlineData("0 3 13 6 *", false)]
+    [InlineData("0 3 ? * FRI", false)]
+    [InlineData("0 3 */2 * FRI", false)] // crontab needs both, too
+    [InlineData("@weekly", false)]
+    public void An_expression_whose_days_differ_from_those_of_crontab_is_recognized(string expression, bool differs)
+        => Assert.Equal(differs, Utc(expression, "06-01 12:00").RestrictsBothDays);
+
+    [Fact]
+    public void A_former_holder_withdraws_only_its_own_run_even_if_it_does_so_twice()
+    {
+        var dueAt = At("06-02 03:00");
+        var stored = Finished(Nightly, "06-01 03:00").WithRun(dueAt, fence: 7).WithRun(dueAt, fence: 8);
+
+        Assert.Equal([8L], stored.WithoutRun(7).WithoutRun(7).OpenRunsOf(dueAt));
+    }
+
+    [Theory]
     [InlineData("06-01 22:59", true)]
     [InlineData("06-01 23:00", false)]
     [InlineData("06-01 02:55", true)] // the clock of this node is slower

@@ -1,4 +1,7 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
 using System.Threading.Channels;
 using Chirps.Consensus;
 using Chirps.Consensus.Schedules;
@@ -23,6 +26,9 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<(string Node, DateTimeOffset DueAt)> _runs = Channel.CreateUnbounded<(string, DateTimeOffset)>();
     private readonly List<Task> _schedules = [];
+    private volatile int _lastAttempt;
+
+    private RunStore Store => nodes.Hosts[0].Services.GetRequiredService<RunStore>();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -64,23 +70,27 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
         await stopOfB.CancelAsync();
 
         Assert.Equal(("a", _firstNight), await NextRunAsync());
+        Assert.Equal(1, _lastAttempt);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _schedules[0]);
     }
 
     [Fact]
+    [Expects(6104)]
     public async Task An_occurrence_whose_node_is_killed_is_repeated_by_another_one()
     {
         await using var mesh = await TestMesh.StartAsync(2, static (builder, _) => builder.Services.AddChirpsConsensus(static options => options.Voters = ["node-1"]));
-        var (started, repeated) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource<DateTimeOffset>(TaskCreationOptions.RunContinuationsAsynchronously));
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var repeated = new TaskCompletionSource<ScheduledRun>(TaskCreationOptions.RunContinuationsAsynchronously);
         var options = new ScheduleOptions { TimeProvider = _clock };
         _schedules.Add(mesh.Services(1).GetRequiredService<ILeases>().ScheduleAsync(_name, "0 3 * * *", StartAsync, options, _stop.Token));
         _clock.Advance(_day);
         await started.Task.WaitAsync(MeshFixture.WaitTimeout);
-        _schedules.Add(mesh.Services(0).GetRequiredService<ILeases>().ScheduleAsync(_name, "0 3 * * *", (run, _) => Task.FromResult(repeated.TrySetResult(run.DueAt)), options, _stop.Token));
+        _schedules.Add(mesh.Services(0).GetRequiredService<ILeases>().ScheduleAsync(_name, "0 3 * * *", (run, _) => Task.FromResult(repeated.TrySetResult(run)), options, _stop.Token));
 
         mesh.Kill(1);
 
-        Assert.Equal(_firstNight, await repeated.Task.WaitAsync(MeshFixture.WaitTimeout));
+        var second = await repeated.Task.WaitAsync(MeshFixture.WaitTimeout);
+        Assert.Equal((_firstNight, 2), (second.DueAt, second.Attempt));
         await mesh.DisposeAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _schedules[1].WaitAsync(MeshFixture.WaitTimeout)); // a schedule ends with its host
 
@@ -100,6 +110,84 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
         await NextRunAsync();
 
         await ConsensusMesh.Leases(host).RevokeAsync(_name);
+
+        Assert.Equal(("a", _firstNight), await NextRunAsync());
+        Assert.Equal(1, _lastAttempt);
+    }
+
+    [Fact]
+    public async Task A_stop_is_not_a_crash_even_if_the_work_ignores_it()
+    {
+        var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Schedule(nodes.Hosts[0], (_, _) => end.Task.WaitAsync(MeshFixture.WaitTimeout * 2, CancellationToken.None), _stop.Token);
+        _clock.Advance(_day);
+        await NextRunAsync();
+
+        await _stop.CancelAsync();
+
+        await MeshFixture.Eventually("the run is withdrawn", async () => (await Store.ReadProgressAsync(_name, CancellationToken.None)).Value is { Open: null });
+        Assert.False(_schedules[0].IsCompleted);
+        end.SetResult();
+    }
+
+    [Theory]
+    [InlineData(3, 0, 4)]
+    [InlineData(4, 1, 1)] // a later occurrence is due
+    [Expects(6104)]
+    public async Task The_attempt_counts_the_crashes_of_the_same_occurrence(int crashes, int daysLater, int attempt)
+    {
+        await StoreCrashesAsync(crashes);
+        _clock.Advance(_day * (1 + daysLater));
+
+        Schedule(nodes.Hosts[0], static (_, _) => Task.CompletedTask, _stop.Token);
+
+        Assert.Equal(("a", _firstNight.AddDays(daysLater)), await NextRunAsync());
+        Assert.Equal(attempt, _lastAttempt);
+    }
+
+    [Fact]
+    [Expects(6104, 6105)]
+    public async Task After_four_crashes_an_occurrence_is_given_up_and_the_next_one_runs()
+    {
+        var host = nodes.Hosts[0];
+        await StoreCrashesAsync(4);
+        Schedule(host, static (_, _) => Task.CompletedTask, _stop.Token);
+
+        _clock.Advance(_day);
+        await FinishedAsync(host, _firstNight);
+        _clock.Advance(_day);
+
+        Assert.Equal(("a", _firstNight + _day), await NextRunAsync());
+        Assert.Contains("chirps_schedules_given_up_total 1", host.Services.GetRequiredService<MeshNode>().Metrics.ToPrometheusText().Split('\n'));
+    }
+
+    [Fact]
+    public async Task Progress_in_the_format_of_0_4_is_continued_and_keeps_its_fields_during_a_run()
+    {
+        const string Released = """{"schedule":"0 0 3 * * * UTC","doneUntil":"2026-06-01T03:00:00+00:00","next":"2026-06-02T03:00:00+00:00"}""";
+        var values = nodes.Hosts[0].Services.GetRequiredService<IAgreedValues>();
+        var key = $"chirps/schedule/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(_name)))}";
+        await values.WriteAsync(key, Encoding.UTF8.GetBytes(Released));
+        _clock.Advance(_day);
+
+        Schedule(nodes.Hosts[0], ReturnWhenCanceledAsync, _stop.Token);
+
+        Assert.Equal(("a", _firstNight), await NextRunAsync());
+        using var stored = JsonDocument.Parse((await values.ReadAsync(key)).Value);
+        Assert.StartsWith(Released.TrimEnd('}'), stored.RootElement.GetRawText(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Expects(6103)]
+    public async Task A_schedule_that_ran_with_a_fast_clock_continues_when_it_is_rewound()
+    {
+        Schedule(nodes.Hosts[0], static (_, _) => Task.CompletedTask, _stop.Token);
+        _clock.Advance(_day * 365);
+        await FinishedAsync(nodes.Hosts[0], (await NextRunAsync()).DueAt);
+        _clock.AdjustTime(_noon);
+
+        Assert.Equal(_firstNight.AddDays(364), await Store.RewindAsync(_name, _noon, _stop.Token));
+        _clock.Advance(_day);
 
         Assert.Equal(("a", _firstNight), await NextRunAsync());
     }
@@ -124,7 +212,8 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
 
         int Failures()
         {
-            var line = host.Services.GetRequiredService<MeshNode>().Metrics.ToPrometheusText().Split('\n').Single(static line => line.StartsWith("chirps_schedules_failures_total ", StringComparison.Ordinal));
+            var line = host.Services.GetRequiredService<MeshNode>().Metrics.ToPrometheusText().Split('\n')
+                .Single(static line => line.StartsWith("chirps_schedules_failures_total ", StringComparison.Ordinal));
             return int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
         }
     }
@@ -160,6 +249,13 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
 
     private static async Task ReturnWhenCanceledAsync(ScheduledRun run, CancellationToken lost) => await Task.Delay(Timeout.Infinite, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
+    /// <summary>Stores what processes leave behind that crash in the first night.</summary>
+    private Task StoreCrashesAsync(int crashes)
+    {
+        var begun = Assert.IsType<ScheduleStep.Begin>(new CronSchedule("0 3 * * *", TimeZoneInfo.Utc, _noon).Decide(_noon, null)).Progress;
+        return Store.AdvanceAsync(_name, Enumerable.Range(1, crashes).Aggregate(begun, static (stored, fence) => stored.WithRun(_firstNight, fence)), _stop.Token);
+    }
+
     /// <summary>Waits until the progress is stored, and all nodes have left the line of the lease.</summary>
     private Task FinishedAsync(IHost host, DateTimeOffset until) => MeshFixture.Eventually("the occurrence is finished", async () =>
     {
@@ -174,6 +270,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
 
         Task RecordAsync(ScheduledRun run, CancellationToken lost)
         {
+            _lastAttempt = run.Attempt;
             _runs.Writer.TryWrite((node, run.DueAt));
             return work(run, lost);
         }

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.Versioning;
+using Chirps.Consensus.Schedules;
 using Chirps.Silo.Commands;
 using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Silo;
 
@@ -128,6 +130,18 @@ public sealed class LockCommandTests(LeaseSilo node) : IClassFixture<LeaseSilo>,
         await LockAsync("true", "--once-per", "1s");
 
         await MeshFixture.Eventually("it runs again", async () => (await LockAsync("exit 7", "--once-per", "1s")).Code == 7);
+    }
+
+    [Theory]
+    [InlineData(1, ExitCode.Ok, 7)]
+    [InlineData(-1, ExitCode.Negative, 0)]
+    public async Task Rewind_forgets_a_run_only_if_it_is_in_the_future(int hours, int codeOfRewind, int codeOfLock)
+    {
+        await node.Silo.Services.GetRequiredService<RunStore>().AdvanceAsync(_name, new LastRun(DateTimeOffset.UtcNow.AddHours(hours), "other"), CancellationToken.None);
+
+        var rewound = await node.Silo.RunAsync("leases", "rewind", _name);
+
+        Assert.Equal((codeOfRewind, codeOfLock), (rewound.Code, (await LockAsync("exit 7", "--once-per", "20h")).Code));
     }
 
     [Fact]

@@ -42,6 +42,7 @@ internal static class CommandExamples
         ["chirps lock"] = ["chirps lock nightly -- ./backup.sh", "chirps lock nightly --wait 0s -- ./backup.sh", "chirps lock nightly --once-per 20h --grace 30s -- ./backup.sh"],
         ["chirps leases"] = ["chirps leases", "chirps leases --json | jq '.leases[].holder'"],
         ["chirps leases revoke"] = ["chirps leases revoke nightly"],
+        ["chirps leases rewind"] = ["chirps leases rewind nightly"],
         ["chirps leases found"] = ["chirps leases found --node http://10.0.0.7:8080"],
         ["chirps leases recover"] = ["chirps leases recover --node http://10.0.0.7:8080"],
         ["chirps config"] = ["chirps config check --config chirps.toml", "chirps config show --changed"],

@@ -7,7 +7,7 @@ using Chirps.Silo.Commands.Display;
 
 namespace Chirps.Silo.Commands.Leases;
 
-/// <summary>Shows leases with their holders and waiters, revokes a lease, and recovers or founds the group of voters.</summary>
+/// <summary>Shows leases with their holders and waiters, revokes a lease, rewinds a schedule, and recovers or founds the group of voters.</summary>
 internal static class LeasesCommand
 {
     private const int QueryLengthMax = 8000;
@@ -50,9 +50,21 @@ internal static class LeasesCommand
             return ExitCode.Ok;
         });
         list.Subcommands.Add(revoke);
+        list.Subcommands.Add(MakeRewind(access));
         list.Subcommands.Add(recover);
         list.Subcommands.Add(found);
         return list;
+    }
+
+    private static Command MakeRewind(NodeAccess access)
+    {
+        var name = new Argument<string>("name") { Description = "The schedule, or the lease of lock --once-per" };
+        return access.Serve(new Command("rewind", "Continue a schedule that a wrong clock has moved into the future") { name }, async (call, cancellationToken) =>
+        {
+            var reply = await call.Node.PostAsync<RewindReply>("/api/leases/rewind", new RevokeRequest(call.Get(name)), cancellationToken);
+            Confirm(call, reply, $"'{DisplayFormat.Line(call.Get(name))}' had run until {reply.From:u}, and continues from {reply.To:u}.");
+            return ExitCode.Ok;
+        });
     }
 
     private static void Confirm<T>(NodeCall call, T json, string text)

@@ -1,3 +1,4 @@
+using Chirps.Consensus.Schedules;
 using Chirps.Consensus.Voting;
 using Chirps.Hosting.Http;
 using Microsoft.AspNetCore.Builder;
@@ -16,6 +17,7 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
         var group = api.MapGroup("/leases");
         group.MapGet("", ListAsync);
         group.MapPost("/revoke", RevokeAsync);
+        group.MapPost("/rewind", RewindAsync);
         group.MapPost("/recover", static async (VoterNode node, CancellationToken cancellationToken) => await node.RecoverAsync(cancellationToken) is { } problem
             ? Results.Conflict(new { error = problem })
             : Results.Ok(new { recovered = true }));
@@ -55,6 +57,24 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
             false => Results.NotFound(new { error = $"the lease '{name}' is free" }),
             null => NoMajority(node),
         };
+    }
+
+    private static async Task<IResult> RewindAsync(RevokeRequest request, RunStore runs, VoterNode node, TimeProvider time, CancellationToken cancellationToken)
+    {
+        if (RevokeRequest.NameProblem(request.Name) is { } problem)
+        {
+            return Results.BadRequest(new { error = problem });
+        }
+
+        return await MajorityAnswer.WithinAsync(_timeout, AnswerAsync, cancellationToken) ?? NoMajority(node);
+
+        async Task<IResult> AnswerAsync(CancellationToken timeout)
+        {
+            var now = time.GetUtcNow();
+            return await runs.RewindAsync(request.Name, now, timeout) is { } ahead
+                ? Results.Ok(new RewindReply(ahead, now))
+                : Results.NotFound(new { error = $"'{request.Name}' has no run after {now:u}, the time of this node" });
+        }
     }
 
     private static IResult NoMajority(VoterNode node) => Results.Json(new { error = node.ExplainTimeout() }, statusCode: StatusCodes.Status503ServiceUnavailable);

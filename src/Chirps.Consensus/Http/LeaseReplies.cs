@@ -12,3 +12,6 @@ internal sealed record LeaseReply(string Name, string Holder, long Fence, IReadO
 
 /// <summary>How long the lease is held at least, counted from when the client sent its request.</summary>
 internal sealed record HeldReply(double Milliseconds);
+
+/// <summary>The time in the future at which a job had last run, and the time from which it continues.</summary>
+internal sealed record RewindReply(DateTimeOffset From, DateTimeOffset To);

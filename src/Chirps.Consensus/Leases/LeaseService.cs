@@ -77,7 +77,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     {
         client.CheckName(name);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
-        await scheduler.RunAsync(this, name, schedule, work, options, stop.Token).ConfigureAwait(false);
+        await scheduler.RunAsync(this, scheduler.Prepare(name, schedule, work, options), stop.Token, stop.Token).ConfigureAwait(false);
     }
 
     public async IAsyncEnumerable<LeaseHolder?> WatchAsync(string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)

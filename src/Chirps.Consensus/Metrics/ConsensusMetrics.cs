@@ -9,6 +9,7 @@ internal sealed class ConsensusMetrics
     private readonly CounterFamily _lost;
     private readonly CounterFamily _runs;
     private readonly CounterFamily _failedRuns;
+    private readonly CounterFamily _givenUpRuns;
     private readonly CounterFamily _refused;
     private readonly CounterFamily _deferred;
     private readonly CounterFamily _forwarded;
@@ -25,6 +26,7 @@ internal sealed class ConsensusMetrics
         _lost = table.Counter("chirps.leases.lost", "{lease}", "Leases that this node lost before it released them.");
         _runs = table.Counter("chirps.schedules.runs", "{run}", "Runs of scheduled work that this node has started.");
         _failedRuns = table.Counter("chirps.schedules.failures", "{run}", "Runs of scheduled work on this node that ended with an exception.");
+        _givenUpRuns = table.Counter("chirps.schedules.given_up", "{occurrence}", "Occurrences of schedules that this node gave up, because four runs had crashed.");
         table.Gauge("chirps.leases.held", "{lease}", "Leases that this node holds.", () => Volatile.Read(ref _held));
         table.Gauge("chirps.consensus.voting", "1", "1 while this node is a voter and can reach a majority of the voters; otherwise 0.", () => isVoting() ? 1 : 0);
         _refused = table.Counter("chirps.consensus.refused", "{call}", "Calls for leases and values on this node that were refused because of a limit.", MetricLabels.Of<Limit>("limit"));
@@ -52,6 +54,8 @@ internal sealed class ConsensusMetrics
     public void RunStarted() => _runs.Add();
 
     public void RunFailed() => _failedRuns.Add();
+
+    public void RunGivenUp() => _givenUpRuns.Add();
 
     public void Granted()
     {

@@ -19,12 +19,16 @@ internal sealed class CronSchedule
     public CronSchedule(string schedule, TimeZoneInfo zone, DateTimeOffset startedAt)
     {
         (_expression, _zone, _startedAt) = (Parse(schedule), zone, startedAt);
+        RestrictsBothDays = FieldsOf(schedule) is [.., [not ('*' or '?'), ..], _, [not ('*' or '?'), ..]];
         _id = $"{_expression} {zone.Id}";
         if (NextAfter(startedAt) == DateTimeOffset.MaxValue)
         {
             throw new ArgumentException($"The cron expression '{schedule}' never occurs.", nameof(schedule));
         }
     }
+
+    /// <summary>Whether the expression names days of the month and days of the week. Both must match, while crontab needs only one, unless a field begins with an asterisk.</summary>
+    public bool RestrictsBothDays { get; }
 
     /// <summary>Returns the next step.</summary>
     /// <param name="now">The time of this node. It can be behind that of the node that stored the progress.</param>
@@ -53,10 +57,12 @@ internal sealed class CronSchedule
         return new ScheduleStep.Run(due, ProgressAt(due));
     }
 
+    private static string[] FieldsOf(string schedule) => schedule.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
+
     private static CronExpression Parse(string schedule)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(schedule);
-        var fields = schedule.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Length;
+        var fields = FieldsOf(schedule).Length;
         try
         {
             return CronExpression.Parse(schedule, fields == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard);
@@ -76,7 +82,14 @@ internal sealed class CronSchedule
         for (var tooLate = now; tooLate - after > TimeSpan.FromSeconds(1);)
         {
             var middle = after + ((tooLate - after) / 2);
-            (after, tooLate) = NextAfter(middle) <= now ? (middle, tooLate) : (after, middle);
+            if (NextAfter(middle) <= now)
+            {
+                after = middle;
+            }
+            else
+            {
+                tooLate = middle;
+            }
         }
 
         return NextAfter(after);

@@ -17,12 +17,17 @@ internal sealed partial class RunStore(IAgreedValues values)
         => ReadAsync(KeyOf(Schedules, name), RunJson.Default.ScheduleProgress, cancellationToken);
 
     /// <summary>Stores the progress of a schedule, unless another node has changed it since it was read.</summary>
-    public Task ReplaceProgressAsync(string name, ScheduleProgress progress, long version, CancellationToken cancellationToken)
+    /// <returns>Whether it was certainly stored.</returns>
+    public Task<bool> ReplaceProgressAsync(string name, ScheduleProgress progress, long version, CancellationToken cancellationToken)
         => TryWriteAsync(KeyOf(Schedules, name), JsonSerializer.SerializeToUtf8Bytes(progress, RunJson.Default.ScheduleProgress), version, cancellationToken);
 
     /// <summary>Stores the progress of a schedule, unless it is further already.</summary>
     public Task AdvanceAsync(string name, ScheduleProgress progress, CancellationToken cancellationToken)
         => AdvanceAsync(KeyOf(Schedules, name), progress, static one => one.DoneUntil, RunJson.Default.ScheduleProgress, cancellationToken);
+
+    /// <summary>Removes an open run of a schedule, so that it does not count as a crash.</summary>
+    public Task WithdrawRunAsync(string name, long fence, CancellationToken cancellationToken)
+        => ChangeAsync(KeyOf(Schedules, name), stored => stored?.WithoutRun(fence), RunJson.Default.ScheduleProgress, cancellationToken);
 
     /// <summary>Returns the last successful run; <see langword="null"/> if there was none.</summary>
     public async Task<LastRun?> ReadLastRunAsync(string name, CancellationToken cancellationToken)
@@ -31,6 +36,17 @@ internal sealed partial class RunStore(IAgreedValues values)
     /// <summary>Stores a successful run, unless a later one is stored.</summary>
     public Task AdvanceAsync(string name, LastRun run, CancellationToken cancellationToken)
         => AdvanceAsync(KeyOf(Periods, name), run, static one => one.StartedAt, RunJson.Default.LastRun, cancellationToken);
+
+    /// <summary>Forgets the runs in the future, which a node with a wrong clock has stored for a schedule or a period.</summary>
+    /// <returns>The time of the latest one; <see langword="null"/> if there was none.</returns>
+    public async Task<DateTimeOffset?> RewindAsync(string name, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        var progress = await ChangeAsync(KeyOf(Schedules, name), Rewind, RunJson.Default.ScheduleProgress, cancellationToken).ConfigureAwait(false);
+        var run = await ChangeAsync(KeyOf(Periods, name), stored => stored?.StartedAt > now ? null : stored, RunJson.Default.LastRun, cancellationToken).ConfigureAwait(false);
+        return progress?.DoneUntil ?? run?.StartedAt;
+
+        ScheduleProgress? Rewind(ScheduleProgress? stored) => stored?.DoneUntil > now ? stored with { DoneUntil = now, Open = null } : stored;
+    }
 
     /// <summary>The name is hashed, so that the longest name of a lease fits into a key.</summary>
     private static string KeyOf(string kind, string name) => $"chirps/{kind}/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)))}";
@@ -43,20 +59,30 @@ internal sealed partial class RunStore(IAgreedValues values)
     }
 
     /// <summary>The stored time only increases, so a late write of a former holder cannot make a run due again.</summary>
-    private async Task AdvanceAsync<T>(string key, T value, Func<T, DateTimeOffset> timeOf, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+    private Task<T?> AdvanceAsync<T>(string key, T value, Func<T, DateTimeOffset> timeOf, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class
+        => ChangeAsync(key, stored => stored is not null && timeOf(stored) >= timeOf(value) ? stored : value, type, cancellationToken);
+
+    /// <summary>Applies an idempotent change to the current value. The change returns its argument to keep the value, and <see langword="null"/> to delete it.</summary>
+    /// <returns>The value that needed the change, if any.</returns>
+    private async Task<T?> ChangeAsync<T>(string key, Func<T?, T?> change, JsonTypeInfo<T> type, CancellationToken cancellationToken)
         where T : class
     {
+        T? replaced = null;
         while (true)
         {
             var (stored, version) = await ReadAsync(key, type, cancellationToken).ConfigureAwait(false);
-            if (stored is not null && timeOf(stored) >= timeOf(value))
+            var changed = change(stored);
+            if (ReferenceEquals(changed, stored))
             {
-                return;
+                return replaced;
             }
 
-            if (await TryWriteAsync(key, JsonSerializer.SerializeToUtf8Bytes(value, type), version, cancellationToken).ConfigureAwait(false))
+            replaced = stored;
+            var bytes = changed is null ? [] : JsonSerializer.SerializeToUtf8Bytes(changed, type);
+            if (await TryWriteAsync(key, bytes, version, cancellationToken).ConfigureAwait(false))
             {
-                return;
+                return replaced;
             }
         }
     }
@@ -74,7 +100,7 @@ internal sealed partial class RunStore(IAgreedValues values)
         }
     }
 
-    [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+    [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
     [JsonSerializable(typeof(ScheduleProgress))]
     [JsonSerializable(typeof(LastRun))]
     private sealed partial class RunJson : JsonSerializerContext;

@@ -4,4 +4,27 @@ namespace Chirps.Consensus.Schedules;
 /// <param name="Schedule">The expression and the time zone of the node that stored it.</param>
 /// <param name="DoneUntil">No occurrence up to this time has to run.</param>
 /// <param name="Next">The following occurrence of that expression, so that a node with a changed expression can tell whether one was missed.</param>
-internal sealed record ScheduleProgress(string Schedule, DateTimeOffset DoneUntil, DateTimeOffset Next);
+internal sealed record ScheduleProgress(string Schedule, DateTimeOffset DoneUntil, DateTimeOffset Next)
+{
+    /// <summary>The runs that have begun and not ended; <see langword="null"/> for none. A node of 0.4.0 ignores them, and drops them when it finishes an occurrence.</summary>
+    public OpenRuns? Open { get; init; }
+
+    /// <summary>Returns the fences of the open runs of an occurrence. For the holder of the lease, each one is a crash.</summary>
+    public IReadOnlyList<long> OpenRunsOf(DateTimeOffset dueAt) => Open?.DueAt == dueAt ? Open.Fences : [];
+
+    /// <summary>Adds a run, and forgets those of other occurrences.</summary>
+    public ScheduleProgress WithRun(DateTimeOffset dueAt, long fence) => this with { Open = new OpenRuns(dueAt, [.. OpenRunsOf(dueAt), fence]) };
+
+    /// <summary>Removes a run, if it is open.</summary>
+    public ScheduleProgress WithoutRun(long fence) => Open switch
+    {
+        { Fences: [var only] } when only == fence => this with { Open = null },
+        { } open when open.Fences.Contains(fence) => this with { Open = open with { Fences = [.. open.Fences.Where(other => other != fence)] } },
+        _ => this,
+    };
+}
+
+/// <summary>The runs of one occurrence that have begun and not ended.</summary>
+/// <param name="DueAt">The occurrence.</param>
+/// <param name="Fences">The fence of each run. Unlike a count, it lets a former holder remove its run late, or twice.</param>
+internal sealed record OpenRuns(DateTimeOffset DueAt, IReadOnlyList<long> Fences);

@@ -3,4 +3,9 @@ namespace Chirps;
 /// <summary>One run of scheduled work.</summary>
 /// <param name="DueAt">The occurrence of the schedule, with the offset of its time zone. A run that is repeated or made up later has the same value.</param>
 /// <param name="Lease">The lease that is held during the run.</param>
-public sealed record ScheduledRun(DateTimeOffset DueAt, Lease Lease);
+public sealed record ScheduledRun(DateTimeOffset DueAt, Lease Lease)
+{
+    /// <summary>The number of this attempt: 1, plus the earlier runs of the occurrence whose process crashed. After four crashes, the occurrence is given up.</summary>
+    /// <remarks>Runs that ended by a stop or a lost lease do not count, so attempt 1 can find work that is partly done, too.</remarks>
+    public int Attempt { get; init; } = 1;
+}

@@ -2,125 +2,96 @@ using Chirps.Consensus.Voting;
 
 namespace Chirps.Consensus.Schedules;
 
-/// <summary>Runs scheduled work. When an occurrence is due, all nodes wait in line for its lease: the first one runs it, and the others find it done, or repeat it if the first one has died.</summary>
+/// <summary>
+/// Runs scheduled work. When an occurrence is due, all nodes wait in line for its lease: the first one runs it, and the others find it done, or repeat it if the first one has died.
+/// </summary>
 internal sealed partial class Scheduler(RunStore store, VoterNode node, TimeProvider hostTime, ILogger<Scheduler> logger)
 {
     /// <summary>Timers follow neither a clock that is set nor a suspended machine, so the time of day is read again after this time.</summary>
     private static readonly TimeSpan _longestSleep = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a finished run can take to be stored after the caller has canceled.</summary>
-    private static readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(2);
+    /// <summary>How often progress that lies in the future is read again, because an operator may rewind it.</summary>
+    private static readonly TimeSpan _rereadPeriod = TimeSpan.FromSeconds(2);
 
     /// <summary>Clocks that differ by more than this are reported.</summary>
     private static readonly TimeSpan _clockTolerance = TimeSpan.FromMinutes(10);
 
-    /// <summary>Runs the occurrences of a schedule until canceled.</summary>
-    public async Task RunAsync(ILeases leases, string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options, CancellationToken cancellationToken)
+    /// <summary>Checks a schedule, which counts as started from now on.</summary>
+    /// <exception cref="ArgumentException">The expression is invalid, or never occurs.</exception>
+    public ScheduledWork Prepare(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options)
     {
         ArgumentNullException.ThrowIfNull(work);
         ArgumentNullException.ThrowIfNull(options);
         var time = options.TimeProvider ?? hostTime;
         var cron = new CronSchedule(schedule, options.TimeZone, time.GetUtcNow());
+        if (cron.RestrictsBothDays)
+        {
+            LogBothDays(logger, name, schedule);
+        }
+
+        return new ScheduledWork(name, cron, time, work);
+    }
+
+    /// <summary>Runs the occurrences of a schedule until canceled.</summary>
+    /// <param name="leases">Grants the lease of each run.</param>
+    /// <param name="schedule">The schedule.</param>
+    /// <param name="draining">Ends the schedule, but lets a run finish. Must be canceled no later than <paramref name="cancellationToken"/>.</param>
+    /// <param name="cancellationToken">Cancels a run.</param>
+    public async Task RunAsync(ILeases leases, ScheduledWork schedule, CancellationToken draining, CancellationToken cancellationToken)
+    {
+        var (name, cron, time, _) = schedule;
+        var wasAhead = false;
         while (true)
         {
-            var (stored, version) = await store.ReadProgressAsync(name, cancellationToken).ConfigureAwait(false);
+            draining.ThrowIfCancellationRequested();
+            var (stored, version) = await store.ReadProgressAsync(name, draining).ConfigureAwait(false);
             var now = time.GetUtcNow();
-            if (stored?.DoneUntil - now > _clockTolerance)
+            var isAhead = stored?.DoneUntil - now > _clockTolerance;
+            if (isAhead && !wasAhead)
             {
                 LogAhead(logger, name, stored!.DoneUntil);
             }
 
+            wasAhead = isAhead;
             switch (cron.Decide(now, stored))
             {
                 case ScheduleStep.Begin begin:
-                    await store.ReplaceProgressAsync(name, begin.Progress, version, cancellationToken).ConfigureAwait(false);
+                    await store.ReplaceProgressAsync(name, begin.Progress, version, draining).ConfigureAwait(false);
+                    break;
+                case ScheduleStep.Wait wait when stored?.DoneUntil > now && wait.Until - now > _rereadPeriod:
+                    await Task.Delay(_rereadPeriod, hostTime, draining).ConfigureAwait(false);
                     break;
                 case ScheduleStep.Wait wait:
-                    await SleepAsync(wait.Until, time, cancellationToken).ConfigureAwait(false);
+                    await SleepAsync(now, wait.Until, time, draining).ConfigureAwait(false);
                     break;
                 default:
-                    await RunIfDueAsync().ConfigureAwait(false);
+                    var lease = await leases.AcquireAsync(name, draining).ConfigureAwait(false);
+                    await using (lease.ConfigureAwait(false))
+                    {
+                        await RunIfDueAsync(schedule, lease, cancellationToken).ConfigureAwait(false);
+                    }
+
                     break;
-            }
-        }
-
-        async Task RunIfDueAsync()
-        {
-            var lease = await leases.AcquireAsync(name, cancellationToken).ConfigureAwait(false);
-            await using var released = lease.ConfigureAwait(false);
-            var (stored, _) = await store.ReadProgressAsync(name, cancellationToken).ConfigureAwait(false);
-            if (cron.Decide(time.GetUtcNow(), stored) is not ScheduleStep.Run run || !lease.IsHeld)
-            {
-                return;
-            }
-
-            var isFinished = await WorkAsync(new ScheduledRun(run.DueAt, lease), work, cancellationToken).ConfigureAwait(false);
-            if (isFinished)
-            {
-                using var timeout = new CancellationTokenSource();
-                using var stopping = cancellationToken.Register(() => timeout.CancelAfter(_storeTimeout));
-                await store.AdvanceAsync(name, run.Progress, timeout.Token).ConfigureAwait(false);
             }
         }
     }
 
-    private static async Task SleepAsync(DateTimeOffset until, TimeProvider time, CancellationToken cancellationToken)
+    /// <summary>Waits while the clock is between two times. A clock that is set back ends the wait, because its end was computed from a wrong time.</summary>
+    private static async Task SleepAsync(DateTimeOffset from, DateTimeOffset until, TimeProvider time, CancellationToken cancellationToken)
     {
-        for (var left = until - time.GetUtcNow(); left > TimeSpan.Zero; left = until - time.GetUtcNow())
+        for (var now = time.GetUtcNow(); IsBetween(now); now = time.GetUtcNow())
         {
             // Rounded up, because a timer takes whole milliseconds.
-            var pause = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Min(left.TotalMilliseconds, _longestSleep.TotalMilliseconds)));
+            var pause = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Min((until - now).TotalMilliseconds, _longestSleep.TotalMilliseconds)));
             var timer = Task.Delay(pause, time, cancellationToken);
 
             // A test may have advanced its clock just before the timer was created.
-            if (time.GetUtcNow() < until)
+            if (IsBetween(time.GetUtcNow()))
             {
                 await timer.ConfigureAwait(false);
             }
         }
+
+        bool IsBetween(DateTimeOffset now) => from <= now && now < until;
     }
-
-    /// <returns>Whether the occurrence is finished. Work that was interrupted is not, even if it has returned without an exception.</returns>
-    private async Task<bool> WorkAsync(ScheduledRun run, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken cancellationToken)
-    {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, run.Lease.Lost);
-        node.Metrics.RunStarted();
-        LogStarted(logger, run.Lease.Name, run.DueAt);
-        try
-        {
-            await work(run, either.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (IsInterrupted())
-        {
-            // Reported below.
-        }
-        catch (Exception exception)
-        {
-            // Rethrowing would stop this host, and then each host that repeats the occurrence.
-            node.Metrics.RunFailed();
-            LogFailed(logger, exception, run.Lease.Name, run.DueAt);
-        }
-
-        if (IsInterrupted())
-        {
-            LogInterrupted(logger, run.Lease.Name, run.DueAt);
-            return false;
-        }
-
-        return true;
-
-        bool IsInterrupted() => cancellationToken.IsCancellationRequested || run.Lease.Lost.IsCancellationRequested || !run.Lease.IsHeld;
-    }
-
-    [LoggerMessage(6100, LogLevel.Information, "Schedule {Name}: running the occurrence of {DueAt:O}")]
-    private static partial void LogStarted(ILogger logger, string name, DateTimeOffset dueAt);
-
-    [LoggerMessage(6101, LogLevel.Error, "Schedule {Name}: the occurrence of {DueAt:O} failed")]
-    private static partial void LogFailed(ILogger logger, Exception exception, string name, DateTimeOffset dueAt);
-
-    [LoggerMessage(6102, LogLevel.Information, "Schedule {Name}: the occurrence of {DueAt:O} was interrupted, because the node stops or has lost the lease. It will be repeated")]
-    private static partial void LogInterrupted(ILogger logger, string name, DateTimeOffset dueAt);
-
-    [LoggerMessage(6103, LogLevel.Warning, "Schedule {Name} has already run until {DoneUntil:O}, which is in the future. Check the clocks of the nodes. To run it before that time, give it another name")]
-    private static partial void LogAhead(ILogger logger, string name, DateTimeOffset doneUntil);
 }

@@ -1,0 +1,119 @@
+namespace Chirps.Consensus.Schedules;
+
+/// <content>One run, by the holder of the lease. It is stored as open before it begins, because a process that crashes can store nothing.</content>
+internal sealed partial class Scheduler
+{
+    private const int CrashesMax = 4;
+
+    /// <summary>How long the beginning or the end of a run can take to be stored after the caller has canceled.</summary>
+    private static readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(2);
+
+    private async Task RunIfDueAsync(ScheduledWork schedule, Lease lease, CancellationToken cancellationToken)
+    {
+        var (stored, version) = await store.ReadProgressAsync(lease.Name, cancellationToken).ConfigureAwait(false);
+        if (stored is null || schedule.Cron.Decide(schedule.Time.GetUtcNow(), stored) is not ScheduleStep.Run due || !lease.IsHeld)
+        {
+            return;
+        }
+
+        if (stored.Open is { } crashed)
+        {
+            LogCrashed(logger, lease.Name, crashed.Fences.Count, crashed.DueAt);
+        }
+
+        var crashes = stored.OpenRunsOf(due.DueAt).Count;
+        if (crashes >= CrashesMax)
+        {
+            node.Metrics.RunGivenUp();
+            LogGivenUp(logger, lease.Name, due.DueAt, crashes);
+            await store.AdvanceAsync(lease.Name, due.Progress, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        using var storing = new CancellationTokenSource();
+        using var stopping = cancellationToken.Register(() => storing.CancelAfter(_storeTimeout));
+        var mayRun = await TryOpenAsync(lease.Name, stored.WithRun(due.DueAt, lease.Fence), version, storing.Token).ConfigureAwait(false);
+        if (!mayRun || IsInterrupted(lease, cancellationToken))
+        {
+            await WithdrawAsync(lease, storing.Token).ConfigureAwait(false);
+            return;
+        }
+
+        var run = new ScheduledRun(due.DueAt, lease) { Attempt = crashes + 1 };
+        var working = Task.Run(() => WorkAsync(run, schedule.Work, cancellationToken), CancellationToken.None);
+        try
+        {
+            // A stop withdraws the run at once, because the process may end before work that ignores its token does.
+            await ((Task)working).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!working.IsCompleted || !await working.ConfigureAwait(false))
+            {
+                await WithdrawAsync(lease, storing.Token).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            if (await working.ConfigureAwait(false))
+            {
+                await store.AdvanceAsync(lease.Name, due.Progress, storing.Token).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <returns>Whether the run may begin. It may not if the progress has changed since it was read.</returns>
+    private async Task<bool> TryOpenAsync(string name, ScheduleProgress progress, long version, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await store.ReplaceProgressAsync(name, progress, version, cancellationToken).ConfigureAwait(false);
+        }
+        catch (ConsensusLimitException)
+        {
+            // Other values have filled the voters. A run that is not counted is better than none.
+            return true;
+        }
+    }
+
+    /// <summary>Withdraws a run before its lease is released, so that the next holder does not take it for a crash.</summary>
+    private async Task WithdrawAsync(Lease lease, CancellationToken cancellationToken)
+    {
+        if (lease.HasExpired)
+        {
+            // The voters may stay out of reach for long, and this node would report the lease as held meanwhile.
+            await lease.DisposeAsync().ConfigureAwait(false);
+        }
+
+        await store.WithdrawRunAsync(lease.Name, lease.Fence, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <returns>Whether the occurrence is finished. Work that was interrupted is not, even if it has returned without an exception.</returns>
+    private async Task<bool> WorkAsync(ScheduledRun run, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken cancellationToken)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, run.Lease.Lost);
+        node.Metrics.RunStarted();
+        LogStarted(logger, run.Lease.Name, run.DueAt);
+        try
+        {
+            await work(run, either.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (IsInterrupted(run.Lease, cancellationToken))
+        {
+            // Reported below.
+        }
+        catch (Exception exception)
+        {
+            // Rethrowing would stop this host, and then each host that repeats the occurrence.
+            node.Metrics.RunFailed();
+            LogFailed(logger, exception, run.Lease.Name, run.DueAt);
+        }
+
+        if (IsInterrupted(run.Lease, cancellationToken))
+        {
+            LogInterrupted(logger, run.Lease.Name, run.DueAt);
+            return false;
+        }
+
+        return true;
+    }
+
+    private static bool IsInterrupted(Lease lease, CancellationToken cancellationToken) => cancellationToken.IsCancellationRequested || !lease.IsHeld;
+}
