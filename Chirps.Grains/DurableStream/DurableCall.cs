@@ -54,7 +54,7 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
     public bool IsWithdrawn => IsRepeated || _hasCursorEnded() || _messages[Current].Item.Share is { Claim.IsActive: false };
 
     /// <summary>Whether its message has ended so many processes that it becomes a dead letter without another attempt. Such a message is alone in its call.</summary>
-    public bool HasCrashedTooOften => _messages[First].Item is { Share: { } share } item && share.CrashesOf(item) >= ClaimProgress.CrashesMax;
+    public bool HasCrashedTooOften => _messages[First].Item is { Share: { } share } item && share.CrashesOf(item) >= OwnedPartition.CrashesMax;
 
     object IDurableDelivery.Identity => this;
 
@@ -82,7 +82,7 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
 
         if (HasCrashedTooOften)
         {
-            throw new CrashedHandlerException(ClaimProgress.CrashesMax);
+            throw new CrashedHandlerException(OwnedPartition.CrashesMax);
         }
 
         _wasRead = false;

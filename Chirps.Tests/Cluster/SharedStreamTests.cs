@@ -45,8 +45,8 @@ public sealed class SharedStreamTests
     public void Both_sides_know_a_group_by_the_same_name() => Assert.Equal(DurableChannels.GroupPrefix + "billing", DurableToken.Share("billing").Reader);
 
     [Theory]
-    [InlineData(ClaimProgress.CrashesMax, false)]
-    [InlineData(ClaimProgress.CrashesMax + 1, true)]
+    [InlineData(OwnedPartition.CrashesMax, false)]
+    [InlineData(OwnedPartition.CrashesMax + 1, true)]
     [Trait("Group", "faults")]
     [Expects(4100, "Orleans.Streams")]
     public async Task A_message_that_keeps_ending_its_process_becomes_a_dead_letter(int crashes, bool isGivenUp)

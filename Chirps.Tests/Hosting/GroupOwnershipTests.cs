@@ -69,7 +69,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         await last.Mesh.PublishAsync("jobs", 2, new SendOptions(OrderingKey: "key"));
 
         // The first crash is not recorded. For the others, a node that stops writing is like one that has crashed.
-        for (var crash = 0; crash <= ClaimProgress.CrashesMax; crash++)
+        for (var crash = 0; crash <= OwnedPartition.CrashesMax; crash++)
         {
             var node = await StartAsync($"node-{crash}", claimSeconds: 1);
             var crashed = new TaskCompletionSource();

@@ -9,7 +9,7 @@ internal sealed class SharedPartition : IDisposable
 {
     private readonly Lock _gate = new();
     private readonly ReadServices _services;
-    private readonly ClaimProgress _progress;
+    private readonly OwnedPartition _progress;
     private readonly ChangeSignal _returned = new();
     private ulong _done;
     private WorkProgress? _last;
@@ -27,7 +27,7 @@ internal sealed class SharedPartition : IDisposable
     {
         (_services, Claim) = (services, claim);
         Cursor = new PartitionCursor(services, claim.State.Channel, (uint)claim.Partition, IggyConsumer.Of(DurableChannels.GroupPrefix + claim.State.Group));
-        _progress = new ClaimProgress(services, claim, Cursor);
+        _progress = new OwnedPartition(services, claim, Cursor);
     }
 
     public PartitionClaim Claim { get; }
@@ -59,7 +59,7 @@ internal sealed class SharedPartition : IDisposable
                 _done = Start = Math.Max(earliest, Math.Max(done, saved));
                 _crashed = progress?.Keys.FirstOrDefault(key => key.From == Start) ?? default;
                 var end = Claim.State.Unclean ? await Cursor.FetchEndAsync(_services.Client(), stopping).ConfigureAwait(false) : 0;
-                _recordBefore = Math.Min(end, Start + ClaimProgress.RecordedMax);
+                _recordBefore = Math.Min(end, Start + OwnedPartition.RecordedMax);
                 return true;
             }
             catch (Exception exception)
@@ -72,7 +72,7 @@ internal sealed class SharedPartition : IDisposable
         return false;
     }
 
-    /// <inheritdoc cref="ClaimProgress.RunAsync"/>
+    /// <inheritdoc cref="OwnedPartition.RunAsync"/>
     public Task StoreAsync(CancellationToken stopping) => _progress.RunAsync(CurrentProgress, stopping);
 
     /// <summary>Returns how many processes in a row have ended while they handled an item.</summary>

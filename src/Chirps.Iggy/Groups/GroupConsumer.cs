@@ -234,7 +234,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     {
         var (partition, item) = (attempt.Partition, attempt.Item);
         var (isHandled, isFinished, pause) = (false, false, TimeSpan.Zero);
-        var (hasRun, failure) = item.Crashes >= ClaimProgress.CrashesMax ? (true, new CrashedHandlerException(item.Crashes)) : await TryAsync(attempt).ConfigureAwait(false);
+        var (hasRun, failure) = item.Crashes >= OwnedPartition.CrashesMax ? (true, new CrashedHandlerException(item.Crashes)) : await TryAsync(attempt).ConfigureAwait(false);
         if (hasRun && failure is null)
         {
             (isHandled, isFinished) = (true, true);

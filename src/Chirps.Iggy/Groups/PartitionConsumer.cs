@@ -14,7 +14,7 @@ internal sealed class PartitionConsumer : IDisposable
     private readonly Lock _gate;
     private readonly Action _arrived;
     private readonly PartitionCursor _cursor;
-    private readonly ClaimProgress _progress;
+    private readonly OwnedPartition _progress;
     private readonly ChangeSignal _room = new();
     private readonly ChangeSignal _refill = new();
     private ulong _recordBefore;
@@ -28,7 +28,7 @@ internal sealed class PartitionConsumer : IDisposable
     {
         (_services, Claim, _gate, _arrived) = (services, claim, gate, arrived);
         _cursor = new PartitionCursor(services, claim.State.Channel, (uint)claim.Partition, IggyConsumer.Of(DurableChannels.GroupPrefix + claim.State.Group));
-        _progress = new ClaimProgress(services, claim, _cursor);
+        _progress = new OwnedPartition(services, claim, _cursor);
     }
 
     public PartitionClaim Claim { get; }
@@ -70,12 +70,12 @@ internal sealed class PartitionConsumer : IDisposable
     /// <summary>Returns whether an attempt must be recorded first, because its message may have ended the process of the previous owner. Call it once for each attempt, with the lock held.</summary>
     public bool MustRecord(WorkItem item)
     {
-        var mustRecord = item.Crashes > 0 || (item.Message.Offset < _recordBefore && _recorded < ClaimProgress.RecordedMax);
+        var mustRecord = item.Crashes > 0 || (item.Message.Offset < _recordBefore && _recorded < OwnedPartition.RecordedMax);
         _recorded += mustRecord ? 1 : 0;
         return mustRecord;
     }
 
-    /// <inheritdoc cref="ClaimProgress.SaveAsync"/>
+    /// <inheritdoc cref="OwnedPartition.SaveAsync"/>
     public Task<bool> SaveAsync() => _progress.SaveAsync(CurrentProgress);
 
     /// <summary>Signals that a message was processed or has failed. Call it with the lock held.</summary>

@@ -8,7 +8,7 @@ namespace Chirps.Iggy.Consumers;
 /// Loads and stores the progress of a group in a partition that this member owns. The offset is stored often, as that of a consumer. The group log gets the complete progress, which an earlier
 /// owner cannot overwrite. The further one applies.
 /// </summary>
-internal sealed class ClaimProgress(ReadServices services, PartitionClaim claim, PartitionCursor cursor)
+internal sealed class OwnedPartition(ReadServices services, PartitionClaim claim, PartitionCursor cursor)
 {
     /// <summary>A message becomes a dead letter when its process has ended during this many recorded attempts in a row.</summary>
     public const int CrashesMax = 3;
