@@ -96,10 +96,10 @@ public sealed partial class ChannelFeed
 
     private async Task ShareAsync(PartitionClaim claim)
     {
-        using var share = new SharedPartition(_services, claim);
         using var stopping = new CancellationTokenSource();
         var earliest = _services.Now - _joinedAt < ResumeMilliseconds ? _start.Positions?.ElementAtOrDefault(claim.Partition) ?? 0 : 0;
-        var loading = share.LoadAsync(earliest, stopping.Token);
+        using var share = new SharedPartition(_services, claim, earliest);
+        var loading = share.LoadAsync(stopping.Token);
         if (await Task.WhenAny(loading, claim.Revoked).ConfigureAwait(false) != loading)
         {
             await stopping.CancelAsync().ConfigureAwait(false);
@@ -114,14 +114,9 @@ public sealed partial class ChannelFeed
         }
 
         _sharesChanged.Raise();
-        while (!claim.Revoked.IsCompleted)
-        {
-            // Items cannot be taken while the claim is not fresh.
-            var changed = claim.Changed.Next;
-            Announce();
-            await Task.WhenAny(changed, claim.Revoked).ConfigureAwait(false);
-        }
 
+        // Items cannot be taken while the claim is not fresh.
+        await claim.FollowUntilRevokedAsync(Announce).ConfigureAwait(false);
         Discard(share);
         await share.DrainAsync(_isReportedTo ? _handoverTimeout : _unreportedHandoverTime, _stopping.Token).ConfigureAwait(false);
         await stopping.CancelAsync().ConfigureAwait(false);

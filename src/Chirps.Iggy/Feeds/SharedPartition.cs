@@ -1,15 +1,15 @@
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Protocol;
 
 namespace Chirps.Iggy.Channels;
 
 /// <summary>A partition that a feed reads for a group while it owns it. Tracks the items that were taken from the feed, and stores the progress. Thread-safe.</summary>
-internal sealed class SharedPartition : IDisposable
+/// <param name="services">The services of the readers.</param>
+/// <param name="claim">The partition.</param>
+/// <param name="earliest">The reader has already processed the messages before this offset.</param>
+internal sealed class SharedPartition(ReadServices services, PartitionClaim claim, ulong earliest) : OwnedPartition(services, claim)
 {
     private readonly Lock _gate = new();
-    private readonly ReadServices _services;
-    private readonly OwnedPartition _progress;
     private readonly ChangeSignal _returned = new();
     private ulong _done;
     private WorkProgress? _last;
@@ -23,17 +23,6 @@ internal sealed class SharedPartition : IDisposable
     private bool _isRunning; // whether the recorded attempt has not returned
     private Task<bool>? _saving;
 
-    public SharedPartition(ReadServices services, PartitionClaim claim)
-    {
-        (_services, Claim) = (services, claim);
-        Cursor = new PartitionCursor(services, claim.State.Channel, (uint)claim.Partition, IggyConsumer.Of(DurableChannels.GroupPrefix + claim.State.Group));
-        _progress = new OwnedPartition(services, claim, Cursor);
-    }
-
-    public PartitionClaim Claim { get; }
-
-    public PartitionCursor Cursor { get; }
-
     /// <summary>The offset to start reading at.</summary>
     public ulong Start { get; private set; }
 
@@ -42,38 +31,6 @@ internal sealed class SharedPartition : IDisposable
 
     /// <summary>Whether items were taken and are neither finished nor returned.</summary>
     public bool HasTaken => Volatile.Read(ref _taken) > 0;
-
-    /// <summary>Loads the progress of the group, and retries until that succeeds.</summary>
-    /// <param name="earliest">The reader has already processed the messages before this offset.</param>
-    /// <param name="stopping">Stops loading.</param>
-    /// <returns><see langword="false"/> if it was stopped.</returns>
-    public async Task<bool> LoadAsync(ulong earliest, CancellationToken stopping)
-    {
-        while (!stopping.IsCancellationRequested)
-        {
-            var reconnected = _services.ServerChanged;
-            try
-            {
-                var (done, progress) = await _progress.LoadAsync(_services.Client(), stopping).ConfigureAwait(false);
-                var saved = progress?.Keys.Select(static key => key.From).Append(progress.Next).Min() ?? 0;
-                _done = Start = Math.Max(earliest, Math.Max(done, saved));
-                _crashed = progress?.Keys.FirstOrDefault(key => key.From == Start) ?? default;
-                var end = Claim.State.Unclean ? await Cursor.FetchEndAsync(_services.Client(), stopping).ConfigureAwait(false) : 0;
-                _recordBefore = Math.Min(end, Start + OwnedPartition.RecordedMax);
-                return true;
-            }
-            catch (Exception exception)
-            {
-                Claim.ReportFailure(exception, Cursor);
-                await Cursor.RecoverAsync(exception, reconnected, stopping).ConfigureAwait(false);
-            }
-        }
-
-        return false;
-    }
-
-    /// <inheritdoc cref="OwnedPartition.RunAsync"/>
-    public Task StoreAsync(CancellationToken stopping) => _progress.RunAsync(CurrentProgress, stopping);
 
     /// <summary>Returns how many processes in a row have ended while they handled an item.</summary>
     public int CrashesOf(ChannelItem item) => item.Offset == _crashed.From ? _crashed.Crashes : 0;
@@ -96,7 +53,7 @@ internal sealed class SharedPartition : IDisposable
             (_recorded, _isRunning) = (item, true);
         }
 
-        _saving = _progress.SaveAsync(CurrentProgress);
+        _saving = SaveAsync();
         _ = _saving.ContinueWith(_ => written(), TaskScheduler.Default);
         return false;
     }
@@ -109,7 +66,7 @@ internal sealed class SharedPartition : IDisposable
             if (ReferenceEquals(_recorded, item))
             {
                 (_isRunning, _crashed) = (false, default);
-                _progress.Signal.Passed();
+                Signal.Passed();
             }
         }
     }
@@ -130,10 +87,10 @@ internal sealed class SharedPartition : IDisposable
         if (item.Gap is { } gap && gap.First < gap.Wanted)
         {
             (_recordBefore, _crashed) = (0, default);
-            _progress.Restart();
+            RestartProgress();
         }
 
-        _progress.Signal.Finished();
+        Signal.Finished();
         Return();
     }
 
@@ -147,23 +104,29 @@ internal sealed class SharedPartition : IDisposable
     /// <summary>Waits until all taken items are finished or returned, or the partition is lost.</summary>
     public async Task DrainAsync(TimeSpan timeout, CancellationToken stopping)
     {
-        for (var since = _services.Time.GetTimestamp(); ;)
+        for (var since = Services.Time.GetTimestamp(); ;)
         {
             Task[] changes = [_returned.Next, Claim.Changed.Next];
-            var left = timeout - _services.Time.GetElapsedTime(since);
+            var left = timeout - Services.Time.GetElapsedTime(since);
             if (!HasTaken || Claim.IsLost || left <= TimeSpan.Zero || stopping.IsCancellationRequested)
             {
                 _isReleased = true;
                 return;
             }
 
-            await Waits.ForAnyAsync(changes, left, _services.Time, stopping).ConfigureAwait(false);
+            await Waits.ForAnyAsync(changes, left, Services.Time, stopping).ConfigureAwait(false);
         }
     }
 
-    public void Dispose() => Cursor.Dispose();
+    protected override void Begin(ulong done, WorkProgress? progress, ulong recordBefore)
+    {
+        var saved = progress?.Keys.Select(static key => key.From).Append(progress.Next).Min() ?? 0;
+        _done = Start = Math.Max(earliest, Math.Max(done, saved));
+        _crashed = progress?.Keys.FirstOrDefault(key => key.From == Start) ?? default;
+        _recordBefore = Math.Min(recordBefore, Start + RecordedMax);
+    }
 
-    private (ulong Done, WorkProgress? Progress) CurrentProgress()
+    protected override (ulong Done, WorkProgress? Progress) CurrentProgress()
     {
         lock (_gate)
         {

@@ -83,7 +83,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
     private async Task ConsumeAsync(PartitionClaim claim)
     {
-        using var partition = new PartitionConsumer(_services, claim, _gate, Pump) { Restarted = _settings.PartitionChanged };
+        using var partition = new PartitionConsumer(_services, claim, Pump, _settings.PartitionChanged);
         using var stopping = new CancellationTokenSource();
         lock (_gate)
         {
@@ -92,13 +92,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
         _settings.PartitionChanged?.Invoke(claim.Partition);
         var reading = partition.RunAsync(stopping.Token);
-        while (!claim.Revoked.IsCompleted)
-        {
-            var changed = claim.Changed.Next;
-            Pump();
-            await Task.WhenAny(changed, claim.Revoked).ConfigureAwait(false);
-        }
-
+        await claim.FollowUntilRevokedAsync(Pump).ConfigureAwait(false);
         await DrainAsync(partition).ConfigureAwait(false);
         _settings.PartitionChanged?.Invoke(claim.Partition);
         await stopping.CancelAsync().ConfigureAwait(false);
@@ -168,7 +162,10 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             foreach (var partition in _partitions)
             {
                 // A retry that is already due waits for a running handler or for the claim, whose change pumps again.
-                due = partition.Work.NextDue is { } retry && retry > now ? Math.Min(due, retry) : due;
+                if (partition.NextDue is { } retry && retry > now)
+                {
+                    due = Math.Min(due, retry);
+                }
             }
 
             if (due < _timerAt)
@@ -186,7 +183,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         {
             _turn = (_turn + 1) % _partitions.Count;
             var partition = _partitions[_turn];
-            if (partition.Work.InMemory > 0 && partition.Claim.IsActive && partition.Work.TryStart(now) is { } item)
+            if (partition.TryStart(now) is { } item)
             {
                 return new Attempt(partition, item);
             }
@@ -211,8 +208,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             _timerAt = long.MaxValue;
             foreach (var attempt in _running.Where(attempt => attempt.Stuck is null && now - attempt.StartedAt >= SlowMilliseconds))
             {
-                attempt.Partition.Work.Block(attempt.Item);
-                attempt.Partition.OnRoomChanged();
+                attempt.Partition.Block(attempt.Item);
                 if (attempt.Token.IsCancellationRequested || (attempt.IsInHandler && now - attempt.StartedAt >= _settings.Timeout?.TotalMilliseconds))
                 {
                     attempt.CanceledAt ??= now;
@@ -232,36 +228,27 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
     private async Task RunAsync(Attempt attempt)
     {
-        var (partition, item) = (attempt.Partition, attempt.Item);
-        var (isHandled, isFinished, pause) = (false, false, TimeSpan.Zero);
+        var item = attempt.Item;
         var (hasRun, failure) = item.Crashes >= OwnedPartition.CrashesMax ? (true, new CrashedHandlerException(item.Crashes)) : await TryAsync(attempt).ConfigureAwait(false);
-        if (hasRun && failure is null)
+        var isHandled = hasRun && failure is null;
+        TimeSpan? retryAfter = isHandled ? null : TimeSpan.Zero;
+
+        // A canceled handler has not failed. Its message is handled again, by this member or the next one.
+        if (failure is not null && !attempt.Token.IsCancellationRequested)
         {
-            (isHandled, isFinished) = (true, true);
-        }
-        else if (failure is not null && !attempt.Token.IsCancellationRequested)
-        {
-            // A canceled handler has not failed. Its message is handled again, by this member or the next one.
-            var next = Fail(item, failure);
-            pause = next ?? TimeSpan.Zero;
-            isFinished = next is null && await GiveUpAsync(attempt, failure).ConfigureAwait(false);
+            retryAfter = await FailAsync(attempt, failure).ConfigureAwait(false);
         }
 
         lock (_gate)
         {
             _running.Remove(attempt);
-            _suspect = _suspect == attempt ? null : _suspect;
-            attempt.Stuck?.Dispose();
-            if (isFinished)
+            if (_suspect == attempt)
             {
-                partition.Work.Finish(item, isHandled);
-            }
-            else
-            {
-                partition.Work.Retry(item, _services.Now + (long)pause.TotalMilliseconds);
+                _suspect = null;
             }
 
-            partition.OnWorkChanged();
+            attempt.Stuck?.Dispose();
+            attempt.Partition.End(item, isHandled, retryAfter);
         }
 
         _attemptEnded.Raise();
@@ -271,17 +258,11 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     /// <summary>Records the attempt if that is needed, and calls the handler if the claim is still active.</summary>
     private async Task<(bool HasRun, Exception? Failure)> TryAsync(Attempt attempt)
     {
-        bool mustRecord;
-        lock (_gate)
-        {
-            mustRecord = attempt.Partition.MustRecord(attempt.Item);
-        }
-
         var hasTurn = attempt.Item.Crashes > 0 && await WaitForTurnAsync(attempt).ConfigureAwait(false);
         try
         {
-            var isRecorded = !mustRecord || await RecordAsync(attempt).ConfigureAwait(false);
-            if (!isRecorded || !attempt.Partition.Claim.IsActive)
+            var mayRun = await attempt.Partition.RecordIfSuspectAsync(attempt.Item).ConfigureAwait(false);
+            if (!mayRun || !attempt.Partition.Claim.IsActive)
             {
                 return (false, null);
             }
@@ -311,16 +292,6 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         }
     }
 
-    private Task<bool> RecordAsync(Attempt attempt)
-    {
-        lock (_gate)
-        {
-            attempt.Item.IsRecorded = true;
-        }
-
-        return attempt.Partition.SaveAsync();
-    }
-
     /// <returns>The error; <see langword="null"/> if the message was handled.</returns>
     private async Task<Exception?> HandleAsync(WorkItem item, CancellationToken cancellationToken)
     {
@@ -345,26 +316,21 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         }
     }
 
-    /// <returns>The pause before the next attempt; <see langword="null"/> if there is none.</returns>
-    private TimeSpan? Fail(WorkItem item, Exception failure)
+    /// <returns>The pause before the next attempt; <see langword="null"/> if the message was given up.</returns>
+    private async Task<TimeSpan?> FailAsync(Attempt attempt, Exception failure)
     {
         _node.Counters.HandlerFailed(failure is UnreadableMessageException ? HandlerFailure.Unreadable : HandlerFailure.Threw);
-        if (failure is CrashedHandlerException)
+        var item = attempt.Item;
+        RetryRule? rule = failure is UnreadableMessageException ? null : _settings.Retry;
+
+        // Crashes are already counted as attempts.
+        var pause = failure is CrashedHandlerException ? null : attempt.Partition.Fail(item, rule);
+        if (pause is null)
         {
-            return null;
+            return await GiveUpAsync(attempt, failure).ConfigureAwait(false) ? null : TimeSpan.Zero;
         }
 
-        TimeSpan? pause;
-        lock (_gate)
-        {
-            pause = PartitionWork.Fail(item, failure is UnreadableMessageException ? null : _settings.Retry, _services.Now, Random.Shared.NextDouble());
-        }
-
-        if (pause is { } wait)
-        {
-            LogRetry(_log, _settings.Channel, _settings.Group, item.Message.Partition, item.Message.Offset, item.Message.Header?.OrderingKey, item.Attempts, wait, failure);
-        }
-
+        LogRetry(_log, _settings.Channel, _settings.Group, item.Message.Partition, item.Message.Offset, item.Message.Header?.OrderingKey, item.Attempts, pause.Value, failure);
         return pause;
     }
 

@@ -1,20 +1,19 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
+using Chirps.Iggy.Protocol;
 
 namespace Chirps.Iggy.Consumers;
 
-/// <summary>
-/// Loads and stores the progress of a group in a partition that this member owns. The offset is stored often, as that of a consumer. The group log gets the complete progress, which an earlier
-/// owner cannot overwrite. The further one applies.
-/// </summary>
-internal sealed class OwnedPartition(ReadServices services, PartitionClaim claim, PartitionCursor cursor)
+/// <summary>A partition that this member owns. Loads and stores the progress of the group; a derived class tracks which messages are processed.</summary>
+/// <remarks>The offset is stored often, as that of a consumer. The group log gets the complete progress, which an earlier owner cannot overwrite. The further one applies.</remarks>
+internal abstract class OwnedPartition(ReadServices services, PartitionClaim claim) : IDisposable
 {
     /// <summary>A message becomes a dead letter when its process has ended during this many recorded attempts in a row.</summary>
     public const int CrashesMax = 3;
 
     /// <summary>The number of attempts that are recorded first after the previous owner has failed. It cannot have been much further than its stored progress.</summary>
-    public const int RecordedMax = 512;
+    protected const int RecordedMax = 512;
 
     /// <summary>Progress with this many keys is written half as often as progress with one, which limits the growth of the log.</summary>
     private const int ManyKeys = 32;
@@ -33,21 +32,109 @@ internal sealed class OwnedPartition(ReadServices services, PartitionClaim claim
     private ulong? _stored;
     private volatile bool _isOffsetUnknown;
 
+    public PartitionClaim Claim => claim;
+
+    public PartitionCursor Cursor { get; } = new(services, claim.State.Channel, (uint)claim.Partition, IggyConsumer.Of(DurableChannels.GroupPrefix + claim.State.Group));
+
+    protected ReadServices Services => services;
+
     /// <summary>Told of every change of the progress. After many messages, only the short pause precedes storing the offset.</summary>
-    public ProgressSignal Signal { get; } = new();
+    protected ProgressSignal Signal { get; } = new();
 
     private string Name => DurableChannels.GroupPrefix + claim.State.Group;
 
+    /// <summary>Loads the progress of the group, and retries until that succeeds.</summary>
+    /// <returns><see langword="false"/> if it was stopped.</returns>
+    public async Task<bool> LoadAsync(CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            var reconnected = services.ServerChanged;
+            try
+            {
+                await LoadOnceAsync(services.Client(), stopping).ConfigureAwait(false);
+                return true;
+            }
+            catch (Exception exception)
+            {
+                await RecoverAsync(exception, reconnected, stopping).ConfigureAwait(false);
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Writes the current progress to the group log now.</summary>
+    /// <returns><see langword="false"/> if the claim stopped being active first.</returns>
+    public Task<bool> SaveAsync()
+    {
+        Save(isUrgent: true);
+        return claim.FlushAsync();
+    }
+
+    /// <summary>Stores the progress after each change. When it is stopped, stores the last one and prepares the handover. Call it after <see cref="LoadAsync"/>.</summary>
+    public async Task StoreAsync(CancellationToken stopping)
+    {
+        using var problem = services.Health.Track(ProblemKind.Progress, claim.State.Channel, claim.Partition);
+        while (!stopping.IsCancellationRequested)
+        {
+            var (changed, many) = (Signal.Next, Signal.ManyFinished);
+            var (done, isSaved) = Save(isUrgent: false);
+            if (!await StoreOffsetAsync(done, problem).ConfigureAwait(false))
+            {
+                await services.PauseAsync(_failurePause, [claim.Changed.Next], stopping).ConfigureAwait(false);
+                continue;
+            }
+
+            if (isSaved)
+            {
+                await changed.WaitAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            await services.PauseAsync(_shortPause, [], stopping).ConfigureAwait(false);
+            await services.PauseAsync(_storePause - _shortPause, [many], stopping).ConfigureAwait(false);
+        }
+
+        var (last, progress) = CurrentProgress();
+        var isStored = await StoreOffsetAsync(last, problem).ConfigureAwait(false);
+        claim.HandOver(isStored && progress?.Keys.Count is null or 0 ? null : progress);
+    }
+
+    public void Dispose() => Cursor.Dispose();
+
+    /// <summary>Takes the progress that was loaded.</summary>
+    /// <param name="done">All earlier messages are processed.</param>
+    /// <param name="progress">Further progress.</param>
+    /// <param name="recordBefore">Earlier messages may have ended the process of the previous owner; 0 if it has released the partition.</param>
+    protected abstract void Begin(ulong done, WorkProgress? progress, ulong recordBefore);
+
     /// <summary>Returns the offset before which everything is processed, and the further progress if there is any.</summary>
+    protected abstract (ulong Done, WorkProgress? Progress) CurrentProgress();
+
+    /// <summary>Signals that the offsets of the partition have started again.</summary>
+    protected void RestartProgress()
+    {
+        _isOffsetUnknown = true;
+        claim.ReportChannelChange();
+        Signal.Passed();
+    }
+
+    /// <summary>Reports an error of reading, and waits until the next attempt is due.</summary>
+    protected Task RecoverAsync(Exception exception, Task reconnected, CancellationToken stopping)
+    {
+        claim.ReportFailure(exception, Cursor);
+        return Cursor.RecoverAsync(exception, reconnected, stopping);
+    }
+
     /// <exception cref="IggyException">The server cannot be reached or refused a request.</exception>
-    public async Task<(ulong Done, WorkProgress? Progress)> LoadAsync(IggyClient client, CancellationToken cancellationToken)
+    private async Task LoadOnceAsync(IggyClient client, CancellationToken cancellationToken)
     {
         var (state, partition) = (claim.State, (uint)claim.Partition);
         var store = new ProgressStore(client, services.Server.Stream, state.Channel);
-        cursor.Begin();
+        Cursor.Begin();
         var stored = await store.LoadGroupAsync(state.Group, partition, cancellationToken).ConfigureAwait(false);
         var progress = WorkProgress.Parse(state.Progress);
-        if (progress is not null && await cursor.FindAsync(client, progress.Next - 1, cancellationToken).ConfigureAwait(false) != progress.StoredAt)
+        if (progress is not null && await Cursor.FindAsync(client, progress.Next - 1, cancellationToken).ConfigureAwait(false) != progress.StoredAt)
         {
             progress = null;
         }
@@ -67,60 +154,17 @@ internal sealed class OwnedPartition(ReadServices services, PartitionClaim claim
             }
         }
 
-        _stored = stored ?? (progress is null ? await cursor.OldestAsync(client, cancellationToken).ConfigureAwait(false) : 0);
-        return (_stored.Value, progress);
-    }
-
-    /// <summary>Signals that the offsets of the partition have started again.</summary>
-    public void Restart()
-    {
-        _isOffsetUnknown = true;
-        claim.ReportChannelChange();
-        Signal.Passed();
-    }
-
-    /// <summary>Writes the current progress to the group log now.</summary>
-    /// <returns><see langword="false"/> if the claim stopped being active first.</returns>
-    public Task<bool> SaveAsync(Func<(ulong Done, WorkProgress? Progress)> current)
-    {
-        Save(current, isUrgent: true);
-        return claim.FlushAsync();
-    }
-
-    /// <summary>Stores the progress after each change. When it is stopped, stores the last one and prepares the handover. Call it after <see cref="LoadAsync"/>.</summary>
-    public async Task RunAsync(Func<(ulong Done, WorkProgress? Progress)> current, CancellationToken stopping)
-    {
-        using var problem = services.Health.Track(ProblemKind.Progress, claim.State.Channel, claim.Partition);
-        while (!stopping.IsCancellationRequested)
-        {
-            var (changed, many) = (Signal.Next, Signal.ManyFinished);
-            var (done, isSaved) = Save(current, isUrgent: false);
-            if (!await StoreAsync(done, problem).ConfigureAwait(false))
-            {
-                await services.PauseAsync(_failurePause, [claim.Changed.Next], stopping).ConfigureAwait(false);
-                continue;
-            }
-
-            if (isSaved)
-            {
-                await changed.WaitAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-
-            await services.PauseAsync(_shortPause, [], stopping).ConfigureAwait(false);
-            await services.PauseAsync(_storePause - _shortPause, [many], stopping).ConfigureAwait(false);
-        }
-
-        var (last, progress) = current();
-        var isStored = await StoreAsync(last, problem).ConfigureAwait(false);
-        claim.HandOver(isStored && progress?.Keys.Count is null or 0 ? null : progress);
+        _stored = stored ?? (progress is null ? await Cursor.OldestAsync(client, cancellationToken).ConfigureAwait(false) : 0);
+        var recordBefore = state.Unclean ? await Cursor.FetchEndAsync(client, cancellationToken).ConfigureAwait(false) : 0;
+        Begin(_stored.Value, progress, recordBefore);
     }
 
     /// <summary>Takes the progress and saves it in one step, so that older progress never replaces newer one.</summary>
-    private (ulong Done, bool IsSaved) Save(Func<(ulong Done, WorkProgress? Progress)> current, bool isUrgent)
+    private (ulong Done, bool IsSaved) Save(bool isUrgent)
     {
         lock (_saving)
         {
-            var (done, progress) = current();
+            var (done, progress) = CurrentProgress();
             if (progress is null)
             {
                 return (done, true);
@@ -140,7 +184,7 @@ internal sealed class OwnedPartition(ReadServices services, PartitionClaim claim
     }
 
     /// <returns>Whether the server has the offset.</returns>
-    private async Task<bool> StoreAsync(ulong done, DurableProblem problem)
+    private async Task<bool> StoreOffsetAsync(ulong done, DurableProblem problem)
     {
         if (_isOffsetUnknown)
         {
@@ -153,14 +197,15 @@ internal sealed class OwnedPartition(ReadServices services, PartitionClaim claim
         }
 
         // Do not wait for a lost server: messages whose progress is not stored are delivered again.
-        if (services.Server.Client is not { IsConnected: true } client || !claim.IsFresh || !cursor.IsChecked(client))
+        if (services.Server.Client is not { IsConnected: true } client || !claim.IsFresh || !Cursor.IsChecked(client))
         {
             return false;
         }
 
         try
         {
-            await new ProgressStore(client.WithTimeout(services.ClaimTimeout), services.Server.Stream, claim.State.Channel).StoreAsync(Name, (uint)claim.Partition, done, CancellationToken.None).ConfigureAwait(false);
+            var store = new ProgressStore(client.WithTimeout(services.ClaimTimeout), services.Server.Stream, claim.State.Channel);
+            await store.StoreAsync(Name, (uint)claim.Partition, done, CancellationToken.None).ConfigureAwait(false);
             _stored = done;
             problem.Clear();
             return true;

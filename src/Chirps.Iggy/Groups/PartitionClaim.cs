@@ -63,6 +63,17 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
         Changed.Raise();
     }
 
+    /// <summary>Calls an action now and after each <see cref="Changed"/>, until the claim is revoked.</summary>
+    public async Task FollowUntilRevokedAsync(Action onChange)
+    {
+        while (!Revoked.IsCompleted)
+        {
+            var changed = Changed.Next;
+            onChange();
+            await Task.WhenAny(changed, Revoked).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Cancels the running handlers, for good.</summary>
     public void Cancel()
     {

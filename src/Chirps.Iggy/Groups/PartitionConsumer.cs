@@ -1,118 +1,156 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 
 namespace Chirps.Iggy.Consumers;
 
-/// <summary>Reads one partition for a consumer while it owns it, and stores its progress. <see cref="PartitionWork"/> decides which message is handled when.</summary>
-internal sealed class PartitionConsumer : IDisposable
+/// <summary>Reads one partition for a consumer while it owns it. <see cref="PartitionWork"/> decides which message is handled when. Thread-safe.</summary>
+/// <remarks>The callbacks run without the lock, so the consumer may call this class while it holds its own.</remarks>
+/// <param name="services">The services of the readers.</param>
+/// <param name="claim">The partition.</param>
+/// <param name="arrived">Called when there may be new messages to handle.</param>
+/// <param name="restarted">Called with the partition when it has other messages than those that were read.</param>
+internal sealed class PartitionConsumer(ReadServices services, PartitionClaim claim, Action arrived, Action<int>? restarted) : OwnedPartition(services, claim)
 {
     private const int BatchMessages = 256;
 
-    private readonly ReadServices _services;
-    private readonly Lock _gate;
-    private readonly Action _arrived;
-    private readonly PartitionCursor _cursor;
-    private readonly OwnedPartition _progress;
+    private readonly Lock _gate = new();
+    private readonly PartitionWork _work = new();
     private readonly ChangeSignal _room = new();
     private readonly ChangeSignal _refill = new();
     private ulong _recordBefore;
     private int _recorded;
 
-    /// <param name="services">The services of the readers.</param>
-    /// <param name="claim">The partition.</param>
-    /// <param name="gate">The lock for <see cref="Work"/>.</param>
-    /// <param name="arrived">Called when there may be new messages to handle.</param>
-    public PartitionConsumer(ReadServices services, PartitionClaim claim, Lock gate, Action arrived)
+    /// <inheritdoc cref="PartitionWork.NextDue"/>
+    public long? NextDue
     {
-        (_services, Claim, _gate, _arrived) = (services, claim, gate, arrived);
-        _cursor = new PartitionCursor(services, claim.State.Channel, (uint)claim.Partition, IggyConsumer.Of(DurableChannels.GroupPrefix + claim.State.Group));
-        _progress = new OwnedPartition(services, claim, _cursor);
+        get
+        {
+            lock (_gate)
+            {
+                return _work.NextDue;
+            }
+        }
     }
-
-    public PartitionClaim Claim { get; }
-
-    /// <summary>Called with the partition when it has other messages than those that were read.</summary>
-    public Action<int>? Restarted { get; init; }
-
-    /// <summary>The messages that are read and not processed. Use it only with the lock held.</summary>
-    public PartitionWork Work { get; } = new();
 
     /// <summary>Reads and stores progress until it is stopped. Then stores the last progress, so no handler should be running.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
-        Task? storing = null;
+        if (!await LoadAsync(stopping).ConfigureAwait(false))
+        {
+            return;
+        }
+
+        var storing = StoreAsync(stopping);
         while (!stopping.IsCancellationRequested)
         {
-            var reconnected = _services.ServerChanged;
+            var reconnected = Services.ServerChanged;
             try
             {
-                var client = _services.Client();
-                if (storing is null)
-                {
-                    await BeginAsync(client, stopping).ConfigureAwait(false);
-                    storing = _progress.RunAsync(CurrentProgress, stopping);
-                }
-
-                await ReadAsync(client, reconnected, stopping).ConfigureAwait(false);
+                await ReadAsync(Services.Client(), reconnected, stopping).ConfigureAwait(false);
             }
             catch (Exception exception)
             {
-                Claim.ReportFailure(exception, _cursor);
-                await _cursor.RecoverAsync(exception, reconnected, stopping).ConfigureAwait(false);
+                await RecoverAsync(exception, reconnected, stopping).ConfigureAwait(false);
             }
         }
 
-        await (storing ?? Task.CompletedTask).ConfigureAwait(false);
+        await storing.ConfigureAwait(false);
     }
 
-    /// <summary>Returns whether an attempt must be recorded first, because its message may have ended the process of the previous owner. Call it once for each attempt, with the lock held.</summary>
-    public bool MustRecord(WorkItem item)
+    /// <summary>Returns the next message that can be handled, if the claim is active.</summary>
+    public WorkItem? TryStart(long now)
     {
-        var mustRecord = item.Crashes > 0 || (item.Message.Offset < _recordBefore && _recorded < OwnedPartition.RecordedMax);
-        _recorded += mustRecord ? 1 : 0;
-        return mustRecord;
+        lock (_gate)
+        {
+            return _work.InMemory > 0 && Claim.IsActive ? _work.TryStart(now) : null;
+        }
     }
 
-    /// <inheritdoc cref="OwnedPartition.SaveAsync"/>
-    public Task<bool> SaveAsync() => _progress.SaveAsync(CurrentProgress);
-
-    /// <summary>Signals that a message was processed or has failed. Call it with the lock held.</summary>
-    public void OnWorkChanged()
+    /// <summary>Writes an attempt to the group log if its message may have ended the process of the previous owner. Call it once before each attempt.</summary>
+    /// <returns><see langword="false"/> if the claim stopped being active first.</returns>
+    public Task<bool> RecordIfSuspectAsync(WorkItem item)
     {
-        _progress.Signal.Finished();
-        OnRoomChanged();
+        lock (_gate)
+        {
+            var isSuspect = item.Crashes > 0 || (item.Message.Offset < _recordBefore && _recorded < RecordedMax);
+            if (!isSuspect)
+            {
+                return Task.FromResult(true);
+            }
+
+            _recorded++;
+            item.IsRecorded = true;
+        }
+
+        return SaveAsync();
+    }
+
+    /// <inheritdoc cref="PartitionWork.Block"/>
+    public void Block(WorkItem item)
+    {
+        lock (_gate)
+        {
+            _work.Block(item);
+            SignalRoom();
+        }
+    }
+
+    /// <inheritdoc cref="PartitionWork.Fail"/>
+    public TimeSpan? Fail(WorkItem item, RetryRule? rule)
+    {
+        lock (_gate)
+        {
+            return PartitionWork.Fail(item, rule, Services.Now, Random.Shared.NextDouble());
+        }
+    }
+
+    /// <summary>Ends an attempt.</summary>
+    /// <param name="item">The message.</param>
+    /// <param name="isHandled">Whether its handler succeeded.</param>
+    /// <param name="retryAfter">The pause before the next attempt; <see langword="null"/> if the message is processed.</param>
+    public void End(WorkItem item, bool isHandled, TimeSpan? retryAfter)
+    {
+        lock (_gate)
+        {
+            if (retryAfter is { } pause)
+            {
+                _work.Retry(item, Services.Now + (long)pause.TotalMilliseconds);
+            }
+            else
+            {
+                _work.Finish(item, isHandled);
+            }
+
+            Signal.Finished();
+            SignalRoom();
+        }
+    }
+
+    protected override (ulong Done, WorkProgress? Progress) CurrentProgress()
+    {
+        lock (_gate)
+        {
+            return (_work.Done, _work.Progress(Services.Now));
+        }
+    }
+
+    protected override void Begin(ulong done, WorkProgress? progress, ulong recordBefore)
+    {
+        lock (_gate)
+        {
+            _work.Begin(Services.Now, done, progress);
+            _recordBefore = recordBefore;
+        }
     }
 
     /// <summary>Signals that there may be space for more messages. Call it with the lock held.</summary>
-    public void OnRoomChanged()
+    private void SignalRoom()
     {
         _room.Raise();
-        if (Work.NeedsRefill)
+        if (_work.NeedsRefill)
         {
             _refill.Raise();
-        }
-    }
-
-    public void Dispose() => _cursor.Dispose();
-
-    private (ulong Done, WorkProgress? Progress) CurrentProgress()
-    {
-        lock (_gate)
-        {
-            return (Work.Done, Work.Progress(_services.Now));
-        }
-    }
-
-    private async Task BeginAsync(IggyClient client, CancellationToken stopping)
-    {
-        var (done, progress) = await _progress.LoadAsync(client, stopping).ConfigureAwait(false);
-        var recordBefore = Claim.State.Unclean ? await _cursor.FetchEndAsync(client, stopping).ConfigureAwait(false) : 0;
-        lock (_gate)
-        {
-            Work.Begin(_services.Now, done, progress);
-            _recordBefore = recordBefore;
         }
     }
 
@@ -123,35 +161,35 @@ internal sealed class PartitionConsumer : IDisposable
         ulong? wanted;
         lock (_gate)
         {
-            wanted = Work.TakeReadOffset();
+            wanted = _work.TakeReadOffset();
         }
 
         if (wanted is not { } from)
         {
             // Progress is stored only on a connection on which the partition was checked.
-            Restart(await _cursor.CheckAsync(client, 0, stopping).ConfigureAwait(false));
-            await _services.PauseAsync(Timeout.InfiniteTimeSpan, [room, reconnected], stopping).ConfigureAwait(false);
+            Restart(await Cursor.CheckAsync(client, 0, stopping).ConfigureAwait(false));
+            await Services.PauseAsync(Timeout.InfiniteTimeSpan, [room, reconnected], stopping).ConfigureAwait(false);
             return;
         }
 
-        var answer = await _cursor.ReadAsync(client, from, BatchMessages, stopping).ConfigureAwait(false);
+        var answer = await Cursor.ReadAsync(client, from, BatchMessages, stopping).ConfigureAwait(false);
         var hasMoved = Take(from, answer);
-        _cursor.Succeed();
+        Cursor.Succeed();
         ulong next;
         bool needsRefill;
         lock (_gate)
         {
-            (next, needsRefill) = (Work.Next, Work.NeedsRefill);
+            (next, needsRefill) = (_work.Next, _work.NeedsRefill);
         }
 
         if (from < next && !hasMoved)
         {
             // Messages that were read before are not returned now, perhaps by a server that is behind.
-            await _services.PauseAsync(_services.PollInterval, [], stopping).ConfigureAwait(false);
+            await Services.PauseAsync(Services.PollInterval, [], stopping).ConfigureAwait(false);
         }
-        else if (!needsRefill && !answer.IsRestart && (!hasMoved || next >= _cursor.End))
+        else if (!needsRefill && !answer.IsRestart && (!hasMoved || next >= Cursor.End))
         {
-            await _cursor.WaitAsync(client, next, [reconnected, refill], stopping).ConfigureAwait(false);
+            await Cursor.WaitAsync(client, next, [reconnected, refill], stopping).ConfigureAwait(false);
         }
     }
 
@@ -169,16 +207,16 @@ internal sealed class PartitionConsumer : IDisposable
         var (first, to) = messages.Count > 0 ? (messages[0].Offset, messages[^1].Offset + 1) : (answer.Next, answer.Next);
         lock (_gate)
         {
-            Work.Add(from, messages, to);
+            _work.Add(from, messages, to);
         }
 
         if (first > from)
         {
-            ChannelReader.LogMissing(_services.Log, from, first - 1, Claim.Partition, Claim.State.Channel);
+            ChannelReader.LogMissing(Services.Log, from, first - 1, Claim.Partition, Claim.State.Channel);
         }
 
-        _progress.Signal.Passed();
-        _arrived();
+        Signal.Passed();
+        arrived();
         return true;
     }
 
@@ -187,17 +225,17 @@ internal sealed class PartitionConsumer : IDisposable
     {
         lock (_gate)
         {
-            if (offset is not { } first || first >= Work.Next)
+            if (offset is not { } first || first >= _work.Next)
             {
                 return;
             }
 
             // Unprocessed messages before that offset may still exist.
-            Work.Begin(_services.Now, Math.Min(first, Work.Done));
+            _work.Begin(Services.Now, Math.Min(first, _work.Done));
         }
 
-        Restarted?.Invoke(Claim.Partition);
-        _progress.Restart();
-        ChannelReader.LogEmptied(_services.Log, Claim.Partition, Claim.State.Channel, offset.Value);
+        restarted?.Invoke(Claim.Partition);
+        RestartProgress();
+        ChannelReader.LogEmptied(Services.Log, Claim.Partition, Claim.State.Channel, offset.Value);
     }
 }
