@@ -146,9 +146,11 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         Assert.Null(await client.GetTopicAsync(stream, notes));
     }
 
-    [Fact]
+    [Theory]
+    [InlineData(0, 300_000)]
+    [InlineData(300_000, 100)]
     [Expects(3273, 3276)]
-    public async Task A_handler_that_ignores_its_token_is_reported_and_does_not_block_the_handover()
+    public async Task A_handler_that_ignores_its_token_is_reported_and_neither_blocks_the_handover_nor_fails_after_it(int handoverMilliseconds, int timeoutMilliseconds)
     {
         var a = await StartAsync("a");
         var (started, ended) = (new TaskCompletionSource(), new TaskCompletionSource());
@@ -156,7 +158,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         {
             started.TrySetResult();
             await ended.Task;
-        }, new ConsumeOptions { HandoverTimeout = TimeSpan.Zero });
+        }, new ConsumeOptions { HandoverTimeout = TimeSpan.FromMilliseconds(handoverMilliseconds), Timeout = TimeSpan.FromMilliseconds(timeoutMilliseconds) });
         await a.Mesh.PublishAsync("jobs", 1);
         await started.Task.WaitAsync(MeshFixture.WaitTimeout);
 
@@ -165,8 +167,29 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
 
         await MeshFixture.Eventually("the other member has the message", () => !_handled.IsEmpty);
         Assert.Contains("does not end although its token is canceled", a.Channels.Status.Problem, StringComparison.Ordinal);
-        ended.SetResult();
+        ended.SetException(new TimeoutException("no database"));
         await MeshFixture.Eventually("the problem has ended", () => a.Channels.Status.Problem is null);
+    }
+
+    [Fact]
+    [Expects(3276)]
+    public async Task A_member_that_joins_gets_a_partition_whose_handlers_have_outlasted_their_timeout()
+    {
+        const int Keys = 8;
+        var (a, b) = (await StartAsync("a", partitions: 2), await StartAsync("b", partitions: 2));
+        var (started, ended) = (0, new TaskCompletionSource());
+        using var stuck = a.Mesh.Consume<int>("jobs", "workers", async (_, _, _) =>
+        {
+            Interlocked.Increment(ref started);
+            await ended.Task;
+        }, new ConsumeOptions { Timeout = TimeSpan.FromMilliseconds(100), Concurrency = Keys });
+        await Task.WhenAll(Enumerable.Range(0, Keys).Select(job => a.Mesh.PublishAsync("jobs", job, new SendOptions(OrderingKey: $"key-{job}")).AsTask()));
+        await MeshFixture.Eventually("handlers run in both partitions", () => Volatile.Read(ref started) == Keys);
+
+        await using var joined = Work(b.Mesh);
+
+        await MeshFixture.Eventually("the new member handles messages", () => !_handled.IsEmpty);
+        ended.SetResult();
     }
 
     [Fact]
@@ -248,7 +271,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         return default;
     }
 
-    private async Task<Member> StartAsync(string name, int claimSeconds = 20, TimeProvider? clock = null)
+    private async Task<Member> StartAsync(string name, int claimSeconds = 20, TimeProvider? clock = null, int partitions = 1)
     {
         var proxy = new FaultyServer(_server);
         _proxies.Add(proxy);
@@ -256,7 +279,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         {
             options.Mesh.Seeds.Nodes = [];
             options.Backends.Iggy.Url = proxy.Url;
-            options.Backends.Iggy.Partitions = 1;
+            options.Backends.Iggy.Partitions = partitions;
             options.Backends.Iggy.ClaimTimeout = TimeSpan.FromSeconds(claimSeconds);
         });
         var member = new Member(host, host.Services.GetRequiredService<IMesh>(), host.Services.GetRequiredService<IDurableChannels>(), proxy);

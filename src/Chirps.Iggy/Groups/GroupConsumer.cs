@@ -125,13 +125,18 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         lock (_gate)
         {
             _partitions.Remove(partition);
+            if (_running.Any(attempt => attempt.Partition == partition))
+            {
+                // The next owner gets the messages of stuck handlers, so a late failure here must not make them dead letters.
+                partition.Claim.Cancel();
+            }
         }
 
         bool IsRunning()
         {
             lock (_gate)
             {
-                return _running.Any(attempt => attempt.Partition == partition && !(attempt.Stuck is not null && attempt.Token.IsCancellationRequested));
+                return _running.Any(attempt => attempt.Partition == partition && attempt.Stuck is null);
             }
         }
     }
@@ -209,7 +214,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             foreach (var attempt in _running.Where(attempt => attempt.Stuck is null && now - attempt.StartedAt >= SlowMilliseconds))
             {
                 attempt.Partition.Block(attempt.Item);
-                if (attempt.Token.IsCancellationRequested || (attempt.IsInHandler && now - attempt.StartedAt >= _settings.Timeout?.TotalMilliseconds))
+                if (attempt.Token.IsCancellationRequested || now >= attempt.TimesOutAt)
                 {
                     attempt.CanceledAt ??= now;
                 }
@@ -267,12 +272,12 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
                 return (false, null);
             }
 
-            attempt.IsInHandler = true;
+            attempt.TimesOutAt = _settings.Timeout is { Ticks: >= 0 } timeout ? _services.Now + (long)timeout.TotalMilliseconds : long.MaxValue;
             return (true, await HandleAsync(attempt.Item, attempt.Token).ConfigureAwait(false));
         }
         finally
         {
-            attempt.IsInHandler = false;
+            attempt.TimesOutAt = long.MaxValue;
             if (hasTurn)
             {
                 _services.SuspectTurn.Release();
@@ -396,7 +401,8 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
         public CancellationToken Token { get; set; }
 
-        public bool IsInHandler { get; set; }
+        /// <summary>When the timeout cancels the token of the running handler.</summary>
+        public long TimesOutAt { get; set; } = long.MaxValue;
 
         /// <summary>When its token was first seen canceled.</summary>
         public long? CanceledAt { get; set; }
