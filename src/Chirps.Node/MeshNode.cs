@@ -70,7 +70,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _missedEmits = new MissedEmits(this, _logger);
         _ = _subscribers.Take(Topics.Missed, _missedEmits.Receive);
         _ = _subscribers.Take(Topics.Revocations, Certificates.ReceiveRevocations);
-        _staleSenders = new StaleSenders(this, _logger);
+        _staleSenders = new StaleSenders(this, _missedEmits, _logger);
         _log = new MembershipLog(options.Limits.MembershipFeed);
         _state = new StateLog(options.State.Feed);
         _connections = new PeerConnections(self, generation.Value, options, _subscribers, _metrics, this, wallClock, loggers.CreateLogger<PeerConnections>());

@@ -70,11 +70,21 @@ internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
         report.Dispose();
         if (isAboutThisProcess && node.Interest.Count > 0)
         {
-            node.Counters.EmitsMissed();
-            GuardedWork.Queue(Notify, report.From, logger);
+            Notify(report.From, LogMissed);
         }
 
         return null;
+    }
+
+    /// <summary>Counts a gap, and on the thread pool logs it and passes it to <see cref="SubscriberTable.NotifyMissed"/>.</summary>
+    public void Notify(MemberId sender, Action<string> log, ulong? announcedAfter = null)
+    {
+        node.Counters.EmitsMissed();
+        GuardedWork.Queue(subscribers =>
+        {
+            log(sender.ToString());
+            subscribers.NotifyMissed(sender, announcedAfter);
+        }, node.Subscribers, logger);
     }
 
     private void Advance(MembershipView view)
@@ -134,12 +144,6 @@ internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
         {
             _untold.TryAdd((id, generation), emittedAt);
         }
-    }
-
-    private void Notify(MemberId sender)
-    {
-        LogMissed(sender.ToString());
-        node.Subscribers.NotifyMissed(sender);
     }
 
     [LoggerMessage(2113, LogLevel.Information, "{Sender} emitted messages while it considered this node dead or did not know it, so subscribers here may have missed some")]

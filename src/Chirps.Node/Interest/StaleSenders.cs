@@ -6,7 +6,7 @@ namespace Chirps.Node.Interest;
 
 /// <summary>Reports a gap to subscriptions that began while a member was considered dead, when that member returns. Thread-safe.</summary>
 /// <remarks>An announcement does not wait for a dead member. If that one was only paused or cut off, it emits by the subscriptions that it knew, and cannot tell that it skips others.</remarks>
-internal sealed partial class StaleSenders(MeshNode node, ILogger logger)
+internal sealed partial class StaleSenders(MeshNode node, MissedEmits missedEmits, ILogger logger)
 {
     private readonly ConcurrentDictionary<MemberId, Stale> _members = new();
 
@@ -35,16 +35,9 @@ internal sealed partial class StaleSenders(MeshNode node, ILogger logger)
             else if (node.Connections.Link(id).AnnouncedVersion >= wanted && _members.TryRemove(new(id, stale)) && wanted > stale.Known)
             {
                 // Only now, so that what a subscriber reloads is not outdated by another skipped message.
-                node.Counters.EmitsMissed();
-                GuardedWork.Queue(Notify, (id, stale.Known), logger);
+                missedEmits.Notify(id, LogMissed, announcedAfter: stale.Known);
             }
         }
-    }
-
-    private void Notify((MemberId Sender, ulong Known) gap)
-    {
-        LogMissed(gap.Sender.ToString());
-        node.Subscribers.NotifyMissed(gap.Sender, announcedAfter: gap.Known);
     }
 
     [LoggerMessage(2114, LogLevel.Information, "Subscriptions here changed while {Sender} was considered dead, so new ones may have missed messages that it emitted")]
