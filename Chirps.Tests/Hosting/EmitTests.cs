@@ -235,6 +235,39 @@ public sealed class EmitTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_subscriber_is_told_of_a_message_that_was_lost_before_it_was_declared_dead()
+    {
+        var meshes = await _hosts.StartAsync("sender", "subscriber");
+        var missedFrom = new TaskCompletionSource<NodeId>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var orders = meshes[1].Subscribe<string>("orders", static (_, _, _) => default, new() { OnMissed = sender => missedFrom.TrySetResult(sender) });
+        await MeshFixture.Eventually("the subscription is announced", () => orders.Announced);
+        using var frozen = await FreezeAsync(meshes[1], meshes[0]);
+
+        var receipt = await meshes[0].EmitAsync("x", MessageProfile.Control, "orders", new SendOptions { Deadline = MeshFixture.WaitTimeout });
+        frozen.Dispose();
+
+        Assert.Equal(0, receipt.Accepted);
+        Assert.Equal(meshes[0].Self.Id, await missedFrom.Task.WaitAsync(MeshFixture.WaitTimeout));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [Expects("message_drops:subscriber_full")]
+    public async Task A_subscriber_whose_queue_was_full_is_told_of_the_gap_also_by_its_own_node(int subscriber)
+    {
+        var meshes = await StartAsync(2);
+        var missedFrom = new TaskCompletionSource<NodeId>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var options = new SubscribeOptions { Capacity = 1, OnMissed = sender => missedFrom.TrySetResult(sender) };
+        using var orders = meshes[subscriber].Subscribe<string>("orders", async (_, _, stop) => await missedFrom.Task.WaitAsync(stop), options);
+        await MeshFixture.Eventually("the subscription is announced", () => orders.Announced);
+
+        await MeshFixture.Eventually("a message is refused", async () => !(await meshes[0].EmitAsync("x", MessageProfile.Control, "orders")).IsAccepted);
+
+        Assert.Equal(meshes[0].Self.Id, await missedFrom.Task.WaitAsync(MeshFixture.WaitTimeout));
+    }
+
+    [Fact]
     public async Task A_subscription_that_began_while_a_sender_was_considered_dead_is_told_of_a_gap_when_it_returns()
     {
         var meshes = await _hosts.StartAsync("subscriber", "sender");

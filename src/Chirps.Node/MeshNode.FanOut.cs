@@ -108,6 +108,7 @@ public sealed partial class MeshNode
         }
 
         _missedEmits.Emitting(others.View);
+        copies.Missed = profile == Profile.Control ? _missedEmits : null;
         SendToOthers(copies, others, InterestKey.Of(topic), payload, profile, topic, options, cancellationToken);
         if (_subscribers.HasSubscriber(topic))
         {

@@ -7,22 +7,26 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Interest;
 
-/// <summary>Tells members that this node has emitted messages while it did not have them as present, and passes such reports to this node's subscribers. Thread-safe.</summary>
+/// <summary>Tells members that emitted messages of this node have skipped them or were not delivered, and passes such reports to this node's subscribers. Thread-safe.</summary>
 /// <remarks>
 /// A receipt cannot list an unknown member, and does not list dead ones, or one crashed subscriber would fail every receipt for hours. The member cannot tell by itself either.
 /// The sender cannot tell a new member from one that was only cut off, so it reports the age of its last such message, and the member compares that with its own join.
 /// </remarks>
 internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
 {
+    /// <summary>An overloaded subscriber loses messages all the time, and each report makes it reload its data.</summary>
+    private static readonly TimeSpan _reportPause = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
 
-    /// <summary>The processes that have not been told yet, each with the time of the last message that skipped it.</summary>
+    /// <summary>The processes that have not been told yet, each with the time of the last message that it missed.</summary>
     private readonly ConcurrentDictionary<(MemberId Id, Generation Generation), MeshInstant> _untold = new();
 
     // The newest view that was used for a message, or compared with the one before it.
     private volatile MembershipView? _view;
 
     private long _lastEmitNanoseconds;
+    private MeshInstant _nextReport;
 
     /// <summary>Records that a message is emitted to the members of a view.</summary>
     public void Emitting(MembershipView view)
@@ -40,6 +44,15 @@ internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
         }
     }
 
+    /// <summary>Records that a member has not confirmed its copy of a Control message. May be called with the lock of a lane held.</summary>
+    public void NotDelivered(MemberId id)
+    {
+        if (node.Membership.TryGet(id, out var member))
+        {
+            _untold[(id, member.Generation)] = MeshLoop.Now();
+        }
+    }
+
     /// <summary>Sends the reports that are due. Called periodically.</summary>
     public void Tick()
     {
@@ -49,6 +62,7 @@ internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
         }
 
         Advance(node.Membership);
+        var isDue = MeshLoop.Now() >= _nextReport;
         foreach (var untold in _untold)
         {
             var (id, generation) = untold.Key;
@@ -56,7 +70,7 @@ internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
             {
                 _untold.TryRemove(untold);
             }
-            else if (member.IsPresent)
+            else if (member.IsPresent && isDue)
             {
                 Tell(member, untold.Value);
             }
@@ -121,16 +135,18 @@ internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
 
     private void Tell(Member member, MeshInstant emittedAt)
     {
-        var link = node.Connections.Link(member.Id);
-        if (link.FeaturesOf(member.Generation.Value) is not { } features)
+        var isSelf = member.Id == node.Membership.Self.Id;
+        var known = isSelf ? PeerFeatures.Interest : node.Connections.Link(member.Id).FeaturesOf(member.Generation.Value);
+        if (known is not { } features)
         {
-            link.Dial();
+            node.Connections.Link(member.Id).Dial();
             return;
         }
 
         // An older node would deliver the report to its subscribers of all topics.
         if (_untold.TryRemove(new((member.Id, member.Generation), emittedAt)) && features.HasFlag(PeerFeatures.Interest))
         {
+            _nextReport = MeshLoop.Now() + _reportPause;
             _ = ReportAsync(member.Id, member.Generation, emittedAt);
         }
     }
@@ -146,6 +162,6 @@ internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
         }
     }
 
-    [LoggerMessage(2113, LogLevel.Information, "{Sender} emitted messages while it considered this node dead or did not know it, so subscribers here may have missed some")]
+    [LoggerMessage(2113, LogLevel.Information, "{Sender} emitted messages that it could not deliver to this node, so subscribers here may have missed some")]
     private partial void LogMissed(string sender);
 }

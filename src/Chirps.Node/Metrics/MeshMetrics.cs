@@ -101,7 +101,7 @@ internal sealed class MeshMetrics : IDisposable
         _outcomes = Table.Counter("chirps.sends", "{message}", "Finished sends by profile and outcome.", _profiles.By(MetricLabels.Of<Outcome>("outcome")));
         _failures = Table.Counter("chirps.send.failures", "{message}", "Finished sends that are not certain to have arrived, by reason.", MetricLabels.Of<FailureReason>("reason", skipped: 1));
         _emits = Table.Counter("chirps.emits", "{message}", "Emitted messages, by whether any member was to get them. Each copy also counts as a send.", "recipients", "some", "none");
-        _emitGaps = Table.Counter("chirps.emit.gaps", "{report}", "Reports of members that emitted messages while they considered this node dead or did not know it. Subscribers here may have missed some.");
+        _emitGaps = Table.Counter("chirps.emit.gaps", "{report}", "Reports of members that could not deliver emitted messages to this node. Subscribers here may have missed some.");
         _interestUpdates = Table.Counter("chirps.interest.updates", "{update}", "Updates of this node's subscriptions that were sent to a peer: a snapshot for each connection, then changes.", "kind", "snapshot", "changes");
         _handlers = Table.Counter("chirps.handler.failures", "{message}", "Messages and requests whose handler threw, or that could not be read as the type that it expects.", MetricLabels.Of<HandlerFailure>("reason"));
         _mismatches = Table.Counter("chirps.message.mismatches", "{message}", "Times a message was read as a type that it does not fit: a constructor parameter is missing, or else a member is dropped, or the message is null.", MetricLabels.Of<TypeMismatch>("reason"));

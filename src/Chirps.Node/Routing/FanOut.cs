@@ -1,4 +1,5 @@
 using Chirps.Engine.Membership;
+using Chirps.Node.Interest;
 using Chirps.Node.Links;
 
 namespace Chirps.Node;
@@ -43,6 +44,9 @@ internal sealed class FanOut : ISendListener
 
     /// <summary>The result for each other member. Only if they are kept, see <see cref="Rent"/>.</summary>
     public IReadOnlyList<(MemberId Member, SendResult Result)> Results => _results!;
+
+    /// <summary>Is told of each copy that may not have reached a subscriber. Set it before the first copy is sent.</summary>
+    public MissedEmits? Missed { get; set; }
 
     /// <param name="id">The id of all copies.</param>
     /// <param name="members">The members by the index of their copy: the other ones, and then this node.</param>
@@ -98,6 +102,7 @@ internal sealed class FanOut : ISendListener
             Interlocked.Increment(ref _notAccepted);
             if (_results is null && result.Reason != FailureReason.NoSubscriber)
             {
+                Missed?.NotDelivered(_members[index]);
                 var failed = LazyInitializer.EnsureInitialized(ref _failed, static () => []);
                 lock (failed)
                 {
@@ -111,6 +116,7 @@ internal sealed class FanOut : ISendListener
 
     void ISendListener.Failed(int index, Exception exception)
     {
+        Missed?.NotDelivered(_members[index]);
         Fail(exception);
         AddPending(-1);
     }
@@ -126,7 +132,7 @@ internal sealed class FanOut : ISendListener
     private void Return()
     {
         _buffer?.Dispose();
-        (_pending, _notAccepted, Count, _failed, _results, _exception, _buffer, _completion) = (0, 0, 0, null, null, null, null, null);
+        (_pending, _notAccepted, Count, _failed, _results, _exception, _buffer, _completion, Missed) = (0, 0, 0, null, null, null, null, null, null);
         Pool<FanOut>.Return(this);
     }
 
