@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using Chirps.Consensus.Storage;
 
 namespace Chirps.Consensus.Replication;
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Numerics;
 
 namespace Chirps.Node.Raft;
 
@@ -21,7 +20,7 @@ internal static class RaftSnapshotCodec
     {
         id.TryWriteBytes(request, bigEndian: true, out _);
         BinaryPrimitives.WriteInt64BigEndian(request[16..], offset);
-        BinaryPrimitives.WriteUInt32BigEndian(request[24..], Crc(request[HeaderBytes..]));
+        BinaryPrimitives.WriteUInt32BigEndian(request[24..], Crc32C.Of(request[HeaderBytes..]));
         request[28] = kind;
     }
 
@@ -37,7 +36,7 @@ internal static class RaftSnapshotCodec
 
         var bytes = request.Span;
         part = (bytes[28], new Guid(bytes[..16], bigEndian: true), BinaryPrimitives.ReadInt64BigEndian(bytes[16..]), request[HeaderBytes..]);
-        return part.Kind is Offer or Chunk && part.Offset >= 0 && BinaryPrimitives.ReadUInt32BigEndian(bytes[24..]) == Crc(bytes[HeaderBytes..]);
+        return part.Kind is Offer or Chunk && part.Offset >= 0 && BinaryPrimitives.ReadUInt32BigEndian(bytes[24..]) == Crc32C.Of(bytes[HeaderBytes..]);
     }
 
     public static byte[] Refuse() => WriteAnswer(RaftSnapshotStatus.Refused, 0);
@@ -60,23 +59,6 @@ internal static class RaftSnapshotCodec
 
         (status, received) = ((RaftSnapshotStatus)answer[0], BinaryPrimitives.ReadInt64BigEndian(answer[1..]));
         return received >= 0;
-    }
-
-    /// <summary>CRC-32C (Castagnoli, RFC 3720 appendix B.4).</summary>
-    private static uint Crc(ReadOnlySpan<byte> bytes)
-    {
-        var crc = uint.MaxValue;
-        for (; bytes.Length >= sizeof(ulong); bytes = bytes[sizeof(ulong)..])
-        {
-            crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt64LittleEndian(bytes));
-        }
-
-        foreach (var one in bytes)
-        {
-            crc = BitOperations.Crc32C(crc, one);
-        }
-
-        return ~crc;
     }
 }
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 
-namespace Chirps.Consensus.Storage;
+namespace Chirps.Base;
 
 /// <summary>Computes CRC-32C (Castagnoli, RFC 3720 appendix B.4), in hardware if the processor supports it.</summary>
 internal static class Crc32C
