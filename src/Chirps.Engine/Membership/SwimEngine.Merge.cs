@@ -13,7 +13,7 @@ public sealed partial class SwimEngine
         Peer.Of(_self),
         isExchange: false);
 
-    /// <summary>Applies a fact: the larger key wins.</summary>
+    /// <summary>Applies a fact as far as its source is believed.</summary>
     /// <remarks>
     /// The authority of the source is checked first; only then is the fact compared with the current one. The other way round, a claim that does not
     /// count could become the newest fact and be gossiped.
@@ -28,94 +28,33 @@ public sealed partial class SwimEngine
         if (IsUnanswerable(fact, record, source))
         {
             _counters.Drop(DropReason.Unanswerable);
-            return;
         }
-
-        if (record == _self)
+        else if (record == _self)
         {
             ApplyToSelf(now, fact, source);
-            return;
         }
-
-        if (record is null)
+        else if (record is null)
         {
             ApplyToUnknown(now, fact, source);
-            return;
         }
-
-        var key = fact.Key;
-        var isFromSubject = source.Record == record;
-
-        // Newer than the known end, so it is about a higher incarnation or a later process.
-        var isReturn = key.Rank <= MemberStatus.Suspect && !record.IsPresent && key > record.Key;
-        if (!isFromSubject && (isReturn || (key.Generation > record.Key.Generation && record.IsPresent)))
+        else if (source.Record == record || TryAcceptReport(now, fact, record, source))
         {
-            // Only a process itself can announce that it is running, or has replaced another. From other members it is a reason to ask.
-            if (record.IsPresent)
+            var belief = Interpret(now, fact, record, source, isExchange);
+            Merge(now, record, belief.Key, fact.Address, belief.Accuser, source);
+            if (belief.IsReportedDead)
             {
-                AskWhichProcessRuns(now, record, fact.Address);
+                VerifyReportedDeath(now, record);
             }
-            else
-            {
-                _candidates.TryAdd(fact.Name, key, fact.Address);
-            }
-
-            return;
         }
+    }
 
-        // A process that was cut off has found all members silent. Its accusations count only once it is a member again.
-        if (!isFromSubject && key.Rank is MemberStatus.Suspect or MemberStatus.Dead && !source.MayAccuse)
-        {
-            _counters.Drop(DropReason.UnheededAccusation);
-            return;
-        }
-
-        var isRelayed = !isFromSubject && source.Record != _self;
-        if (isRelayed && key.Rank is MemberStatus.Suspect or MemberStatus.Dead && record.Status == MemberStatus.Alive && key > record.Key && IsOftenAccused(now, record))
-        {
-            // This node probes the member itself. It also forwards the accusation, so that the member can answer the accuser, which perhaps cannot reach it.
-            _counters.Drop(DropReason.UnheededAccusation);
-            if (TryTakeAnswer(now, record))
-            {
-                var buffer = BeginDatagram(Head(MessageKind.Gossip, 0), out var writer);
-                fact.Write(ref writer);
-                Post(buffer, writer.Written, Peer.Of(record), urgent: true);
-            }
-
-            ProbeSoon(now, record);
-            return;
-        }
-
-        var accuser = fact.Accuser.IsEmpty ? null : _members.Find(fact.Accuser);
-
-        if (key.Rank == MemberStatus.Left && record.IsPresent && !isFromSubject && key > record.Key)
-        {
-            // The probe decides: an answer refutes the leave, and without one it counts (see ReportedLeaveOf).
-            _counters.Drop(DropReason.UnprovenLeave);
-            record.ReportedLeave = (key, now);
-            ProbeSoon(now, record);
-            return;
-        }
-
-        if (key.Rank == MemberStatus.Dead && ReportedLeaveOf(now, record, key) is { } leave)
-        {
-            // Other members had received its leave, and now it no longer answers.
-            key = leave;
-            accuser = null;
-        }
-
-        // The report of one member is not enough: the accused can first answer this node. A death in a table may be long out of date (memberlist), so it starts a normal suspicion.
-        var isReportedDead = isRelayed && key.Rank == MemberStatus.Dead && record.IsPresent && key > record.Key && (isExchange || !HadTimeToAnswer(now, record, key));
-        if (isReportedDead)
-        {
-            key = key with { Rank = MemberStatus.Suspect };
-            accuser = isExchange ? source.Record : accuser;
-        }
-
+    /// <summary>Merges a fact that is believed: the larger key wins (SWIM paper, section 4.2).</summary>
+    private void Merge(MeshInstant now, MemberRecord record, FactKey key, MemberAddress address, MemberRecord? accuser, Peer source)
+    {
         if (key > record.Key)
         {
             _counters.MergesApplied++;
-            ReplaceFact(now, record, key, fact.Address, accuser);
+            ReplaceFact(now, record, key, address, accuser);
         }
         else if (key == record.Key && key.Rank == MemberStatus.Suspect)
         {
@@ -124,40 +63,26 @@ public sealed partial class SwimEngine
         }
         else
         {
-            _counters.MergesStale++;
-            if (key.Generation == record.Key.Generation && key.Incarnation == record.Key.Incarnation)
-            {
-                MergeAddress(now, record, key, fact.Address);
-            }
-
-            var hasWrongFact = record.Status == MemberStatus.Left || (record.Status == MemberStatus.Dead && key.Rank == MemberStatus.Alive);
-            if (hasWrongFact && key < record.Key && source.Record != record)
-            {
-                // The source missed the end of the member and is informed, at most once per period (see AnswerWith).
-                AnswerWith(now, record, source);
-            }
-        }
-
-        if (isReportedDead && !isExchange && record.Suspicion is { } suspicion)
-        {
-            suspicion.IsReportedDead = true;
-            ArmSuspicion();
-            ProbeSoon(now, record);
+            MergeStale(now, record, key, address, source);
         }
     }
 
-    /// <summary>Whether another member reports such a high generation that the subject could not answer with a later one and would be excluded forever.</summary>
-    private bool IsUnanswerable(scoped in WireFact fact, MemberRecord? record, Peer source) =>
-        fact.Key.Generation.Value > TakenGenerationMax && source.Record != _self
-        && (record is null || fact.Key.Generation > record.Key.Generation) && source.SenderHash != NameHasher.Of(fact.Name);
+    /// <summary>Handles a fact that is not newer than the known one.</summary>
+    private void MergeStale(MeshInstant now, MemberRecord record, FactKey key, MemberAddress address, Peer source)
+    {
+        _counters.MergesStale++;
+        if (key.Generation == record.Key.Generation && key.Incarnation == record.Key.Incarnation)
+        {
+            MergeAddress(now, record, key, address);
+        }
 
-    /// <summary>Whether this node hears the member, and it has refuted so many accusations lately that another one proves nothing.</summary>
-    private bool IsOftenAccused(MeshInstant now, MemberRecord record) =>
-        record.Cleared.Count > RefutationsFree && now - record.Cleared.At < _accusationRetention && now - record.LastHeard < _settings.Period * (2 * _members.PresentCount);
-
-    /// <summary>Whether a member that another one declared dead has been suspect here for long enough to answer.</summary>
-    private bool HadTimeToAnswer(MeshInstant now, MemberRecord record, FactKey death) =>
-        record.Suspicion is { } suspicion && death.Incarnation == record.Key.Incarnation && suspicion.ReportedDeadline + _ackLatency.Lateness <= now;
+        var hasWrongFact = record.Status == MemberStatus.Left || (record.Status == MemberStatus.Dead && key.Rank == MemberStatus.Alive);
+        if (hasWrongFact && key < record.Key && source.Record != record)
+        {
+            // The source missed the end of the member and is informed, at most once per period (see AnswerWith).
+            AnswerWith(now, record, source);
+        }
+    }
 
     /// <summary>Handles a different address under a known incarnation. It is an update if the member itself has not announced an address for that incarnation; otherwise two processes claim it.</summary>
     private void MergeAddress(MeshInstant now, MemberRecord record, FactKey key, MemberAddress address)
