@@ -342,12 +342,12 @@ public sealed partial class SwimEngine
 
     private bool TryTakeAnswer(MeshInstant now, MemberRecord subject)
     {
-        if (subject.LastAnswer is { } last && now - last < _settings.Period)
+        if (subject.Gossip.LastAnswer is { } last && now - last < _settings.Period)
         {
             return false;
         }
 
-        subject.LastAnswer = now;
+        subject.Gossip.LastAnswer = now;
         return true;
     }
 

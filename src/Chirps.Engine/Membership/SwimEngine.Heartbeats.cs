@@ -76,7 +76,7 @@ public sealed partial class SwimEngine
             var isSilent = record != _self && record.IsPresent && _detector.Accuses(now, record, members);
             if (!isSilent)
             {
-                record.AccusationsWithheld = 0;
+                record.Probing.AccusationsWithheld = 0;
             }
             else if (record.Suspicion?.IsAccusedBy(_self) != true && !WithholdsAccusation(now, record))
             {

@@ -105,19 +105,19 @@ public sealed partial class SwimEngine
     /// <summary>Asks a member which process is running. The known process acknowledges the ping; any other denies it and sends its own fact.</summary>
     private void AskWhichProcessRuns(MeshInstant now, MemberRecord record, MemberAddress address)
     {
-        if (record.LastAsked is { } last && now - last < _settings.GossipInterval)
+        if (record.Trust.LastAsked is { } last && now - last < _settings.GossipInterval)
         {
             return;
         }
 
-        record.LastAsked = now;
+        record.Trust.LastAsked = now;
         _counters.HearsayAsked++;
         Ping(new Peer(record, record.Id, address), record.NameUtf8, record.Key.Generation, ++_sequence);
     }
 
     /// <summary>Returns the leave of this process that other members reported shortly before, if any.</summary>
     private FactKey? ReportedLeaveOf(MeshInstant now, MemberRecord record, FactKey end) =>
-        record.ReportedLeave is { } told && told.Key.Generation == end.Generation && told.Key.Incarnation >= end.Incarnation
+        record.Trust.ReportedLeave is { } told && told.Key.Generation == end.Generation && told.Key.Incarnation >= end.Incarnation
         && now - told.At < _settings.LeaveTimeout * LeaveRetentionFactor
             ? told.Key
             : null;
@@ -130,11 +130,11 @@ public sealed partial class SwimEngine
             return null;
         }
 
-        if (record.CredentialHash == 0)
+        if (record.Trust.CredentialHash == 0)
         {
-            record.CredentialHash = from.CredentialHash;
+            record.Trust.CredentialHash = from.CredentialHash;
         }
-        else if (record.CredentialHash != from.CredentialHash)
+        else if (record.Trust.CredentialHash != from.CredentialHash)
         {
             RaiseConflict(now, record, message.SenderGeneration, record.Address, from.Address);
             return DropReason.IdentityConflict;
@@ -146,9 +146,9 @@ public sealed partial class SwimEngine
     private void RaiseConflict(MeshInstant now, MemberRecord record, Generation generation, MemberAddress held, MemberAddress claimed)
     {
         _counters.IdentityConflicts++;
-        if (record.LastConflict is not { } last || now - last >= _conflictPause)
+        if (record.Trust.LastConflict is not { } last || now - last >= _conflictPause)
         {
-            record.LastConflict = now;
+            record.Trust.LastConflict = now;
             _conflicts.Add(new IdentityConflict(record.Id, generation, held, claimed, now));
         }
     }

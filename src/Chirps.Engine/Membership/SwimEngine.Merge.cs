@@ -247,10 +247,10 @@ public sealed partial class SwimEngine
             }
 
             // These values belong to the earlier process, which may have run elsewhere.
-            record.ReportedLeave = null;
-            record.LastAck = null;
-            record.Rtt = default;
-            record.CredentialHash = 0;
+            record.Trust.ReportedLeave = null;
+            record.Probing.LastAck = null;
+            record.Probing.Rtt = default;
+            record.Trust.CredentialHash = 0;
             record.Heartbeats.Clear();
         }
 
@@ -261,13 +261,13 @@ public sealed partial class SwimEngine
             var hasRefuted = old.Rank == MemberStatus.Suspect || (old.Rank == MemberStatus.Alive && key.Incarnation > old.Incarnation && address == oldAddress);
             if (isNewProcess)
             {
-                record.Cleared = default;
-                record.Refuted = default;
+                record.Trust.Cleared = default;
+                record.Probing.Refuted = default;
             }
             else if (hasRefuted)
             {
-                record.Cleared = (now - record.Cleared.At < _accusationRetention ? record.Cleared.Count + 1 : 1, now);
-                record.Refuted = (record.Refuted.Count + 1, now);
+                record.Trust.Cleared = (now - record.Trust.Cleared.At < _accusationRetention ? record.Trust.Cleared.Count + 1 : 1, now);
+                record.Probing.Refuted = (record.Probing.Refuted.Count + 1, now);
                 _lastRefutation = now;
             }
         }
@@ -293,7 +293,7 @@ public sealed partial class SwimEngine
             BeginSuspicion(now, record);
         }
 
-        record.Unanswered = null;
+        record.Probing.Unanswered = null;
         RecordAccusation(now, record);
         Enqueue(record);
         ArmSuspicion();
@@ -349,14 +349,14 @@ public sealed partial class SwimEngine
     {
         var members = _members.PresentCount;
         suspect.Suspicion = new Suspicion(
-            suspect.Accuser == _self && suspect.Unanswered is { } silent ? silent : now,
+            suspect.Accuser == _self && suspect.Probing.Unanswered is { } silent ? silent : now,
             suspect.Accuser,
             Confirmers,
             SwimFormulas.Confirmations(_settings, Confirmers),
             SwimFormulas.SuspicionMin(_settings, members),
             SwimFormulas.SuspicionMax(_settings, members))
         {
-            NotBefore = suspect.LastAck is null ? suspect.KnownSince + StartGrace(now) : MeshInstant.Zero,
+            NotBefore = suspect.Probing.LastAck is null ? suspect.KnownSince + StartGrace(now) : MeshInstant.Zero,
         };
     }
 
@@ -435,7 +435,7 @@ public sealed partial class SwimEngine
     private void Emit(MeshInstant now, MembershipChangeKind kind, MemberRecord record, Member member, MemberStatus? oldStatus, MemberId? accuser)
     {
         var change = new MembershipChange(
-            ++_version, kind, member, oldStatus, member.Status, accuser, record.LastAck is { } ack ? now - ack : null);
+            ++_version, kind, member, oldStatus, member.Status, accuser, record.Probing.LastAck is { } ack ? now - ack : null);
         if (!_events.Add(change))
         {
             _counters.Drop(DropReason.EventsFull);

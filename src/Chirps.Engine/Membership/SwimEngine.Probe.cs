@@ -43,7 +43,7 @@ public sealed partial class SwimEngine
             _round.Probes[index].Begin(now, target, ++_sequence);
             _probeList.RecordProbe(now, target, _sequence);
             Ping(Peer.Of(target), target.NameUtf8, target.Key.Generation, _sequence);
-            var timeout = target.Rtt.Timeout(_settings.RttTimeoutMin, _settings.RttTimeout);
+            var timeout = target.Probing.Rtt.Timeout(_settings.RttTimeoutMin, _settings.RttTimeout);
             longest = timeout > longest ? timeout : longest;
             target = index + 1 < most ? _probeList.NextUrgent() : null;
         }
@@ -197,8 +197,8 @@ public sealed partial class SwimEngine
     private void SucceedProbe(MeshInstant now, ProbeCycle probe)
     {
         _pauses = 0;
-        probe.Target!.LastAck = now;
-        probe.Target.AccusationsWithheld = 0;
+        probe.Target!.Probing.LastAck = now;
+        probe.Target.Probing.AccusationsWithheld = 0;
         var suspectedSelf = _health.SuspectsSelf;
         _health.ProbeSucceeded();
         if (suspectedSelf)
@@ -228,17 +228,17 @@ public sealed partial class SwimEngine
             return;
         }
 
-        if (now - target.Refuted.At < PauseAfterRefutations(target))
+        if (now - target.Probing.Refuted.At < PauseAfterRefutations(target))
         {
             _counters.VerdictsWithheld++;
             return;
         }
 
         var isWitnessed = probe.HelperCount > 0 && probe.NackCount == probe.HelperCount;
-        if (target.Status == MemberStatus.Alive && target.Unanswered is null && !isWitnessed)
+        if (target.Status == MemberStatus.Alive && target.Probing.Unanswered is null && !isWitnessed)
         {
             // If some helpers did not answer either, datagrams were lost or a node is slow: the target is probed once more before it is accused. The suspicion counts from this moment, so a crash is declared no later.
-            target.Unanswered = now;
+            target.Probing.Unanswered = now;
             _probeList.TryAddUrgent(target);
             ProbeSilentHelpers(now, probe);
             return;
@@ -251,9 +251,9 @@ public sealed partial class SwimEngine
 
     /// <summary>Returns how long this node refrains from accusing a member that has refuted accusations. The time grows while only this node cannot reach it.</summary>
     /// <remarks>Otherwise a member that reaches only some of the others would alternate between suspect and alive several times a second. When it crashes, the members that do reach it accuse it at once.</remarks>
-    private static TimeSpan PauseAfterRefutations(MemberRecord member) => member.Refuted.Count <= RefutationsFree
+    private static TimeSpan PauseAfterRefutations(MemberRecord member) => member.Probing.Refuted.Count <= RefutationsFree
         ? TimeSpan.Zero
-        : TimeSpan.FromSeconds(Math.Min(TimeoutSecondsMax, 2 << Math.Min(member.Refuted.Count - RefutationsFree, 10)));
+        : TimeSpan.FromSeconds(Math.Min(TimeoutSecondsMax, 2 << Math.Min(member.Probing.Refuted.Count - RefutationsFree, 10)));
 
     /// <summary>Counts each helper that got no answer either as a confirmation: it probed over its own path.</summary>
     private void CountHelperReports(MeshInstant now, ProbeCycle probe, MemberRecord target)
@@ -396,7 +396,7 @@ public sealed partial class SwimEngine
     private TimeSpan NackDelay(MemberRecord? asker)
     {
         var delay = HelpTimeout * _settings.NackShare;
-        var latest = HelpTimeout - (asker?.Rtt.Bound ?? TimeSpan.Zero);
+        var latest = HelpTimeout - (asker?.Probing.Rtt.Bound ?? TimeSpan.Zero);
         var earliest = HelpTimeout / 2;
         if (latest >= delay)
         {
@@ -427,8 +427,8 @@ public sealed partial class SwimEngine
         }
 
         // The member answers this node again, so its next silence counts at once (see PauseAfterRefutations).
-        record.Refuted = default;
-        record.Unanswered = null;
+        record.Probing.Refuted = default;
+        record.Probing.Unanswered = null;
         if (record.IsPresent && _candidates.Count > 0 && _candidates.TryConfirmByHelper(message.Sequence, record.Id, out var candidate))
         {
             AdmitCandidate(now, candidate, candidate.Key.Incarnation);
@@ -442,7 +442,7 @@ public sealed partial class SwimEngine
                 // Only from the target's own ack: through a helper it would be the time of two paths.
                 // After a second ping it is uncertain which one the ack answers. The one that gives a plausible time is used.
                 var sinceLast = now - probe.LastPing;
-                record.Rtt = record.Rtt.With(sinceLast >= record.Rtt.Smoothed / 2 ? sinceLast : now - probe.Start);
+                record.Probing.Rtt = record.Probing.Rtt.With(sinceLast >= record.Probing.Rtt.Smoothed / 2 ? sinceLast : now - probe.Start);
             }
 
             SucceedProbe(now, probe);

@@ -105,8 +105,8 @@ public sealed partial class SwimEngine
         if (said.Generation == record.Key.Generation)
         {
             RecordHeartbeat(now, record, message.Heartbeat, isOwn: true);
-            record.SilentSince = null;
-            record.LastHeard = now;
+            record.Sync.SilentSince = null;
+            record.Probing.LastHeard = now;
             if (record.State is { IsRelayed: true, GoneSince: null })
             {
                 AskOwner(now, record);

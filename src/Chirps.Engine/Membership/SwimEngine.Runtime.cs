@@ -96,12 +96,12 @@ public sealed partial class SwimEngine
     /// <remarks>Limited, because in a mesh of two no other member could accuse it, and a process under load may suspect itself all the time.</remarks>
     private bool WithholdsAccusation(MeshInstant now, MemberRecord silent)
     {
-        if (now >= _detectionSuppressedUntil || silent.AccusationsWithheld == WithheldMax)
+        if (now >= _detectionSuppressedUntil || silent.Probing.AccusationsWithheld == WithheldMax)
         {
             return false;
         }
 
-        silent.AccusationsWithheld++;
+        silent.Probing.AccusationsWithheld++;
         _counters.VerdictsWithheld++;
         return true;
     }

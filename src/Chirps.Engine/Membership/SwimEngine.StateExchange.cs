@@ -163,7 +163,7 @@ public sealed partial class SwimEngine
 
             if (owner == _self && sender.Record is { } reader)
             {
-                reader.OwnVersionHeld = digest.MaxVersion;
+                reader.Sync.OwnVersionHeld = digest.MaxVersion;
             }
 
             // The owner of a key-value answers for it. So a peer gets from this node what this node wrote, and what is left of members that are gone. For anything else it asks the owner, and so does this node, as long as the owner can be reached.
@@ -208,16 +208,16 @@ public sealed partial class SwimEngine
     /// <summary>Asks a member for its own key-values. If it stays silent, a ping finds out whether it can be reached.</summary>
     private void AskOwner(MeshInstant now, MemberRecord owner)
     {
-        if (owner.LastStateAsk is { } last && now - last < _settings.GossipInterval)
+        if (owner.Sync.LastStateAsk is { } last && now - last < _settings.GossipInterval)
         {
             return;
         }
 
-        owner.LastStateAsk = now;
+        owner.Sync.LastStateAsk = now;
         SendDigest(Peer.Of(owner), owner.State, AsksOwners);
-        if (owner.SilentSince is null)
+        if (owner.Sync.SilentSince is null)
         {
-            owner.SilentSince = now;
+            owner.Sync.SilentSince = now;
         }
         else
         {
@@ -225,7 +225,7 @@ public sealed partial class SwimEngine
         }
     }
 
-    private static bool IsOutOfReach(MeshInstant now, MemberRecord owner) => owner.SilentSince is { } since && now - since >= _ownerTimeout;
+    private static bool IsOutOfReach(MeshInstant now, MemberRecord owner) => owner.Sync.SilentSince is { } since && now - since >= _ownerTimeout;
 
     /// <summary>Asks for the key-values of members that were gone before this node joined. Summaries cover only present members.</summary>
     private void AskForDeparted(MeshInstant now, Peer to)
@@ -301,16 +301,16 @@ public sealed partial class SwimEngine
             }
         }
 
-        if (_plan.HasRest && to.Record is { } record && (record.LastTransfer is not { } last || now - last >= _settings.State.Interval || HasArrived(record)))
+        if (_plan.HasRest && to.Record is { } record && (record.Sync.LastTransfer is not { } last || now - last >= _settings.State.Interval || HasArrived(record)))
         {
-            record.LastTransfer = now;
+            record.Sync.LastTransfer = now;
             Transfer(to);
-            record.TransferEnd = _plan.EndOf(_state.Own);
+            record.Sync.TransferEnd = _plan.EndOf(_state.Own);
         }
     }
 
     /// <summary>Whether a peer has the last transfer and can take the next one. Otherwise a copy of the one in transit would follow.</summary>
-    private static bool HasArrived(MemberRecord record) => record.TransferEnd > 0 && record.OwnVersionHeld >= record.TransferEnd;
+    private static bool HasArrived(MemberRecord record) => record.Sync.TransferEnd > 0 && record.Sync.OwnVersionHeld >= record.Sync.TransferEnd;
 
     private void Transfer(Peer to)
     {
@@ -347,7 +347,7 @@ public sealed partial class SwimEngine
                 continue;
             }
 
-            if (!isFromOwner && source.Record is { LastUnproven: { } last } && now - last < _unprovenPause)
+            if (!isFromOwner && source.Record is { Sync.LastUnproven: { } last } && now - last < _unprovenPause)
             {
                 // Verifying signatures takes time, so a member that relayed unsigned key-values must pause.
                 _counters.Drop(DropReason.StateUnproven);
@@ -371,7 +371,7 @@ public sealed partial class SwimEngine
                     _counters.Drop(DropReason.StateUnproven);
                     if (source.Record is { } relay)
                     {
-                        relay.LastUnproven = now;
+                        relay.Sync.LastUnproven = now;
                         _state.ReportUnproven(node, relay.Id);
                     }
 

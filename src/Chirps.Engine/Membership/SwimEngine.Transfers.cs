@@ -47,7 +47,7 @@ public sealed partial class SwimEngine
             if (source.Record is { } owner)
             {
                 // A large state takes several transfers. The next one need not wait for a comparison.
-                owner.LastStateAsk = null;
+                owner.Sync.LastStateAsk = null;
                 AskOwner(now, owner);
             }
 

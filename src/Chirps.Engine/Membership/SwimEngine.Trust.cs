@@ -45,7 +45,7 @@ public sealed partial class SwimEngine
         if (key.Rank == MemberStatus.Left && isNews && record.IsPresent)
         {
             _counters.Drop(DropReason.UnprovenLeave);
-            record.ReportedLeave = (key, now);
+            record.Trust.ReportedLeave = (key, now);
             ProbeSoon(now, record);
             return false;
         }
@@ -106,7 +106,7 @@ public sealed partial class SwimEngine
 
     /// <summary>Whether this node hears the member, and it has refuted so many accusations lately that another one proves nothing.</summary>
     private bool IsOftenAccused(MeshInstant now, MemberRecord record) =>
-        record.Cleared.Count > RefutationsFree && now - record.Cleared.At < _accusationRetention && now - record.LastHeard < _settings.Period * (2 * _members.PresentCount);
+        record.Trust.Cleared.Count > RefutationsFree && now - record.Trust.Cleared.At < _accusationRetention && now - record.Probing.LastHeard < _settings.Period * (2 * _members.PresentCount);
 
     /// <summary>Whether a member that another one declared dead has been suspect here for long enough to answer.</summary>
     private bool HadTimeToAnswer(MeshInstant now, MemberRecord record, FactKey death) =>

@@ -176,7 +176,7 @@ public sealed partial class SwimEngine
     /// <summary>Returns the smoothed round-trip time to a member.</summary>
     /// <param name="id">The member.</param>
     /// <returns>The time, or <see langword="null"/> when the member never answered a probe of this node.</returns>
-    public TimeSpan? RoundTripTo(MemberId id) => _members.Find(id) is { Rtt.IsKnown: true } record ? record.Rtt.Smoothed : null;
+    public TimeSpan? RoundTripTo(MemberId id) => _members.Find(id) is { Probing.Rtt.IsKnown: true } record ? record.Probing.Rtt.Smoothed : null;
 
     /// <summary>Reports transport evidence that a member cannot be reached. The member is probed at once; the evidence alone is not a verdict.</summary>
     /// <param name="now">The current instant.</param>

@@ -40,7 +40,7 @@ public sealed class GossipQueueTests
         _queue.Enqueue(Record("y"), 9);
 
         Assert.Equal(["y"], Fill(WireFact.FixedBytes + 1));
-        Assert.Equal((true, 0), (large.IsQueued, large.Transmissions));
+        Assert.Equal((true, 0), (large.Gossip.IsQueued, large.Gossip.Transmissions));
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class GossipQueueTests
         Assert.Equal(["bob"], Fill(100));
 
         Assert.Empty(Fill(100));
-        Assert.False(bob.IsQueued);
+        Assert.False(bob.Gossip.IsQueued);
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class GossipQueueTests
         _queue.Enqueue(bob, 9);
 
         Assert.Empty(Fill(1_000, bob));
-        Assert.True(bob.IsQueued);
+        Assert.True(bob.Gossip.IsQueued);
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class GossipQueueTests
         Fill(100);
         var dropped = Enumerable.Range(0, 4).Sum(index => _queue.Enqueue(Record($"new-{index}"), 1));
 
-        Assert.Equal((4, 1, false), (_queue.Count, dropped, old.IsQueued));
+        Assert.Equal((4, 1, false), (_queue.Count, dropped, old.Gossip.IsQueued));
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class GossipQueueTests
 
         _queue.Clear();
 
-        Assert.Equal((0, false), (_queue.Count, bob.IsQueued));
+        Assert.Equal((0, false), (_queue.Count, bob.Gossip.IsQueued));
     }
 
     private static MemberRecord Record(string name) => new(MemberId.Parse(name), default, default, default);

@@ -34,14 +34,14 @@ internal sealed class GossipQueue
     public int Enqueue(MemberRecord subject, int members)
     {
         Remove(subject);
-        subject.IsQueued = true;
-        subject.Transmissions = 0;
-        subject.QueueOrder = ++_order;
+        subject.Gossip.IsQueued = true;
+        subject.Gossip.Transmissions = 0;
+        subject.Gossip.QueueOrder = ++_order;
         Insert(subject);
         var dropped = 0;
         for (var limit = LimitFor(members); _queue.Count > limit; dropped++)
         {
-            _queue[^1].IsQueued = false;
+            _queue[^1].Gossip.IsQueued = false;
             _queue.RemoveAt(_queue.Count - 1);
         }
 
@@ -51,9 +51,9 @@ internal sealed class GossipQueue
     /// <summary>Removes the update about a subject, if there is one.</summary>
     public void Remove(MemberRecord subject)
     {
-        if (subject.IsQueued)
+        if (subject.Gossip.IsQueued)
         {
-            subject.IsQueued = false;
+            subject.Gossip.IsQueued = false;
             _queue.Remove(subject);
         }
     }
@@ -63,7 +63,7 @@ internal sealed class GossipQueue
     {
         foreach (var subject in _queue)
         {
-            subject.IsQueued = false;
+            subject.Gossip.IsQueued = false;
         }
 
         _queue.Clear();
@@ -102,9 +102,9 @@ internal sealed class GossipQueue
         // Inserted only after the loop, which would otherwise meet the same update again.
         foreach (var subject in _sent)
         {
-            subject.Transmissions++;
-            subject.IsQueued = subject.Transmissions < transmissionsMax;
-            if (subject.IsQueued)
+            subject.Gossip.Transmissions++;
+            subject.Gossip.IsQueued = subject.Gossip.Transmissions < transmissionsMax;
+            if (subject.Gossip.IsQueued)
             {
                 Insert(subject);
             }
@@ -137,8 +137,8 @@ internal sealed class GossipQueue
 
     private static int Compare(MemberRecord left, MemberRecord right)
     {
-        var order = left.Transmissions.CompareTo(right.Transmissions);
+        var order = left.Gossip.Transmissions.CompareTo(right.Gossip.Transmissions);
         order = order != 0 ? order : right.FactBytes.CompareTo(left.FactBytes);
-        return order != 0 ? order : right.QueueOrder.CompareTo(left.QueueOrder);
+        return order != 0 ? order : right.Gossip.QueueOrder.CompareTo(left.Gossip.QueueOrder);
     }
 }

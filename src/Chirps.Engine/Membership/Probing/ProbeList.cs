@@ -31,7 +31,7 @@ internal sealed class ProbeList(ulong self, TimeSpan period, SeededRandom random
     /// <summary>Schedules the first probe of a new or returned member within a round.</summary>
     /// <remarks>The delay is derived from both names: the same for both members of a pair, and different for each pair. All members learn of a new one at once. Without the delay they would all probe it immediately, and then not at all for a round.</remarks>
     public void ScheduleFirstProbe(MeshInstant now, MemberRecord member) =>
-        member.LastProbe = (now, ShareOf(member, 0));
+        member.Probing.LastProbe = (now, ShareOf(member, 0));
 
     /// <summary>Removes a member.</summary>
     public void Remove(MemberRecord member)
@@ -50,7 +50,7 @@ internal sealed class ProbeList(ulong self, TimeSpan period, SeededRandom random
         var rounds = 0.75 + (ShareOf(member, sequence) / 2);
 
         // Slightly different for both, or they would ping each other at the same instant. The difference is small, so that one takes over soon when the other is silent.
-        member.LastProbe = (now + (period * ((random.NextDouble() - 0.5) / 2)), rounds);
+        member.Probing.LastProbe = (now + (period * ((random.NextDouble() - 0.5) / 2)), rounds);
     }
 
     /// <summary>Schedules a member before all others, once.</summary>
@@ -82,7 +82,7 @@ internal sealed class ProbeList(ulong self, TimeSpan period, SeededRandom random
         MemberRecord? first = null;
         foreach (var member in _members)
         {
-            var turn = member.LastProbe.At + (period * others * member.LastProbe.Rounds);
+            var turn = member.Probing.LastProbe.At + (period * others * member.Probing.LastProbe.Rounds);
             if (member.IsPresent && (next is null || turn < next))
             {
                 (first, next) = (member, turn);
