@@ -12,8 +12,6 @@ internal sealed partial class SystemConnection
     /// <summary>Maximum datagrams of one connection in flight. More wait in the queue, which drops its oldest one when it is full.</summary>
     internal const int DatagramStreamsMax = 64;
 
-    private readonly DatagramQueue _probes;
-    private readonly DatagramQueue _data;
     private int _datagramsPosted;
     private int _datagramsInFlight;
     private long _datagramsSent;
@@ -24,7 +22,7 @@ internal sealed partial class SystemConnection
         // Cleared before the queues are read: a datagram added after that posts this method again.
         Volatile.Write(ref _datagramsPosted, 0);
         Interlocked.MemoryBarrier();
-        while (!_ended && _datagramsInFlight < DatagramStreamsMax && TryTake(out var datagram))
+        while (!HasEnded && _datagramsInFlight < DatagramStreamsMax && TryTake(out var datagram))
         {
             _datagramsInFlight++;
             _ = SendDatagramAsync(datagram);
@@ -33,7 +31,7 @@ internal sealed partial class SystemConnection
 
     private bool TryTake(out byte[] datagram)
     {
-        var queue = _probes.IsEmpty ? _data : _probes;
+        var queue = ProbeQueue.IsEmpty ? DataQueue : ProbeQueue;
         if (queue.Peek() is { } next)
         {
             datagram = next.Buffer[..next.Length];

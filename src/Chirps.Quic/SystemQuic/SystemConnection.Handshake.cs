@@ -1,7 +1,6 @@
 using System.Net.Quic;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using NetConnection = System.Net.Quic.QuicConnection;
 using NetStream = System.Net.Quic.QuicStream;
 
@@ -10,19 +9,13 @@ namespace Chirps.Quic.SystemQuic;
 /// <content>The handshake, from the dial to <see cref="ITransportHandler.Connected"/>.</content>
 internal sealed partial class SystemConnection
 {
-    /// <summary>QUIC carries TLS alerts as 0x100 plus the alert (RFC 9001 section 4.8).</summary>
-    private const ulong CryptoErrorBase = 0x100;
-
-    // Written by a thread of the library during the handshake, and read on the loop after it.
-    private PeerVerification _verification = new(PeerRefusal.NoCertificate, null, "no certificate was presented");
     private NetStream? _control;
-    private bool _connectedReported;
     private bool _handshakePending;
 
     /// <summary>Starts the handshake of the dialing side. On the loop.</summary>
     internal void Dial()
     {
-        if (!_ended)
+        if (!HasEnded)
         {
             _ = WatchHandshakeAsync();
             _ = DialAsync();
@@ -40,7 +33,7 @@ internal sealed partial class SystemConnection
     internal void Accept(NetConnection net)
     {
         _net = net;
-        if (_ended)
+        if (HasEnded)
         {
             _ = LeaveAsync(null, 0);
         }
@@ -50,26 +43,12 @@ internal sealed partial class SystemConnection
         }
     }
 
-    /// <summary>Verifies the peer's certificate. On a thread of the library, before the handshake is done.</summary>
-    /// <returns>Always true: a refusal is sent on the control stream, which has room for the reason. Until the verdicts are
-    /// exchanged, only that stream is used.</returns>
-    internal bool VerifyCertificate(X509Certificate2? certificate, X509Chain? chain)
-    {
-        if (certificate != null)
-        {
-            _peerValidUntil = certificate.NotAfter.ToUniversalTime();
-        }
-
-        _verification = ChainVerifier.Verify(certificate, chain, DateTimeOffset.UtcNow, peerIsClient: !IsOutgoing, _endpoint.Identity, _expectedNode, Credentials.Revoked);
-        return true;
-    }
-
     private async Task DialAsync()
     {
         try
         {
             _net = await NetConnection.ConnectAsync(_endpoint.ClientOptions(this), _lifetime.Token).ConfigureAwait(true);
-            if (_ended)
+            if (HasEnded)
             {
                 await LeaveAsync(null, 0).ConfigureAwait(true);
                 return;
@@ -104,12 +83,12 @@ internal sealed partial class SystemConnection
         //   accepting side                  dialing side
         //   sends Accepted              ->  reads it
         //   reads it, and is connected  <-  sends Accepted, and is connected
-        if (_ended)
+        if (HasEnded)
         {
             return;
         }
 
-        if (_verification.Refusal != PeerRefusal.None)
+        if (Verification.Refusal != PeerRefusal.None)
         {
             if (!IsOutgoing)
             {
@@ -129,7 +108,7 @@ internal sealed partial class SystemConnection
         }
 
         var answer = await ControlFrame.ReadAsync(_control!).ConfigureAwait(true);
-        if (_ended || !HandleControlFrame(answer))
+        if (HasEnded || !HandleControlFrame(answer))
         {
             return;
         }
@@ -139,9 +118,10 @@ internal sealed partial class SystemConnection
             await SendControlAsync(ControlFrameKind.Accepted).ConfigureAwait(true);
         }
 
-        if (!_ended)
+        if (!HasEnded)
         {
             ReportConnected();
+            OpenWaiting();
             _ = AcceptStreamsAsync();
             await ListenToControlAsync().ConfigureAwait(true);
         }
@@ -161,19 +141,17 @@ internal sealed partial class SystemConnection
             // The client has read the refusal and closed the connection.
         }
 
-        if (!_ended && (answer?.Kind != ControlFrameKind.Refused || HandleControlFrame(answer)))
+        if (!HasEnded && (answer?.Kind != ControlFrameKind.Refused || HandleControlFrame(answer)))
         {
             RefusePeer();
         }
     }
 
-    private ControlFrame Refusal() => new(ControlFrameKind.Refused, (ulong)_verification.Refusal, $"{_verification.Refusal}: {_verification.Detail}");
-
     private async Task SendControlAsync(ControlFrameKind kind) => await _control!.WriteAsync(new ControlFrame(kind, 0, string.Empty).Encode()).ConfigureAwait(true);
 
     private async Task ListenToControlAsync()
     {
-        while (!_ended && HandleControlFrame(await ControlFrame.ReadAsync(_control!).ConfigureAwait(true)))
+        while (!HasEnded && HandleControlFrame(await ControlFrame.ReadAsync(_control!).ConfigureAwait(true)))
         {
         }
     }
@@ -186,45 +164,16 @@ internal sealed partial class SystemConnection
         {
             case { Kind: ControlFrameKind.Accepted }:
                 return true;
-            case { Kind: ControlFrameKind.Refused } refused when !_connectedReported:
-                var reason = refused.Code < (ulong)Enum.GetValues<PeerRefusal>().Length ? (PeerRefusal)refused.Code : PeerRefusal.UntrustedAuthority;
-                End(Info(CloseKind.PeerRefusedUs, CryptoErrorBase + PeerVerifier.AlertFor(reason), refused.Text) with { Refusal = reason }, null);
-                return false;
-            case { Kind: ControlFrameKind.Closed } closed:
-                End(Info(CloseKind.Peer, closed.Code, closed.Text), null);
-                return false;
-            case { Kind: ControlFrameKind.Failed } failed:
-                End(Info(CloseKind.Transport, failed.Code, failed.Text), null);
+            case { Kind: ControlFrameKind.Refused } when !WasConnected:
+            case { Kind: ControlFrameKind.Closed or ControlFrameKind.Failed }:
+                EndByPeer(frame.Value);
                 return false;
             default:
                 return false; // AcceptStreamsAsync reports how the connection ends
         }
     }
 
-    private void RefusePeer()
-    {
-        var words = Refusal();
-        var code = CryptoErrorBase + PeerVerifier.AlertFor(_verification.Refusal);
-        End(new CloseInfo(CloseKind.PeerRefused, code, words.Text, _verification.Refusal, _verification.Peer), words);
-    }
-
-    private void ReportConnected()
-    {
-        _peer = _verification.Peer!.Value;
-        _connectedReported = true;
-        EndHandshakePending();
-        _endpoint.Counters.HandshakeCompleted(HandshakeKind.Full);
-        _endpoint.LogConnected(this);
-        _open = true;
-        if (!IsEnding)
-        {
-            InvokeHandler(static (handler, connection) => handler.Connected(connection));
-        }
-
-        OpenWaiting();
-    }
-
-    private void EndHandshakePending()
+    protected override void EndAdmission()
     {
         if (_handshakePending)
         {
@@ -237,18 +186,18 @@ internal sealed partial class SystemConnection
     {
         try
         {
-            await Task.Delay(_options.HandshakeTimeout, _lifetime.Token).ConfigureAwait(true);
+            await Task.Delay(Options.HandshakeTimeout, _lifetime.Token).ConfigureAwait(true);
         }
         catch (OperationCanceledException)
         {
             return;
         }
 
-        if (_control != null && _verification.Refusal != PeerRefusal.None)
+        if (_control != null && Verification.Refusal != PeerRefusal.None)
         {
             RefusePeer(); // it has not left after the refusal
         }
-        else if (!_connectedReported)
+        else if (!WasConnected)
         {
             End(Info(CloseKind.HandshakeTimeout, 0, "the handshake took too long"), null);
         }

@@ -15,11 +15,9 @@ internal sealed partial class SystemConnection
     internal long Uncredited { get; private set; }
 
     /// <summary>Bytes that may be read before the owner returns credit.</summary>
-    internal int CreditLeft => (int)Math.Max(0, _options.ConnectionWindowBytes - Uncredited);
+    internal int CreditLeft => (int)Math.Max(0, Options.ConnectionWindowBytes - Uncredited);
 
-    internal int StreamWindow => _options.StreamWindowBytes;
-
-    internal bool HasEnded => _ended;
+    internal int StreamWindow => Options.StreamWindowBytes;
 
     /// <summary>Counts bytes received (positive) or credited (negative), and wakes the streams that wait for credit.</summary>
     internal void ChangeUncredited(long bytes)
@@ -51,7 +49,7 @@ internal sealed partial class SystemConnection
 
     private void OpenWaiting()
     {
-        if (!_isOpening && _connectedReported && !_ended)
+        if (!_isOpening && WasConnected && !HasEnded)
         {
             _ = OpenWaitingAsync();
         }
@@ -64,10 +62,10 @@ internal sealed partial class SystemConnection
         try
         {
             // A stream stays in the queue until it is open, so that it is closed if the connection ends meanwhile.
-            while (!_ended && TryPeekOpening(out var stream))
+            while (!HasEnded && TryPeekOpening(out var stream))
             {
                 var net = await _net!.OpenOutboundStreamAsync(QuicStreamType.Bidirectional).ConfigureAwait(true);
-                if (_ended)
+                if (HasEnded)
                 {
                     await net.DisposeAsync().ConfigureAwait(true);
                     return;
@@ -107,7 +105,7 @@ internal sealed partial class SystemConnection
             while (true)
             {
                 var net = await _net!.AcceptInboundStreamAsync().ConfigureAwait(true);
-                if (_ended)
+                if (HasEnded)
                 {
                     await net.DisposeAsync().ConfigureAwait(true);
                     return;
@@ -131,7 +129,7 @@ internal sealed partial class SystemConnection
 
     private void AcceptStream(NetStream net)
     {
-        var stream = new SystemStream(this, SystemStream.DefaultPriority, _options.StreamSendLimitBytes);
+        var stream = new SystemStream(this, SystemStream.DefaultPriority, Options.StreamSendLimitBytes);
         _streams.Add(stream);
         if (!IsEnding)
         {
@@ -142,7 +140,7 @@ internal sealed partial class SystemConnection
     }
 
     /// <summary>Reports every stream as closed when the connection ends.</summary>
-    private void CloseAllStreams()
+    protected override void EndStreams()
     {
         SystemStream[] waiting;
         lock (_opening)

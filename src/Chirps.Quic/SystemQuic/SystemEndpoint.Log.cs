@@ -6,14 +6,14 @@ namespace Chirps.Quic.SystemQuic;
 /// <content>Log messages; event ids 2550-2599.</content>
 internal sealed partial class SystemEndpoint
 {
-    internal void LogConnected(SystemConnection connection)
+    public void LogConnected(ManagedConnection connection)
         => LogConnected(_logger, connection.Id, connection.IsOutgoing, connection.RemoteEndPoint, connection.Peer);
 
-    internal void LogHandlerFailed(SystemConnection connection, Exception exception)
+    public void LogHandlerFailed(ManagedConnection connection, Exception exception)
         => LogHandlerFailed(_logger, exception, connection.Id, connection.RemoteEndPoint);
 
     /// <summary>Logs the end of a connection. A refusal by the peer is a warning, because an operator must act. If this side refuses a peer, the handler logs the warning.</summary>
-    internal void LogEnd(SystemConnection connection, in CloseInfo info)
+    public void LogEnd(ManagedConnection connection, in CloseInfo info)
     {
         switch (info.Kind)
         {

@@ -15,7 +15,7 @@ namespace Chirps.Quic.SystemQuic;
 [SupportedOSPlatform("linux")]
 [SupportedOSPlatform("macos")]
 [SupportedOSPlatform("windows")]
-internal sealed partial class SystemEndpoint : ITransportEndpoint
+internal sealed partial class SystemEndpoint : ITransportEndpoint, IManagedEndpoint
 {
     private static readonly TimeSpan _stopTimeout = TimeSpan.FromSeconds(10);
 
@@ -55,13 +55,13 @@ internal sealed partial class SystemEndpoint : ITransportEndpoint
 
     public TransportIdentity Identity { get; }
 
-    internal QuicEndpointOptions Options { get; }
+    public QuicEndpointOptions Options { get; }
 
-    internal ITransportHandler Handler { get; }
+    public ITransportHandler Handler { get; }
 
     internal EventLoop Loop { get; }
 
-    internal EndpointCounters Counters { get; }
+    public EndpointCounters Counters { get; }
 
     internal SystemCredentials Credentials => _credentials;
 
@@ -149,7 +149,8 @@ internal sealed partial class SystemEndpoint : ITransportEndpoint
             connections = [.. _connections];
         }
 
-        await Task.WhenAll(connections.Select(connection => connection.ShutDown())).ConfigureAwait(true);
+        Array.ForEach(connections, static connection => connection.ShutDown());
+        await Task.WhenAll(connections.Select(static connection => connection.Released)).ConfigureAwait(true);
         await _listener.DisposeAsync().ConfigureAwait(true);
         LogStopped(_logger, LocalEndPoint);
         Loop.Stop();

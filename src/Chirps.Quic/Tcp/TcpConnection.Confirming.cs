@@ -8,7 +8,7 @@ internal sealed partial class TcpConnection
     private TaskCompletionSource? _pingedConfirmation; // waits for the answer
     private bool _hasDataAfterPing;
 
-    public Task ConfirmAsync()
+    public override Task ConfirmAsync()
     {
         if (IsEnding)
         {
@@ -22,7 +22,7 @@ internal sealed partial class TcpConnection
 
     private Task Confirm()
     {
-        if (_ended || (!_hasDataAfterPing && _pinged == 0))
+        if (HasEnded || (!_hasDataAfterPing && _pinged == 0))
         {
             return Task.CompletedTask;
         }

@@ -10,21 +10,16 @@ namespace Chirps.Quic.Tcp;
 /// <content>The handshake, from the dial to <see cref="ITransportHandler.Connected"/>.</content>
 internal sealed partial class TcpConnection
 {
-    private const ulong CryptoErrorBase = 0x100; // as QUIC carries TLS alerts (RFC 9001 section 4.8)
-    private const ulong NoApplicationProtocol = CryptoErrorBase + 120; // RFC 8446 section 6.2
-
     /// <summary>Minimum time that QUIC gets to answer after TCP has answered.</summary>
     private static readonly TimeSpan _grace = TimeSpan.FromMilliseconds(20);
 
     private readonly TlsPipe _pipe = new();
     private readonly long _startedAt = Environment.TickCount64;
-    private PeerVerification _verification = new(PeerRefusal.NoCertificate, null, "no certificate was presented");
     private Socket? _socket;
     private SslStream? _tls;
     private bool _isUnknown; // an incoming connection has not sent anything yet
     private bool _connecting;
     private bool _secured; // TLS is established, so a close can transmit its reason
-    private bool _connectedReported;
 
     /// <summary>Whether the connection is still needed. Called on the endpoint's thread after the peer has answered a preamble, before the costly TLS handshake.</summary>
     internal Func<bool>? IsNeeded { get; init; }
@@ -35,14 +30,14 @@ internal sealed partial class TcpConnection
     /// <summary>Starts to connect.</summary>
     internal void Dial()
     {
-        if (_ended)
+        if (HasEnded)
         {
             return;
         }
 
         try
         {
-            var bind = _options.Bind.Address;
+            var bind = Options.Bind.Address;
             _socket = new Socket(RemoteEndPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { Blocking = false, NoDelay = true };
             if (!bind.Equals(IPAddress.Any) && !bind.Equals(IPAddress.IPv6Any))
             {
@@ -79,7 +74,7 @@ internal sealed partial class TcpConnection
         var socket = _socket!;
         _endpoint.Loop.Forget(socket);
         _socket = null;
-        _ended = true;
+        HasEnded = true;
         EndAdmission();
         Dispose();
         return socket;
@@ -122,7 +117,7 @@ internal sealed partial class TcpConnection
             Send();
             await shaking.ConfigureAwait(false);
             await _endpoint.Loop.ReturnAsync();
-            if (_ended)
+            if (HasEnded)
             {
                 return;
             }
@@ -178,82 +173,61 @@ internal sealed partial class TcpConnection
         {
             var took = Stopwatch.GetElapsedTime(since);
             await _endpoint.Loop.DelayAsync(took > _grace ? took : _grace).ConfigureAwait(false);
-            if (!_ended && !IsNeeded())
+            if (!HasEnded && !IsNeeded())
             {
                 End(Info(CloseKind.Local, 0, "QUIC has answered"), null);
             }
         }
 
-        return !_ended;
+        return !HasEnded;
     }
 
     private SslClientAuthenticationOptions ClientOptions() => new()
     {
         TargetHost = RemoteEndPoint.Address.ToString(),
-        EnabledSslProtocols = _options.TcpTls,
+        EnabledSslProtocols = Options.TcpTls,
         AllowTlsResume = false, // a resumed session presents no certificate
-        ClientCertificateContext = _options.PresentCertificate ? _credentials.Value.Context : null,
-        CertificateChainPolicy = ChainVerifier.CreatePolicy(_credentials.Value.Authorities, peerIsClient: false),
+        ClientCertificateContext = Options.PresentCertificate ? Credentials.Context : null,
+        CertificateChainPolicy = ChainVerifier.CreatePolicy(Credentials.Authorities, peerIsClient: false),
         RemoteCertificateValidationCallback = (_, certificate, chain, _) => VerifyCertificate(certificate as X509Certificate2, chain),
     };
 
     private SslServerAuthenticationOptions ServerOptions() => new()
     {
-        ServerCertificateContext = _credentials.Value.Context,
-        EnabledSslProtocols = _options.TcpTls,
+        ServerCertificateContext = Credentials.Context,
+        EnabledSslProtocols = Options.TcpTls,
         AllowTlsResume = false,
         ClientCertificateRequired = true,
-        CertificateChainPolicy = ChainVerifier.CreatePolicy(_credentials.Value.Authorities, peerIsClient: true),
+        CertificateChainPolicy = ChainVerifier.CreatePolicy(Credentials.Authorities, peerIsClient: true),
         RemoteCertificateValidationCallback = (_, certificate, chain, _) => VerifyCertificate(certificate as X509Certificate2, chain),
     };
-
-    /// <summary>Verifies the peer's certificate. A refusal is sent after the handshake, when there is room for the reason; until then the peer is ignored.</summary>
-    private bool VerifyCertificate(X509Certificate2? certificate, X509Chain? chain)
-    {
-        if (certificate != null)
-        {
-            _peerValidUntil = certificate.NotAfter.ToUniversalTime();
-        }
-
-        _verification = ChainVerifier.Verify(certificate, chain, DateTimeOffset.UtcNow, peerIsClient: !IsOutgoing, _endpoint.Identity, _expectedNode, _credentials.Value.Revoked);
-        return true;
-    }
 
     /// <summary>Sends the hello, or the reason of a refusal.</summary>
     private void SendHello()
     {
-        if (_verification.Refusal == PeerRefusal.None)
+        if (Verification.Refusal == PeerRefusal.None)
         {
-            QueueControlFrame(TcpFrameKind.Hello, TcpHello.Of(_options, _endpoint.LocalEndPoint.Port).Encode());
+            QueueControlFrame(TcpFrameKind.Hello, TcpHello.Of(Options, _endpoint.LocalEndPoint.Port).Encode());
             Send();
         }
         else
         {
-            Refuse();
+            RefusePeer();
         }
-    }
-
-    private void Refuse()
-    {
-        var words = $"{_verification.Refusal}: {_verification.Detail}";
-        End(
-            new CloseInfo(CloseKind.PeerRefused, CryptoErrorBase + PeerVerifier.AlertFor(_verification.Refusal), words, _verification.Refusal, _verification.Peer),
-            new ControlFrame(ControlFrameKind.Refused, (ulong)_verification.Refusal, words));
     }
 
     /// <summary>Handles the peer's first frame. If each side refuses the other, the dialing side's verdict counts, as in TLS, where it comes first.</summary>
     private void TakeHello(ReadOnlySpan<byte> content)
     {
-        if (_verification.Refusal != PeerRefusal.None)
+        if (Verification.Refusal != PeerRefusal.None)
         {
-            Refuse();
+            RefusePeer();
             return;
         }
 
-        if (!TcpHello.TryRead(content, out var hello) || hello.Protocol != _options.Alpn)
+        if (!TcpHello.TryRead(content, out var hello) || hello.Protocol != Options.Alpn)
         {
-            const string Reason = "no common application protocol";
-            End(Info(CloseKind.Transport, NoApplicationProtocol, Reason), new ControlFrame(ControlFrameKind.Failed, NoApplicationProtocol, Reason));
+            EndAndTell(CloseKind.Transport, ControlFrameKind.Failed, NoApplicationProtocol, "no common application protocol");
             return;
         }
 
@@ -263,29 +237,19 @@ internal sealed partial class TcpConnection
             RemoteEndPoint = new IPEndPoint(RemoteEndPoint.Address, hello.Port);
         }
 
-        _peer = _verification.Peer!.Value;
         _peerStreamWindow = hello.StreamWindow;
         _sendMax = hello.ConnectionWindow;
         _openMax = hello.Streams;
         _idle = TimeSpan.FromMilliseconds(Math.Min(_idle.TotalMilliseconds, hello.IdleMilliseconds));
-        _granted = _options.ConnectionWindowBytes;
-        _peerOpenMax = _options.StreamsPerPeerMax;
+        _granted = Options.ConnectionWindowBytes;
+        _peerOpenMax = Options.StreamsPerPeerMax;
         _lastReceivedAt = _lastSentAt = Environment.TickCount64;
-        EndAdmission();
-        _endpoint.Counters.HandshakeCompleted(Handshake);
-        _endpoint.LogConnected(this);
-        QueueControlFrame(TcpFrameKind.Provider, (ulong)_options.UdpProvider); // only now: a peer that is not connected accepts no other frame than the hello
-        _connectedReported = true;
-        _open = true;
-        if (!IsEnding)
-        {
-            InvokeHandler(static (handler, connection) => handler.Connected(connection));
-        }
-
+        QueueControlFrame(TcpFrameKind.Provider, (ulong)Options.UdpProvider); // only now: a peer that is not connected accepts no other frame than the hello
+        ReportConnected();
         Signal(); // sends what was written before
     }
 
-    private void EndAdmission()
+    protected override void EndAdmission()
     {
         Admitted?.Invoke();
         Admitted = null;

@@ -43,7 +43,7 @@ internal sealed partial class TcpConnection
             return;
         }
 
-        if (_ended)
+        if (HasEnded)
         {
             if (count == 0)
             {
@@ -77,7 +77,7 @@ internal sealed partial class TcpConnection
             _ = await _tls!.ReadAsync(Memory<byte>.Empty).ConfigureAwait(false);
             await _endpoint.Loop.ReturnAsync();
             var buffer = _endpoint.ReceiveBuffer;
-            if (_ended || Read(buffer) is not (> 0 and var count))
+            if (HasEnded || Read(buffer) is not (> 0 and var count))
             {
                 break;
             }
@@ -119,13 +119,13 @@ internal sealed partial class TcpConnection
     private int Take(ReadOnlySpan<byte> data)
     {
         var used = 0;
-        while (data.Length - used >= TcpFrame.HeaderBytes && !_ended)
+        while (data.Length - used >= TcpFrame.HeaderBytes && !HasEnded)
         {
             var (kind, length, id) = TcpFrame.Read(data[used..]);
-            if (length > TcpFrame.ContentMax || (!_connectedReported && kind is not (TcpFrameKind.Hello or TcpFrameKind.Close)))
+            if (length > TcpFrame.ContentMax || (!WasConnected && kind is not (TcpFrameKind.Hello or TcpFrameKind.Close)))
             {
                 const string Reason = "not a frame of this protocol";
-                End(Info(CloseKind.Transport, ProtocolViolation, Reason), new ControlFrame(ControlFrameKind.Failed, ProtocolViolation, Reason));
+                EndAndTell(CloseKind.Transport, ControlFrameKind.Failed, ProtocolViolation, Reason);
                 break;
             }
 
@@ -138,14 +138,14 @@ internal sealed partial class TcpConnection
             used += TcpFrame.HeaderBytes + length;
         }
 
-        return _ended ? data.Length : used; // after the end, the rest is ignored
+        return HasEnded ? data.Length : used; // after the end, the rest is ignored
     }
 
     private void Take(TcpFrameKind kind, long id, ReadOnlySpan<byte> content)
     {
         switch (kind)
         {
-            case TcpFrameKind.Hello when !_connectedReported:
+            case TcpFrameKind.Hello when !WasConnected:
                 TakeHello(content);
                 break;
             case TcpFrameKind.Close:
@@ -231,7 +231,7 @@ internal sealed partial class TcpConnection
 
         try
         {
-            _handler.DatagramReceived(this, content);
+            Handler.DatagramReceived(this, content);
         }
         catch (Exception e)
         {
@@ -248,7 +248,7 @@ internal sealed partial class TcpConnection
         }
 
         stream.Received += data.Length;
-        if (!_options.SharedWindow)
+        if (!Options.SharedWindow)
         {
             GiveConnectionCredit(data.Length);
         }
@@ -257,7 +257,7 @@ internal sealed partial class TcpConnection
         {
             try
             {
-                _handler.StreamData(stream, data, end);
+                Handler.StreamData(stream, data, end);
             }
             catch (Exception e)
             {
@@ -293,7 +293,7 @@ internal sealed partial class TcpConnection
         }
 
         _peerOpened++;
-        var stream = new TcpStream(this, TransportStream.DefaultPriority, _options.StreamSendLimitBytes, _endpoint.Blocks) { SendMax = _peerStreamWindow, Granted = _options.StreamWindowBytes };
+        var stream = new TcpStream(this, TransportStream.DefaultPriority, Options.StreamSendLimitBytes, _endpoint.Blocks) { SendMax = _peerStreamWindow, Granted = Options.StreamWindowBytes };
         stream.SetId(id);
         _numbered.Add(id, stream);
         lock (_streams)
@@ -332,7 +332,7 @@ internal sealed partial class TcpConnection
         if (credit > 0)
         {
             GiveCredit(stream, credit);
-            if (!_options.SharedWindow)
+            if (!Options.SharedWindow)
             {
                 Grow(stream, (int)Math.Min(credit, int.MaxValue));
             }
@@ -359,14 +359,14 @@ internal sealed partial class TcpConnection
         }
 
         stream.Credited += bytes;
-        var window = _options.StreamWindowBytes + stream.Window.Grown;
+        var window = Options.StreamWindowBytes + stream.Window.Grown;
         if (stream.Credited + window - stream.Granted >= window / 2)
         {
             stream.Granted = stream.Credited + window;
             QueueControlFrame(TcpFrameKind.Credit, (ulong)stream.Granted, stream.Id);
         }
 
-        if (_options.SharedWindow)
+        if (Options.SharedWindow)
         {
             GiveConnectionCredit(bytes);
         }
@@ -375,7 +375,7 @@ internal sealed partial class TcpConnection
     private void GiveConnectionCredit(long bytes)
     {
         _credited += bytes;
-        var window = _options.ConnectionWindowBytes + _windowsGrown;
+        var window = Options.ConnectionWindowBytes + _windowsGrown;
         if (_credited + window - _granted >= window / 2)
         {
             _granted = _credited + window;
@@ -392,7 +392,7 @@ internal sealed partial class TcpConnection
         }
 
         var rtt = (ulong)Stopwatch.GetElapsedTime(0, _minRtt).TotalNanoseconds;
-        var more = stream.Window.Received((ulong)Stopwatch.GetElapsedTime(0).TotalNanoseconds, bytes, rtt, _options.StreamWindowBytes, _options.StreamWindowMaxBytes);
+        var more = stream.Window.Received((ulong)Stopwatch.GetElapsedTime(0).TotalNanoseconds, bytes, rtt, Options.StreamWindowBytes, Options.StreamWindowMaxBytes);
         if (more > 0 && _endpoint.Windows.TryTake(more))
         {
             stream.Window.Grow(more);
@@ -417,7 +417,7 @@ internal sealed partial class TcpConnection
         }
 
         _ready.Remove(stream);
-        if (stream.Received > stream.Credited && _options.SharedWindow)
+        if (stream.Received > stream.Credited && Options.SharedWindow)
         {
             GiveConnectionCredit(stream.Received - stream.Credited); // otherwise the unread bytes would reduce the connection's window permanently
         }
@@ -430,10 +430,10 @@ internal sealed partial class TcpConnection
 
         ReportClosed(stream);
         _peerClosed += isPeers ? 1 : 0;
-        if (isPeers && _peerClosed + _options.StreamsPerPeerMax - _peerOpenMax >= Math.Max(1, _options.StreamsPerPeerMax / 4))
+        if (isPeers && _peerClosed + Options.StreamsPerPeerMax - _peerOpenMax >= Math.Max(1, Options.StreamsPerPeerMax / 4))
         {
             // The peer may open as many new streams. It is told of several at a time.
-            _peerOpenMax = _peerClosed + _options.StreamsPerPeerMax;
+            _peerOpenMax = _peerClosed + Options.StreamsPerPeerMax;
             QueueControlFrame(TcpFrameKind.Streams, (ulong)_peerOpenMax);
         }
     }

@@ -18,8 +18,6 @@ internal sealed partial class TcpConnection
 
     private readonly LaneScheduler _ready = new();
     private readonly Queue<TcpStream> _opening = new(); // streams with data to send that wait until the peer allows another one
-    private readonly DatagramQueue _probes;
-    private readonly DatagramQueue _data;
     private readonly TlsBuffer _frames = new(); // control frames, sent before everything else
     private readonly List<TcpStream> _writable = [];
     private bool _isSending;
@@ -91,7 +89,10 @@ internal sealed partial class TcpConnection
         NotifyWritable();
     }
 
-    private bool HasMore => _secured && (!_frames.IsEmpty || (_open && (!_probes.IsEmpty || !_data.IsEmpty || (_ready.Peek() != null && _sent < _sendMax))));
+    /// <summary>Unlike <see cref="ManagedConnection.IsOpen"/>, stays set while a close is only requested.</summary>
+    private bool CarriesData => WasConnected && !HasEnded;
+
+    private bool HasMore => _secured && (!_frames.IsEmpty || (CarriesData && (!ProbeQueue.IsEmpty || !DataQueue.IsEmpty || (_ready.Peek() != null && _sent < _sendMax))));
 
     /// <returns>Whether the system accepted everything.</returns>
     private bool SendOut()
@@ -121,7 +122,7 @@ internal sealed partial class TcpConnection
             _endpoint.Counters.Sent(0, count, taken: true);
         }
 
-        if (_ended && _secured && _frames.IsEmpty && !_isSendComplete)
+        if (HasEnded && _secured && _frames.IsEmpty && !_isSendComplete)
         {
             _isSendComplete = true;
             EndSending();
@@ -140,7 +141,7 @@ internal sealed partial class TcpConnection
             var length = Math.Min(_frames.Content.Length, buffer.Length);
             _frames.Content[..length].CopyTo(buffer);
             _frames.Skip(length);
-            if (_open)
+            if (CarriesData)
             {
                 length += ComposeData(buffer.AsSpan(length));
             }
@@ -150,7 +151,7 @@ internal sealed partial class TcpConnection
                 return;
             }
 
-            if (_open && _pinged == 0 && Stopwatch.GetTimestamp() - _lastPing > _pingPeriod)
+            if (CarriesData && _pinged == 0 && Stopwatch.GetTimestamp() - _lastPing > _pingPeriod)
             {
                 Ping(); // with this data: the answer comes when the peer has read everything before the ping
             }
@@ -164,8 +165,8 @@ internal sealed partial class TcpConnection
     {
         if (_unansweredSince != 0 && _isBlocked && Stopwatch.GetElapsedTime(_unansweredSince) > _stale)
         {
-            DropStale(_probes);
-            DropStale(_data);
+            DropStale(ProbeQueue);
+            DropStale(DataQueue);
         }
 
         var length = 0;
@@ -173,13 +174,13 @@ internal sealed partial class TcpConnection
         {
             var rest = target[length..];
             var stream = _sent < _sendMax ? (TcpStream?)_ready.Peek() : null;
-            switch (_ready.Choose(!_probes.IsEmpty, !_data.IsEmpty, stream))
+            switch (_ready.Choose(!ProbeQueue.IsEmpty, !DataQueue.IsEmpty, stream))
             {
                 case LaneTurn.Probe:
-                    length += ComposeDatagram(_probes, rest);
+                    length += ComposeDatagram(ProbeQueue, rest);
                     break;
                 case LaneTurn.Data:
-                    var size = ComposeDatagram(_data, rest);
+                    var size = ComposeDatagram(DataQueue, rest);
                     _ready.ChargeDatagram(size);
                     length += size;
                     break;

@@ -6,12 +6,12 @@ namespace Chirps.Quic.Tcp;
 /// <content>Log messages; event ids 2570-2589.</content>
 internal sealed partial class TcpEndpoint
 {
-    internal void LogConnected(TcpConnection connection) => LogConnected(_logger, connection.Id, connection.IsOutgoing, connection.RemoteEndPoint, connection.Peer);
+    public void LogConnected(ManagedConnection connection) => LogConnected(_logger, connection.Id, connection.IsOutgoing, connection.RemoteEndPoint, connection.Peer);
 
-    internal void LogHandlerFailed(TcpConnection connection, Exception exception) => LogHandlerFailed(_logger, exception, connection.Id, connection.RemoteEndPoint);
+    public void LogHandlerFailed(ManagedConnection connection, Exception exception) => LogHandlerFailed(_logger, exception, connection.Id, connection.RemoteEndPoint);
 
     /// <summary>Logs the end of a connection. A refusal by the peer is a warning, because an operator must act. If this side refuses a peer, the handler logs the warning.</summary>
-    internal void LogEnd(TcpConnection connection, in CloseInfo info)
+    public void LogEnd(ManagedConnection connection, in CloseInfo info)
     {
         if (info.Kind == CloseKind.PeerRefusedUs && !info.IsMisdirected)
         {

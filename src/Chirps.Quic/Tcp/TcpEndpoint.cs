@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Quic.Tcp;
 
 /// <summary>An endpoint on TCP with mutual TLS that offers the features of a QUIC endpoint in managed code, for machines without a QUIC library.</summary>
-internal sealed partial class TcpEndpoint : ITransportEndpoint, IWatched
+internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint, IWatched
 {
     private const int ListenBacklog = 512;
     private const int BatchBytes = 32 << 10;
@@ -85,9 +85,9 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IWatched
         }
     }
 
-    internal QuicEndpointOptions Options { get; }
+    public QuicEndpointOptions Options { get; }
 
-    internal ITransportHandler Handler { get; }
+    public ITransportHandler Handler { get; }
 
     internal SocketLoop Loop { get; }
 
@@ -95,7 +95,7 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IWatched
 
     internal WindowBudget Windows { get; }
 
-    internal EndpointCounters Counters { get; }
+    public EndpointCounters Counters { get; }
 
     internal Lazy<SystemCredentials> Credentials => _credentials;
 
