@@ -3,7 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Chirps.Base;
 
-/// <summary>A monotonic clock that includes the time while the machine was suspended. On Linux and macOS, <see cref="Stopwatch"/> excludes that time, so an expired lease or claim would look valid.</summary>
+/// <summary>
+/// A monotonic clock that includes the time while the machine was suspended. On Linux and macOS,
+/// <see cref="Stopwatch"/> excludes that time, so an expired lease or claim would look valid.
+/// </summary>
 internal static partial class BootClock
 {
     private const int LinuxBootTime = 7;

@@ -6,7 +6,8 @@ namespace Chirps.Base;
 
 /// <summary>Builds an async method whose state is reused. Its result must be awaited only once.</summary>
 /// <remarks>
-/// <see cref="PoolingAsyncValueTaskMethodBuilder{TResult}"/> keeps one state for each thread and core. A method that waits for the network usually ends on another thread than the one that calls it next,
+/// <see cref="PoolingAsyncValueTaskMethodBuilder{TResult}"/> keeps one state for each thread and core. A method that waits
+/// for the network usually ends on another thread than the one that calls it next,
 /// so what it allocates would depend on the scheduler. Here, all threads share the states.
 /// </remarks>
 [SuppressMessage("Performance", "CA1822", Justification = "The compiler calls instance members.")]

@@ -51,7 +51,10 @@ public interface ITransportEndpoint : IDisposable
     /// <returns><see langword="false"/> when the endpoint has no TCP port.</returns>
     bool TryShareTcpPort(byte first, Action<Socket>? take) => false;
 
-    /// <summary>Opens a second endpoint on the same port, with another application protocol. It has its own sockets, thread and connections, so its traffic does not delay that of this endpoint.</summary>
+    /// <summary>
+    /// Opens a second endpoint on the same port, with another application protocol. It has its own sockets, thread
+    /// and connections, so its traffic does not delay that of this endpoint.
+    /// </summary>
     /// <remarks>Only one at a time. Dispose it before this endpoint.</remarks>
     /// <param name="options">The options of the second endpoint; <see cref="QuicEndpointOptions.Bind"/> and <see cref="QuicEndpointOptions.Provider"/> are ignored.</param>
     /// <param name="handler">Called back from the second endpoint's thread.</param>

@@ -62,7 +62,10 @@ public sealed record QuicEndpointOptions
     public int ConnectionWindowBytes { get; init; } = 4 << 20;
 
     /// <summary>Whether unread bytes of one stream count against all streams of the connection.</summary>
-    /// <remarks>With <see langword="false"/>, a stream without a reader does not stop the others. The memory that a peer can occupy is then bounded by the windows of all its streams together.</remarks>
+    /// <remarks>
+    /// With <see langword="false"/>, a stream without a reader does not stop the others. The memory that a peer
+    /// can occupy is then bounded by the windows of all its streams together.
+    /// </remarks>
     /// <value><see langword="true"/> by default.</value>
     public bool SharedWindow { get; init; } = true;
 
@@ -97,7 +100,10 @@ public sealed record QuicEndpointOptions
     /// <value>1024 by default.</value>
     public int DatagramQueueMax { get; init; } = 1024;
 
-    /// <summary>A secret that survives a restart of the process. Stateless reset tokens are derived from it, by which peers learn at once that their connections are lost (RFC 9000 section 10.3).</summary>
+    /// <summary>
+    /// A secret that survives a restart of the process. Stateless reset tokens are derived from it, by which peers
+    /// learn at once that their connections are lost (RFC 9000 section 10.3).
+    /// </summary>
     /// <remarks>Use it for this endpoint only: anyone who knows it can end the endpoint's connections.</remarks>
     /// <value><see langword="null"/> by default: the certificate's private key is used instead, and after a change of certificates peers wait for <see cref="IdleTimeout"/>.</value>
     public string? ResetSecret { get; init; }

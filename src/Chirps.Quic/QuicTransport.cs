@@ -134,7 +134,8 @@ public static partial class QuicTransport
     [LoggerMessage(
         2549,
         LogLevel.Information,
-        "This node uses TCP, and System.Net.Quic for nodes without TCP, as version 0.2.0 did on this machine: on ngtcp2 it could not connect to those. To change to ngtcp2, which has datagrams and early data, stop all nodes of the mesh and start them with Chirps:Backends:Quic:Provider=Ngtcp2")]
+        "This node uses TCP, and System.Net.Quic for nodes without TCP, as version 0.2.0 did on this machine: on ngtcp2 it could not connect to those. To change to ngtcp2, "
+            + "which has datagrams and early data, stop all nodes of the mesh and start them with Chirps:Backends:Quic:Provider=Ngtcp2")]
     private static partial void LogFormerProvider(ILogger logger);
 
     [LoggerMessage(2547, LogLevel.Error, "The callback that opens the second endpoint of the port failed; the peer that asked for it is refused")]

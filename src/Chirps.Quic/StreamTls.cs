@@ -83,7 +83,8 @@ public static class StreamTls
             EnabledSslProtocols = Versions,
             AllowTlsResume = false,
             CertificateChainPolicy = ChainVerifier.CreatePolicy(authorities, peerIsClient: false),
-            RemoteCertificateValidationCallback = (_, certificate, chain, _) => Verify(certificate, chain, peerIsClient: false, own, expectedNode: null, ReadOnlyDictionary<string, DateTimeOffset>.Empty),
+            RemoteCertificateValidationCallback = (_, certificate, chain, _)
+                => Verify(certificate, chain, peerIsClient: false, own, expectedNode: null, ReadOnlyDictionary<string, DateTimeOffset>.Empty),
         };
     }
 

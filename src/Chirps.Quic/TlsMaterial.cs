@@ -29,7 +29,8 @@ public sealed record TlsMaterial(string CertificatePem, string KeyPem, string Au
     /// <param name="authorityPath">The name of the authorities in messages.</param>
     /// <param name="now">The time at which the certificate must be valid.</param>
     /// <exception cref="TlsMaterialException">A part cannot be parsed or is cut off, the key does not belong to the certificate,
-    /// the certificate has expired or is not valid yet, its chain is <see cref="PeerRefusal.WeakCertificate">weak</see>, or it names no <c>chirps://cluster/node</c>. The message names the path.</exception>
+    /// the certificate has expired or is not valid yet, its chain is <see cref="PeerRefusal.WeakCertificate">weak</see>, or it
+    /// names no <c>chirps://cluster/node</c>. The message names the path.</exception>
     public void Check(string certificatePath, string keyPath, string authorityPath, DateTimeOffset now)
     {
         CheckWhole(CertificatePem, certificatePath);

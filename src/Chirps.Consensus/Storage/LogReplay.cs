@@ -31,7 +31,8 @@ internal sealed class LogReplay(SortedDictionary<ulong, GroupImage> images)
 
         if (position < bytes.Length && (!isNewest || LogBatches.HasLater(bytes.Span[position..], _last == 0 ? 0 : Next)))
         {
-            throw new InvalidDataException($"{segment.Path} is damaged at byte {position}, and the data after it cannot be trusted. Remove this node from its groups, and let it join under a new name.");
+            throw new InvalidDataException($"{segment.Path} is damaged at byte {position}, and the data after it cannot be trusted. "
+                + "Remove this node from its groups, and let it join under a new name.");
         }
 
         return position;

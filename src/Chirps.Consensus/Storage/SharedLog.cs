@@ -39,7 +39,9 @@ internal sealed class SharedLog : IDisposable
     /// <param name="segmentBytes">The size in bytes at which a new file is started.</param>
     /// <exception cref="InvalidDataException">Stored data is damaged.</exception>
     /// <exception cref="IOException">The disk failed, or another process has the log open.</exception>
-    public SharedLog(string directory, SortedDictionary<ulong, GroupImage> images, Action<IReadOnlyList<(ulong Group, PersistRequest Request)>> stored, Action<Exception> failed, int segmentBytes = 64 * 1024 * 1024)
+    public SharedLog(
+        string directory, SortedDictionary<ulong, GroupImage> images, Action<IReadOnlyList<(ulong Group, PersistRequest Request)>> stored,
+        Action<Exception> failed, int segmentBytes = 64 * 1024 * 1024)
     {
         (_directory, _segmentBytes, _stored, _failed) = (directory, segmentBytes, stored, failed);
         DiskSync.MakeDirectory(directory);
@@ -213,7 +215,10 @@ internal sealed class SharedLog : IDisposable
         WriteStates();
     }
 
-    /// <summary>Writes the state of every group to the newest file, and syncs it. The sync also covers what was read from the file, which may only have been in the cache of the operating system.</summary>
+    /// <summary>
+    /// Writes the state of every group to the newest file, and syncs it. The sync also covers what was read from the
+    /// file, which may only have been in the cache of the operating system.
+    /// </summary>
     private void WriteStates()
     {
         _writer.Clear();

@@ -72,7 +72,8 @@ public sealed class PacketOpener : IDisposable
             return PacketFault.UnknownKey;
         }
 
-        // A packet whose sender and address are both known uses the source's own tokens, and only once it is authentic: anyone can forge the address. All other packets share one bucket, and pay before the cipher runs.
+        // A packet whose sender and address are both known uses the source's own tokens, and only once it is authentic: anyone can
+        // forge the address. All other packets share one bucket, and pay before the cipher runs.
         var isExpected = session is not null && _gate.Knows(source);
         fault = isExpected ? _gate.CheckExpected(now, source) : _gate.TakeUnknown(now);
         if (fault != PacketFault.None)

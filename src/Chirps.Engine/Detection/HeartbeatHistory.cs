@@ -43,7 +43,11 @@ internal sealed class HeartbeatHistory
     /// <inheritdoc cref="Record" />
     public void RecordOwn(MeshInstant now, uint heartbeat, TimeSpan expected, bool counts)
     {
-        _own = _own is { } own && own.Heartbeat > heartbeat ? own : (heartbeat, now);
+        if (_own is not { } own || own.Heartbeat <= heartbeat)
+        {
+            _own = (heartbeat, now);
+        }
+
         if (_heartbeat > heartbeat + (long)PeriodsAhead)
         {
             // A relayed number that was too high was accepted before the member itself was heard.

@@ -72,7 +72,10 @@ public sealed class PeerInterest(InterestLimits limits)
         if (position.Version != 0)
         {
             table.Position = position;
-            _latest = position.IsAfter(_latest) ? position : _latest;
+            if (position.IsAfter(_latest))
+            {
+                _latest = position;
+            }
         }
 
         return body.IsEmpty;

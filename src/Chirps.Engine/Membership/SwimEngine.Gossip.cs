@@ -215,7 +215,10 @@ public sealed partial class SwimEngine
         SendDepartedFacts(to, flags);
     }
 
-    /// <summary>Informs a new member about members that are gone and whose key-values this node still has, even those gone before this node joined: after a rolling restart, no older node is left to do it.</summary>
+    /// <summary>
+    /// Informs a new member about members that are gone and whose key-values this node still has, even those gone before
+    /// this node joined: after a rolling restart, no older node is left to do it.
+    /// </summary>
     /// <remarks>The sequence number tells how many milliseconds ago they left. So the time for which their key-values are kept does not restart at each new member.</remarks>
     private void SendDepartedFacts(Peer to, MessageFlags flags)
     {

@@ -18,7 +18,10 @@ public sealed partial class SwimEngine
     /// <summary>How often the pause between two new generations doubles: up to three quarters of an hour.</summary>
     private const int PauseDoublingsMax = 8;
 
-    /// <summary>The shortest time between two new generations. Each looks like a restart to other members, so a peer must not be able to force them faster. The pause doubles each time, because more than one is only needed if a peer sends false facts.</summary>
+    /// <summary>
+    /// The shortest time between two new generations. Each looks like a restart to other members, so a peer must not be able to force them
+    /// faster. The pause doubles each time, because more than one is only needed if a peer sends false facts.
+    /// </summary>
     private static readonly TimeSpan _generationPause = TimeSpan.FromSeconds(10);
 
     /// <summary>A leave reported by other members counts for this many times the leave timeout: by then the member must have stopped.</summary>
@@ -47,7 +50,10 @@ public sealed partial class SwimEngine
     public Exclusion? ExclusionAt(MeshInstant now) =>
         _exclusion is { } exclusion && _members.PresentCount > 1 && now - exclusion.Since >= _settings.Period * ExclusionPeriods ? exclusion : null;
 
-    /// <summary>Reports a process that the carrier refused because a later one of its name is known. The engine informs it about the later one, at most once per period, so that it can take the generation after it.</summary>
+    /// <summary>
+    /// Reports a process that the carrier refused because a later one of its name is known. The engine informs it about the
+    /// later one, at most once per period, so that it can take the generation after it.
+    /// </summary>
     /// <param name="now">The current instant.</param>
     /// <param name="sender">The hash of its name; an unknown one is ignored.</param>
     /// <param name="address">Its address.</param>

@@ -31,7 +31,10 @@ public sealed partial class SwimEngine
         }
     }
 
-    /// <summary>Tries the members that the previous process knew, as if they were seeds, for ten minutes. Until one answers, a node without seeds forms a separate mesh, which then joins theirs.</summary>
+    /// <summary>
+    /// Tries the members that the previous process knew, as if they were seeds, for ten minutes. Until one answers,
+    /// a node without seeds forms a separate mesh, which then joins theirs.
+    /// </summary>
     /// <param name="now">The current instant.</param>
     /// <param name="former">Their addresses.</param>
     public void Rejoin(MeshInstant now, IReadOnlyList<MemberAddress> former)

@@ -84,7 +84,10 @@ public sealed partial class SwimEngine
         }
     }
 
-    /// <summary>Handles a different address under a known incarnation. It is an update if the member itself has not announced an address for that incarnation; otherwise two processes claim it.</summary>
+    /// <summary>
+    /// Handles a different address under a known incarnation. It is an update if the member itself has not
+    /// announced an address for that incarnation; otherwise two processes claim it.
+    /// </summary>
     private void MergeAddress(MeshInstant now, MemberRecord record, FactKey key, MemberAddress address)
     {
         // The source of an accusation or an end may have missed that the member moved.
@@ -211,7 +214,11 @@ public sealed partial class SwimEngine
     private void AdmitCandidate(MeshInstant now, Candidates.Candidate candidate, Incarnation incarnation)
     {
         // The headers of a member that has moved keep an earlier incarnation (see BeginIncarnation). The address then belongs to the reported one.
-        incarnation = incarnation > candidate.Key.Incarnation ? incarnation : candidate.Key.Incarnation;
+        if (incarnation <= candidate.Key.Incarnation)
+        {
+            incarnation = candidate.Key.Incarnation;
+        }
+
         var key = new FactKey(candidate.Key.Generation, incarnation, MemberStatus.Alive);
         var record = _members.Find(candidate.NameUtf8);
         if (record is null)

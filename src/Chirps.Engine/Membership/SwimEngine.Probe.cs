@@ -44,7 +44,11 @@ public sealed partial class SwimEngine
             _probeList.RecordProbe(now, target, _sequence);
             Ping(Peer.Of(target), target.NameUtf8, target.Key.Generation, _sequence);
             var timeout = target.Probing.Rtt.Timeout(_settings.RttTimeoutMin, _settings.RttTimeout);
-            longest = timeout > longest ? timeout : longest;
+            if (timeout > longest)
+            {
+                longest = timeout;
+            }
+
             target = index + 1 < most ? _probeList.NextUrgent() : null;
         }
 
@@ -237,7 +241,8 @@ public sealed partial class SwimEngine
         var isWitnessed = probe.HelperCount > 0 && probe.NackCount == probe.HelperCount;
         if (target.Status == MemberStatus.Alive && target.Probing.Unanswered is null && !isWitnessed)
         {
-            // If some helpers did not answer either, datagrams were lost or a node is slow: the target is probed once more before it is accused. The suspicion counts from this moment, so a crash is declared no later.
+            // If some helpers did not answer either, datagrams were lost or a node is slow: the target is probed once more before it is
+            // accused. The suspicion counts from this moment, so a crash is declared no later.
             target.Probing.Unanswered = now;
             _probeList.TryAddUrgent(target);
             ProbeSilentHelpers(now, probe);
@@ -250,7 +255,10 @@ public sealed partial class SwimEngine
     }
 
     /// <summary>Returns how long this node refrains from accusing a member that has refuted accusations. The time grows while only this node cannot reach it.</summary>
-    /// <remarks>Otherwise a member that reaches only some of the others would alternate between suspect and alive several times a second. When it crashes, the members that do reach it accuse it at once.</remarks>
+    /// <remarks>
+    /// Otherwise a member that reaches only some of the others would alternate between suspect and alive several times a
+    /// second. When it crashes, the members that do reach it accuse it at once.
+    /// </remarks>
     private static TimeSpan PauseAfterRefutations(MemberRecord member) => member.Probing.Refuted.Count <= RefutationsFree
         ? TimeSpan.Zero
         : TimeSpan.FromSeconds(Math.Min(TimeoutSecondsMax, 2 << Math.Min(member.Probing.Refuted.Count - RefutationsFree, 10)));
@@ -348,7 +356,8 @@ public sealed partial class SwimEngine
         // Only members are probed, so a sender that names this process by its generation considers it alive.
         _exclusion = null;
 
-        // Counts as a probe by this node, with two exceptions. A new member pings all others at once, and then none would probe it for a round. And a node in poor health needs acks to its own pings to recover.
+        // Counts as a probe by this node, with two exceptions. A new member pings all others at once, and then none would probe
+        // it for a round. And a node in poor health needs acks to its own pings to recover.
         if (_health.Score == 0 && sender.Record is { } prober && prober.Key.Generation == message.SenderGeneration && now - prober.Since > _introductionTime)
         {
             _probeList.RecordProbe(now, prober, message.Sequence);
@@ -521,7 +530,10 @@ public sealed partial class SwimEngine
     }
 
     /// <summary>Asks some members whether they have received the suspect's refutation, which may have been lost only on its way here.</summary>
-    /// <remarks>With the pings alone, 20 % packet loss still led to one live member among 30 being declared dead per hour: the refutation had left all gossip queues before it reached every member.</remarks>
+    /// <remarks>
+    /// With the pings alone, 20 % packet loss still led to one live member among 30 being declared dead per hour: the
+    /// refutation had left all gossip queues before it reached every member.
+    /// </remarks>
     private void RequestNews(MeshInstant now, MemberRecord suspect)
     {
         foreach (var other in _picker.Pick(now, _settings.IndirectProbes, PeerFilter.Alive, _self, suspect))

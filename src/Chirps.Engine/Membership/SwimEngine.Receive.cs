@@ -169,7 +169,11 @@ public sealed partial class SwimEngine
                 break;
             case MessageKind.TableSummary when sender.Record is not null:
                 // Version 0.1.0 writes 0 in this field.
-                OlderMember = message.Sequence == AsksOwners || !OlderMember.IsDefault ? OlderMember : sender.Id;
+                if (message.Sequence != AsksOwners && OlderMember.IsDefault)
+                {
+                    OlderMember = sender.Id;
+                }
+
                 OnTableSummary(message, sender);
                 break;
             case MessageKind.Heartbeats when sender.Record is not null:

@@ -89,7 +89,10 @@ public sealed partial class SwimEngine
     }
 
     /// <summary>Returns how long a new process that has not answered a probe yet is not declared dead.</summary>
-    /// <remarks>On an overloaded machine, the scheduler still runs the mostly idle members at once, so their answers are not late. Only starting processes fall behind, and refute accusations.</remarks>
+    /// <remarks>
+    /// On an overloaded machine, the scheduler still runs the mostly idle members at once, so their answers are
+    /// not late. Only starting processes fall behind, and refute accusations.
+    /// </remarks>
     private TimeSpan StartGrace(MeshInstant now) => now - _lastRefutation < _refutationMemory ? _settings.BusyStartGrace : _settings.StartGrace;
 
     /// <summary>Whether a silent member is not accused, because this process may be the cause of the silence.</summary>

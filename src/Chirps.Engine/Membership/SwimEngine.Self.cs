@@ -85,7 +85,10 @@ public sealed partial class SwimEngine
         GossipToSome(now, except: accuser ?? source.Record);
     }
 
-    /// <summary>Withdraws this node's accusations after another member reported it dead. It was cut off, so the members it found silent are probably alive. They are no longer gossiped as suspect or dead, and their suspicions restart.</summary>
+    /// <summary>
+    /// Withdraws this node's accusations after another member reported it dead. It was cut off, so the members it found silent are
+    /// probably alive. They are no longer gossiped as suspect or dead, and their suspicions restart.
+    /// </summary>
     /// <remarks>Otherwise the accusations would count as soon as this node is a member again, and healthy members would be declared dead.</remarks>
     private void WithdrawAccusations(MeshInstant now)
     {
@@ -103,14 +106,19 @@ public sealed partial class SwimEngine
 
     /// <summary>Starts a new incarnation of this node, higher than its current one and a given one.</summary>
     /// <remarks>
-    /// Datagram headers contain no address. They carry the newest incarnation until the process moves. From then on they stay at the last incarnation of the first address, and only facts carry later ones: a member
+    /// Datagram headers contain no address. They carry the newest incarnation until the process moves. From then on they stay at
+    /// the last incarnation of the first address, and only facts carry later ones: a member
     /// that missed the move would combine the old address with an incarnation from a header, and spread both.
     /// </remarks>
     private void BeginIncarnation(MeshInstant now, Incarnation other, MemberAddress address)
     {
         var key = NextIncarnation(_self.Key, other);
         var isAddressKnown = address == _self.Address && _headerIncarnation == _self.Key.Incarnation;
-        _headerIncarnation = isAddressKnown || key.Generation != _self.Key.Generation ? key.Incarnation : _headerIncarnation;
+        if (isAddressKnown || key.Generation != _self.Key.Generation)
+        {
+            _headerIncarnation = key.Incarnation;
+        }
+
         _members.Change(_self, key, address, now);
     }
 

@@ -145,7 +145,10 @@ public sealed partial class SwimEngine
         return differing;
     }
 
-    /// <summary>Answers a digest with the key-values its sender lacks of this node and of those that are gone. If requested, adds digests of what the sender can get elsewhere and of what this node lacks.</summary>
+    /// <summary>
+    /// Answers a digest with the key-values its sender lacks of this node and of those that are gone. If requested, adds
+    /// digests of what the sender can get elsewhere and of what this node lacks.
+    /// </summary>
     private void OnStateDigest(MeshInstant now, scoped in SwimMessage message, Peer sender)
     {
         _plan.Begin();
@@ -166,7 +169,8 @@ public sealed partial class SwimEngine
                 reader.Sync.OwnVersionHeld = digest.MaxVersion;
             }
 
-            // The owner of a key-value answers for it. So a peer gets from this node what this node wrote, and what is left of members that are gone. For anything else it asks the owner, and so does this node, as long as the owner can be reached.
+            // The owner of a key-value answers for it. So a peer gets from this node what this node wrote, and what is left of members that are gone.
+            // For anything else it asks the owner, and so does this node, as long as the owner can be reached.
             var isOwners = owner is not null && owner == sender.Record;
             var lacks = node.MaxVersion < digest.MaxVersion || (node.IsRelayed && isOwners);
             // So, for one digest:

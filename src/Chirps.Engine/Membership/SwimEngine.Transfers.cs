@@ -20,7 +20,8 @@ public sealed partial class SwimEngine
     public void ReceiveTransfer(MeshInstant now, PeerSource from, ReadOnlySpan<byte> bytes)
     {
         now = BeginInput(now);
-        if (CheckTransfer(bytes) is var fault and not DecodeFault.None)
+        var fault = CheckTransfer(bytes);
+        if (fault != DecodeFault.None)
         {
             _counters.Reject(fault);
             return;

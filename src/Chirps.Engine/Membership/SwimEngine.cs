@@ -140,7 +140,10 @@ public sealed partial class SwimEngine
     /// <summary>Whether enough members have acknowledged the leave, or the time for it is over. The process may then end.</summary>
     public bool HasLeft => _leave.HasEnded;
 
-    /// <summary>Whether the node has joined: a seed has answered, and the members it named have answered or had a second to do so. A node without seeds counts as joined at once, or after two seconds without an answer if it tries former members.</summary>
+    /// <summary>
+    /// Whether the node has joined: a seed has answered, and the members it named have answered or had a second to do so. A node without
+    /// seeds counts as joined at once, or after two seconds without an answer if it tries former members.
+    /// </summary>
     public bool IsJoined => _seeds.Count == 0 || _now >= _aloneFrom || (_exchanged && (_candidates.Count == 0 || _now >= _introducedBy));
 
     /// <summary>When <see cref="Advance"/> must be called next; <see langword="null"/> when nothing is pending.</summary>

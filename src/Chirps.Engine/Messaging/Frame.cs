@@ -21,7 +21,10 @@ public readonly ref struct Frame
     /// <summary>Open: all its fields.</summary>
     public LaneOpening Opening { get; init; }
 
-    /// <summary>Message, Repeatable, Skip: the sequence number on the lane, from 1 without gaps. Acknowledge: every message up to and including it is settled. Lost: the epoch. InterestAcknowledge: the version.</summary>
+    /// <summary>
+    /// Message, Repeatable, Skip: the sequence number on the lane, from 1 without gaps. Acknowledge: every message up to
+    /// and including it is settled. Lost: the epoch. InterestAcknowledge: the version.
+    /// </summary>
     public ulong Sequence { get; init; }
 
     /// <summary>Message, Repeatable, Ephemeral: the id.</summary>

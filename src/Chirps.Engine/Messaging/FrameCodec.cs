@@ -84,7 +84,8 @@ public static class FrameCodec
 
     /// <summary>Writes a hello.</summary>
     /// <returns>Its bytes, a prefix of <paramref name="destination"/>.</returns>
-    public static ReadOnlySpan<byte> WriteHello(Span<byte> destination, ulong generation, int frameBytesMax, PeerFeatures features = PeerFeatures.None) => WriteHello(destination, generation, frameBytesMax, features, clock: 0);
+    public static ReadOnlySpan<byte> WriteHello(Span<byte> destination, ulong generation, int frameBytesMax, PeerFeatures features = PeerFeatures.None)
+        => WriteHello(destination, generation, frameBytesMax, features, clock: 0);
 
     /// <summary>Writes a hello with the sender's clock.</summary>
     /// <param name="destination">At least <see cref="ClockedHelloBytes"/> bytes.</param>

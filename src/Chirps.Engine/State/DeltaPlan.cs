@@ -135,7 +135,11 @@ internal sealed class DeltaPlan(SeededRandom random)
     private static int Compare(Step left, Step right)
     {
         var order = right.IsUnknown.CompareTo(left.IsUnknown);
-        order = order != 0 ? order : left.Weight.CompareTo(right.Weight);
+        if (order == 0)
+        {
+            order = left.Weight.CompareTo(right.Weight);
+        }
+
         return order != 0 ? order : left.Tie.CompareTo(right.Tie);
     }
 

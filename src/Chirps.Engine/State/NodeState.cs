@@ -326,7 +326,11 @@ internal sealed class NodeState
         }
 
         // With these keys the receiver is up to date, even if the last writes are deletions that are no longer recorded.
-        from = slot is null ? SharedVersion : from;
+        if (slot is null)
+        {
+            from = SharedVersion;
+        }
+
         StateCodec.WriteDeltaHead(head, this, start, from, count);
         return slot is null;
     }

@@ -18,7 +18,9 @@ internal static class ConnectionOpener
     /// <exception cref="AuthenticationException">TLS failed.</exception>
     public static async Task<Stream> OpenAsync(IggyClientOptions options, CancellationToken cancellationToken)
     {
-        var socket = options.LocalAddress is { } local ? new Socket(local.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true } : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var socket = options.LocalAddress is { } local
+            ? new Socket(local.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
+            : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
             if (options.LocalAddress is { } from)
@@ -70,7 +72,9 @@ internal static class ConnectionOpener
             };
         }
 
-        return await UsesTlsAsync(plain, cancellationToken).ConfigureAwait(false) ? $"{options.Host}:{options.Port} expects TLS: write {IggyUrl.TlsScheme}:// instead of {IggyUrl.PlainScheme}://" : null;
+        return await UsesTlsAsync(plain, cancellationToken).ConfigureAwait(false)
+            ? $"{options.Host}:{options.Port} expects TLS: write {IggyUrl.TlsScheme}:// instead of {IggyUrl.PlainScheme}://"
+            : null;
     }
 
     /// <summary>Sends a VSR ping.</summary>

@@ -101,12 +101,16 @@ public sealed partial class IggyClient
     /// <summary>Stores the last processed offset of a consumer. <see cref="PollingStrategy.Next"/> continues after it.</summary>
     /// <exception cref="IggyException"><see cref="IggyStatus.InvalidOffset"/> if the offset is above the newest message.</exception>
     public async ValueTask StoreOffsetAsync(IggyConsumer consumer, IggyIdentifier stream, IggyIdentifier topic, uint? partition, ulong offset, CancellationToken cancellationToken = default)
-        => (await CallAsAsync(consumer, ConsumerCall(IggyCommand.StoreConsumerOffset, stream, topic, partition), new StoreOffsetRequest(consumer, stream, topic, partition, offset), cancellationToken).ConfigureAwait(false)).Return();
+        => (await CallAsAsync(
+            consumer, ConsumerCall(IggyCommand.StoreConsumerOffset, stream, topic, partition),
+            new StoreOffsetRequest(consumer, stream, topic, partition, offset), cancellationToken).ConfigureAwait(false)).Return();
 
     /// <summary>Deletes the stored offset of a consumer.</summary>
     /// <exception cref="IggyException"><see cref="IggyStatus.ConsumerOffsetNotFound"/> if none is stored.</exception>
     public async ValueTask DeleteOffsetAsync(IggyConsumer consumer, IggyIdentifier stream, IggyIdentifier topic, uint? partition, CancellationToken cancellationToken = default)
-        => (await CallAsAsync(consumer, ConsumerCall(IggyCommand.DeleteConsumerOffset, stream, topic, partition), new DeleteOffsetRequest(consumer, stream, topic, partition), cancellationToken).ConfigureAwait(false)).Return();
+        => (await CallAsAsync(
+            consumer, ConsumerCall(IggyCommand.DeleteConsumerOffset, stream, topic, partition),
+            new DeleteOffsetRequest(consumer, stream, topic, partition), cancellationToken).ConfigureAwait(false)).Return();
 
     /// <summary>Returns the partitions that a group member may poll (VSR).</summary>
     internal async ValueTask<GroupAssignment?> SyncGroupAsync(GroupTarget group, CancellationToken cancellationToken)

@@ -88,7 +88,10 @@ public sealed partial class IggyClient
     public ValueTask DeleteSegmentsAsync(IggyIdentifier stream, IggyIdentifier topic, uint partition, uint count, CancellationToken cancellationToken = default)
         => CallAsync(IggyCommand.DeleteSegments, new SegmentsRequest(stream, topic, partition, count), cancellationToken);
 
-    /// <summary>Returns a topic with the ends of its partitions as their primaries report them. In a cluster, the counts of <see cref="GetTopicAsync"/> come from one server, which may be behind.</summary>
+    /// <summary>
+    /// Returns a topic with the ends of its partitions as their primaries report them. In a cluster, the counts of
+    /// <see cref="GetTopicAsync"/> come from one server, which may be behind.
+    /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="topic">The topic.</param>
     /// <param name="only">The only partition whose end is needed; <see langword="null"/> for all.</param>

@@ -60,7 +60,8 @@ internal static class IggyUrl
         var (first, others) = Split(url);
         if (!Uri.TryCreate(first, UriKind.Absolute, out var uri) || uri.Scheme is not (PlainScheme or TlsScheme) || uri.Host.Length == 0)
         {
-            throw new FormatException($"An Iggy URL has the form {PlainScheme}://user:password@host:port or {TlsScheme}://user:password@host:port. Servers of a cluster are separated by commas: host1:port,host2:port.");
+            throw new FormatException($"An Iggy URL has the form {PlainScheme}://user:password@host:port or {TlsScheme}://user:password@host:port. "
+                + "Servers of a cluster are separated by commas: host1:port,host2:port.");
         }
 
         if (uri.AbsolutePath is not ("" or "/") || uri.Fragment.Length > 0)

@@ -53,7 +53,8 @@ internal static class RetryPolicy
 
     /// <summary>Whether a status says that the stream, topic or partition does not exist.</summary>
     public static bool IsMissing(IggyStatus status)
-        => status is IggyStatus.StreamNotFound or IggyStatus.StreamNameNotFound or IggyStatus.TopicNotFound or IggyStatus.TopicNameNotFound or IggyStatus.PartitionNotFound or IggyStatus.ResourceNotFound;
+        => status is IggyStatus.StreamNotFound or IggyStatus.StreamNameNotFound or IggyStatus.TopicNotFound
+            or IggyStatus.TopicNameNotFound or IggyStatus.PartitionNotFound or IggyStatus.ResourceNotFound;
 
     private static bool IsSafeToRepeat(RequestEffect kind, ServerTraits servers) => kind switch
     {

@@ -117,7 +117,8 @@ internal sealed class RouteTable(ServerSet servers, TimeProvider time)
             await servers.RefreshAsync(connection, deadline, cancellationToken).ConfigureAwait(false);
         }
 
-        var primary = servers.View.OfReplica(answer.Primary) ?? throw IggyException.NotConnected($"The primary of the partition, replica {answer.Primary}, has no TCP address in the list of the cluster.");
+        var primary = servers.View.OfReplica(answer.Primary)
+            ?? throw IggyException.NotConnected($"The primary of the partition, replica {answer.Primary}, has no TCP address in the list of the cluster.");
         return new Route(primary, answer, logins);
     }
 

@@ -158,7 +158,11 @@ internal sealed partial class ServerSet : IAsyncDisposable
             }
 
             link.Use(connection);
-            _preferred = _preferred.Current is null ? link : _preferred;
+            if (_preferred.Current is null)
+            {
+                _preferred = link;
+            }
+
             _ready.TrySetResult(connection);
         }
 
@@ -168,7 +172,11 @@ internal sealed partial class ServerSet : IAsyncDisposable
     /// <summary>Records that a connection has ended.</summary>
     public void OnLost(Exception reason)
     {
-        _lastFailure = _isClosed ? _lastFailure : reason;
+        if (!_isClosed)
+        {
+            _lastFailure = reason;
+        }
+
         RaiseChanged();
     }
 
@@ -260,7 +268,11 @@ internal sealed partial class ServerSet : IAsyncDisposable
                 Array.ForEach(_links, Start);
             }
 
-            _ready = _ready.Task.IsCompleted ? NewReady() : _ready;
+            if (_ready.Task.IsCompleted)
+            {
+                _ready = NewReady();
+            }
+
             ready = _ready.Task;
         }
 

@@ -49,7 +49,9 @@ internal sealed class Accounts(EmbeddedIggyOptions options, Storage storage)
     {
         // The root user has the configured password until it changes it. If the configuration changes after that, the configured password applies again.
         var isConfigured = user.Id == UserState.RootId && (user.Password.Length == 0 || !await MatchesAsync(options.Password, user.ConfiguredPassword).ConfigureAwait(false));
-        return isConfigured ? CryptographicOperations.FixedTimeEquals(Hash(password), _password) || await HashSlowlyAsync(password, _unknown).ConfigureAwait(false) : await MatchesAsync(password, user.Password).ConfigureAwait(false);
+        return isConfigured
+            ? CryptographicOperations.FixedTimeEquals(Hash(password), _password) || await HashSlowlyAsync(password, _unknown).ConfigureAwait(false)
+            : await MatchesAsync(password, user.Password).ConfigureAwait(false);
     }
 
     /// <summary>Returns the user with a new password.</summary>
@@ -109,7 +111,10 @@ internal sealed class Accounts(EmbeddedIggyOptions options, Storage storage)
         {
             foreach (var known in owner.Tokens)
             {
-                found = CryptographicOperations.FixedTimeEquals(hash, Convert.FromHexString(known.Hash)) ? (known, owner) : found;
+                if (CryptographicOperations.FixedTimeEquals(hash, Convert.FromHexString(known.Hash)))
+                {
+                    found = (known, owner);
+                }
             }
         }
 

@@ -48,7 +48,11 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
         _log = log;
         _port = port;
         _storage = storage;
-        _server = new ServerContext(options, storage, time) { VersionRefused = (client, version) => LogVersionRefused(log, client, version, VersionWindow.Ours), AccessRefused = (node, owner, topic) => LogTrespassed(log, node, topic, owner) };
+        _server = new ServerContext(options, storage, time)
+        {
+            VersionRefused = (client, version) => LogVersionRefused(log, client, version, VersionWindow.Ours),
+            AccessRefused = (node, owner, topic) => LogTrespassed(log, node, topic, owner),
+        };
         LocalEndPoint = port.LocalEndPoint;
         Task[] always =
         [

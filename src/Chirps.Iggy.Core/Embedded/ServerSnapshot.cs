@@ -38,7 +38,11 @@ internal static class ServerSnapshot
         }
 
         var parts = request.Slice(2, request[1]).ToArray();
-        parts = parts is [All] ? [.. _parts.Keys.Where(static part => part != Test)] : parts;
+        if (parts is [All])
+        {
+            parts = [.. _parts.Keys.Where(static part => part != Test)];
+        }
+
         if (!Array.TrueForAll(parts, _parts.ContainsKey))
         {
             return null;

@@ -116,7 +116,8 @@ internal sealed partial class Storage : IAsyncDisposable
 
         try
         {
-            (storage._catalog, storage._state) = await CatalogLog.OpenAsync(disk, directory => storage.OpenLog(directory, new LogSettings { SegmentBytes = OffsetStore.SegmentBytes, DeduplicationWindow = 0 }), storage.Now()).ConfigureAwait(false);
+            (storage._catalog, storage._state) = await CatalogLog.OpenAsync(
+                disk, directory => storage.OpenLog(directory, new LogSettings { SegmentBytes = OffsetStore.SegmentBytes, DeduplicationWindow = 0 }), storage.Now()).ConfigureAwait(false);
             storage.RecoverDirectories();
             foreach (var topic in storage.State.Topics)
             {
@@ -303,7 +304,12 @@ internal sealed partial class Storage : IAsyncDisposable
             key,
             () =>
             {
-                var settings = new LogSettings { Durability = _options.Durability, SegmentBytes = Math.Min(_options.SegmentBytes, topic.State.SegmentBytes), DeduplicationWindow = _options.DeduplicationWindow };
+                var settings = new LogSettings
+                {
+                    Durability = _options.Durability,
+                    SegmentBytes = Math.Min(_options.SegmentBytes, topic.State.SegmentBytes),
+                    DeduplicationWindow = _options.DeduplicationWindow,
+                };
                 return OpenLog(_disk.Open(PathOf(topic.State, key)), Retention(topic.State, settings));
             },
             () => _disk.Exists(PathOf(topic.State, key)) ? LogExtent.Read(_disk.Open(PathOf(topic.State, key))) : LogExtent.Empty);

@@ -252,7 +252,10 @@ public sealed partial class ChannelFeed
         _ = DurableCodec.TryRead(message.UserHeaders, out var header, out _);
         _ = DeadLetterHeaders.TryRead(message.UserHeaders, out var dead);
         _next[partition] = message.Offset + 1;
-        return new ChannelItem(partition, message.Offset, IggyTime.ToInstant(message.BrokerMicroseconds), header, message.Payload.ToArray(), [.. _next], Dead: dead) { Share = _partitions[partition].Share };
+        return new ChannelItem(partition, message.Offset, IggyTime.ToInstant(message.BrokerMicroseconds), header, message.Payload.ToArray(), [.. _next], Dead: dead)
+        {
+            Share = _partitions[partition].Share,
+        };
     }
 
     private ChannelItem Gap(int partition, ulong first)

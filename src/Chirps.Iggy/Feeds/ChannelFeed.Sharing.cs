@@ -66,7 +66,8 @@ public sealed partial class ChannelFeed
     }
 
     /// <summary>
-    /// Whether the next item can be taken now. One that may have ended a process is recorded first and handled alone, so that no other message is blamed for the next crash. Call it with the lock held.
+    /// Whether the next item can be taken now. One that may have ended a process is recorded first and handled alone, so
+    /// that no other message is blamed for the next crash. Call it with the lock held.
     /// </summary>
     private bool MayTake(ChannelItem item, SharedPartition share)
     {
@@ -92,7 +93,8 @@ public sealed partial class ChannelFeed
 
     /// <summary>Members of version 0.3 join the group at the server. Some servers keep members that are gone, so these count only while the mesh has a node of that version.</summary>
     private async Task<bool> HasOlderMembersAsync(CancellationToken cancellationToken)
-        => _services.Backend()?.HasOlderNodes != false && await _services.Client().GetGroupAsync(_server.Stream, _channel, _start.Group!, cancellationToken).ConfigureAwait(false) is { Group.Members: > 0 };
+        => _services.Backend()?.HasOlderNodes != false
+            && await _services.Client().GetGroupAsync(_server.Stream, _channel, _start.Group!, cancellationToken).ConfigureAwait(false) is { Group.Members: > 0 };
 
     private async Task ShareAsync(PartitionClaim claim)
     {

@@ -378,13 +378,16 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         return true;
     }
 
-    [LoggerMessage(3270, LogLevel.Warning, "A consumer of channel {Channel}, group {Group}, failed with the message at partition {Partition}, offset {Offset}, key {Key}, attempt {Attempt}; it will be retried in {Pause}")]
+    [LoggerMessage(3270, LogLevel.Warning, "A consumer of channel {Channel}, group {Group}, failed with the message at partition {Partition}, "
+        + "offset {Offset}, key {Key}, attempt {Attempt}; it will be retried in {Pause}")]
     private static partial void LogRetry(ILogger logger, string channel, string group, int partition, ulong offset, string? key, int attempt, TimeSpan pause, Exception exception);
 
-    [LoggerMessage(3271, LogLevel.Error, "A consumer of channel {Channel}, group {Group}, gave up the message at partition {Partition}, offset {Offset}, after {Attempts} attempts. Dead letter: {Outcome}")]
+    [LoggerMessage(3271, LogLevel.Error, "A consumer of channel {Channel}, group {Group}, gave up the message at partition {Partition}, "
+        + "offset {Offset}, after {Attempts} attempts. Dead letter: {Outcome}")]
     private static partial void LogGivenUp(ILogger logger, string channel, string group, int partition, ulong offset, int attempts, string outcome, Exception exception);
 
-    [LoggerMessage(3273, LogLevel.Warning, "Consumers {Idle} of group {Group} receive no messages of channel {Channel}, which has only {Partitions} partitions, each read by one consumer. To get more in new channels, set Chirps:Backends:Iggy:Partitions")]
+    [LoggerMessage(3273, LogLevel.Warning, "Consumers {Idle} of group {Group} receive no messages of channel {Channel}, which has only {Partitions} partitions, "
+        + "each read by one consumer. To get more in new channels, set Chirps:Backends:Iggy:Partitions")]
     private static partial void LogIdle(ILogger logger, string idle, string group, string channel, int partitions);
 
     [LoggerMessage(3274, LogLevel.Error, "The error handler of a consumer of channel {Channel} failed")]

@@ -71,7 +71,8 @@ internal sealed partial class GroupMember : IAsyncDisposable
         while (true)
         {
             Task[] changes = [_session.Changed.Next, _changed.Next];
-            var (grants, idle, hasLeft) = _session.Read(participant => (_member.Grants.Values.Where(static grant => !grant.IsReleased).ToArray(), _member.Idle, !participant.Members.Contains(_member)));
+            var (grants, idle, hasLeft) = _session.Read(participant
+                => (_member.Grants.Values.Where(static grant => !grant.IsReleased).ToArray(), _member.Idle, !participant.Members.Contains(_member)));
             foreach (var released in claims.Keys.Except(grants).ToArray())
             {
                 claims.Remove(released);
@@ -164,7 +165,10 @@ internal sealed partial class GroupMember : IAsyncDisposable
 
             var (pause, change) = isMember ? (_checkInterval, channelChanged) : (_retryInterval, reconnected);
             await _services.PauseAsync(pause, [change], _leaving.Token).ConfigureAwait(false);
-            known = channelChanged.IsCompleted ? null : known;
+            if (channelChanged.IsCompleted)
+            {
+                known = null;
+            }
         }
     }
 

@@ -6,7 +6,8 @@ using Chirps.Iggy.Protocol.Messages;
 namespace Chirps.Iggy.Consumers;
 
 /// <summary>
-/// Connects a <see cref="GroupParticipant"/> to the group log at the server. All members in a process share it, so the cost of renewals does not grow with their number. It ends with its last member. Thread-safe.
+/// Connects a <see cref="GroupParticipant"/> to the group log at the server. All members in a process share it, so the cost of
+/// renewals does not grow with their number. It ends with its last member. Thread-safe.
 /// </summary>
 internal sealed class GroupSession
 {

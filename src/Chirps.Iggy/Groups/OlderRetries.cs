@@ -30,14 +30,16 @@ internal sealed class OlderRetries(IggyClient client, string stream, string chan
         var keys = new List<KeyProgress>();
         foreach (var entry in parts[3..])
         {
-            if (entry.Split(':') is not [var place, var tried, var failing] || !TryRead(place, out var offset) || offset >= next || !TryRead(tried, out var attempts) || !TryRead(failing, out var milliseconds)
+            if (entry.Split(':') is not [var place, var tried, var failing] || !TryRead(place, out var offset) || offset >= next
+                || !TryRead(tried, out var attempts) || !TryRead(failing, out var milliseconds)
                 || await FindAsync(offset, cancellationToken).ConfigureAwait(false) is not { } message
                 || (keys.Count == 0 && message.Id.ToString("x", CultureInfo.InvariantCulture) != id))
             {
                 return null;
             }
 
-            keys.Add(new KeyProgress(PartitionWork.KeyOf(message.Header), offset, (int)Math.Min(attempts, int.MaxValue), FailingFor: attempts == 0 ? null : (long)Math.Min(milliseconds, long.MaxValue / 2)));
+            keys.Add(new KeyProgress(
+                PartitionWork.KeyOf(message.Header), offset, (int)Math.Min(attempts, int.MaxValue), FailingFor: attempts == 0 ? null : (long)Math.Min(milliseconds, long.MaxValue / 2)));
         }
 
         var last = await FindAsync(next - 1, cancellationToken).ConfigureAwait(false);

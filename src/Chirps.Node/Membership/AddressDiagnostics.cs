@@ -30,7 +30,8 @@ internal sealed partial class AddressDiagnostics(TimeProvider clock, ILogger log
     /// <param name="dialedAt">When a peer last connected to this node.</param>
     public HealthCheck? Health(MemberAddress address, long dialedAt)
         => _report is { } report && clock.GetElapsedTime(report.At) < _reportLifetime && report.At > dialedAt
-            ? new("address", true, $"{report.From} cannot reach this node at {address}: check Chirps:Mesh:AdvertiseAddress, and that firewalls allow UDP. Until this is fixed, only this node can open connections")
+            ? new("address", true, $"{report.From} cannot reach this node at {address}: check Chirps:Mesh:AdvertiseAddress, "
+                + "and that firewalls allow UDP. Until this is fixed, only this node can open connections")
             : null;
 
     /// <summary>Warns of members that share an address. Called periodically, by one caller at a time.</summary>

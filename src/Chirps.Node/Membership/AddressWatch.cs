@@ -142,6 +142,7 @@ internal sealed partial class AddressWatch : IDisposable
     [LoggerMessage(2032, LogLevel.Warning, "This machine no longer has the address {Old}; the node announces {New} instead")]
     private partial void LogMoved(string old, string @new);
 
-    [LoggerMessage(2033, LogLevel.Error, "This machine no longer has the address on which the node listens, {Listening}: it cannot reach other nodes until it is restarted. Set Chirps:Mesh:ListenAddress to 0.0.0.0 or [::] to follow the machine's address")]
+    [LoggerMessage(2033, LogLevel.Error, "This machine no longer has the address on which the node listens, {Listening}: "
+        + "it cannot reach other nodes until it is restarted. Set Chirps:Mesh:ListenAddress to 0.0.0.0 or [::] to follow the machine's address")]
     private partial void LogBound(string listening);
 }

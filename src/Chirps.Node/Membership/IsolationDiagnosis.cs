@@ -24,7 +24,8 @@ internal static class IsolationDiagnosis
             return null;
         }
 
-        if (certificateUntil() is var until && until <= now)
+        var until = certificateUntil();
+        if (until <= now)
         {
             return new(Name, false, $"no other member accepts this node's certificate, which expired on {until.UtcDateTime:yyyy-MM-dd HH:mm} UTC");
         }
@@ -36,10 +37,12 @@ internal static class IsolationDiagnosis
                 var reason = MetricTable.Label(refusal.ToString());
                 return new(Name, false, kind == CloseKind.PeerRefusedUs
                     ? $"no other member is reached: {member.Id} refuses this node's certificate ({reason})"
-                    : $"no other member is reached: this node refuses the certificate of {member.Id} ({reason}). Check the clock and the trusted authorities of this machine. If the authority was replaced, this node needs a new invitation or new files");
+                    : $"no other member is reached: this node refuses the certificate of {member.Id} ({reason}). Check the clock and the trusted authorities of this machine. "
+                        + "If the authority was replaced, this node needs a new invitation or new files");
             }
         }
 
-        return new(Name, true, $"no other member is reached. Either {(others.Length == 1 ? "it has" : $"all {others.Length} have")} failed, or the network path from here has, for example to {others[0].Id} at {others[0].Address}");
+        var subject = others.Length == 1 ? "it has" : $"all {others.Length} have";
+        return new(Name, true, $"no other member is reached. Either {subject} failed, or the network path from here has, for example to {others[0].Id} at {others[0].Address}");
     }
 }

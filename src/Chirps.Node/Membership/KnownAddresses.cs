@@ -29,7 +29,8 @@ internal sealed partial class KnownAddresses(string directory, MemberId self, IL
                 return [];
             }
 
-            return [.. File.ReadLines(_path).Take(AddressesMax).Select(static line => IPEndPoint.TryParse(line, out var address) ? MemberAddress.FromIPEndPoint(address) : default).Where(static address => !address.IsDefault)];
+            return [.. File.ReadLines(_path).Take(AddressesMax).Select(static line => IPEndPoint.TryParse(line, out var address) ? MemberAddress.FromIPEndPoint(address) : default)
+                .Where(static address => !address.IsDefault)];
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

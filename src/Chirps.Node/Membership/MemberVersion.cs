@@ -19,9 +19,10 @@ internal static class MemberVersion
 
     /// <summary>Returns the version of a member, from its key-values.</summary>
     public static string Of(NodeStateView? state)
-        => state?.Find(NodeRequests.KeyPrefix) is { Value.Length: > 0 and <= LengthMax } entry && Encoding.UTF8.GetString(entry.Value.Span) is var text && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-')
-            ? text
-            : Old;
+    {
+        var text = state?.Find(NodeRequests.KeyPrefix) is { Value.Length: > 0 and <= LengthMax } entry ? Encoding.UTF8.GetString(entry.Value.Span) : null;
+        return text is not null && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-') ? text : Old;
+    }
 
     /// <summary>Returns whether a member runs 0.3.0 or an older version, from its key-values.</summary>
     public static bool IsAtMost03(NodeStateView? state)

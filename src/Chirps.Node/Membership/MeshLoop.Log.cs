@@ -7,7 +7,8 @@ internal sealed partial class MeshLoop
     [LoggerMessage(2001, LogLevel.Debug, "Node {Node} takes part in membership as generation {Generation} at {Address}")]
     private partial void LogStarted(string node, ulong generation, string address);
 
-    [LoggerMessage(2002, LogLevel.Information, "node_status_change {NodeId} {OldStatus} -> {NewStatus} accuser={Accuser} incarnation={Incarnation} generation={Generation} last_ping_ms={LastPingMs}", EventName = "node_status_change")]
+    [LoggerMessage(2002, LogLevel.Information, "node_status_change {NodeId} {OldStatus} -> {NewStatus} accuser={Accuser} "
+        + "incarnation={Incarnation} generation={Generation} last_ping_ms={LastPingMs}", EventName = "node_status_change")]
     private partial void LogChange(string nodeId, string oldStatus, string newStatus, string accuser, uint incarnation, ulong generation, long? lastPingMs);
 
     [LoggerMessage(2003, LogLevel.Critical, "The membership loop has failed, and other members will declare this node dead. Restart it")]
@@ -16,7 +17,8 @@ internal sealed partial class MeshLoop
     [LoggerMessage(2005, LogLevel.Warning, "{Count} key-value changes were lost, because they came faster than they could be passed on; watchers must read all key-values again")]
     private partial void LogStateLost(ulong count);
 
-    [LoggerMessage(2007, LogLevel.Warning, "This node continues as generation {Generation} instead of {Former}, because other members knew a later generation of its name. Its clock was set back, its data directory was lost, or another process had its name")]
+    [LoggerMessage(2007, LogLevel.Warning, "This node continues as generation {Generation} instead of {Former}, because other members knew a later generation of its name. "
+        + "Its clock was set back, its data directory was lost, or another process had its name")]
     private partial void LogGenerationTaken(ulong generation, ulong former);
 
     [LoggerMessage(2008, LogLevel.Error, "Other members reject this node: they know generation {Generation} of its name at {Address}, which is {Status}. This node is not ready")]

@@ -50,7 +50,8 @@ internal sealed partial class MeshLoop : IDisposable
     private volatile bool _awaitsSeeds;
     private volatile bool _failed;
 
-    public MeshLoop(SwimEngine engine, int inboxCapacity, IMembershipCarrier carrier, PeerConnections connections, MembershipLog log, StateLog state, MeshMetrics metrics, TimeProvider wallClock, ILogger logger)
+    public MeshLoop(
+        SwimEngine engine, int inboxCapacity, IMembershipCarrier carrier, PeerConnections connections, MembershipLog log, StateLog state, MeshMetrics metrics, TimeProvider wallClock, ILogger logger)
     {
         _engine = engine;
         _inbox = new LoopInbox(inboxCapacity);
@@ -75,7 +76,11 @@ internal sealed partial class MeshLoop : IDisposable
     public int LocalHealth => _localHealth;
 
     /// <summary>How late the loop is at this moment; zero while it is on time. Any thread.</summary>
-    public TimeSpan Lag => Volatile.Read(ref _wakeAt) is var due && due == long.MaxValue ? TimeSpan.Zero : Max(Now() - new MeshInstant(due), TimeSpan.Zero);
+    public TimeSpan Lag => Volatile.Read(ref _wakeAt) switch
+    {
+        long.MaxValue => TimeSpan.Zero,
+        var due => Max(Now() - new MeshInstant(due), TimeSpan.Zero),
+    };
 
     /// <summary>Whether the loop has ended because of an exception.</summary>
     public bool HasFailed => _failed;

@@ -4,7 +4,8 @@ using Chirps.Node.Links;
 namespace Chirps.Node;
 
 /// <summary>
-/// Calls a node periodically: every 50 ms while sends wait, because their deadlines must be checked, otherwise only as often as its connections need it. Each wake-up costs an idle process processor time.
+/// Calls a node periodically: every 50 ms while sends wait, because their deadlines must be checked, otherwise only as
+/// often as its connections need it. Each wake-up costs an idle process processor time.
 /// </summary>
 internal sealed class NodeTicker : IAsyncDisposable
 {

@@ -27,7 +27,9 @@ internal sealed partial class SeedWatch : IDisposable
     /// <param name="seeds"><c>host:port</c> each.</param>
     /// <param name="resolver">Resolves one name.</param>
     /// <param name="refresh">The pause after an answer, and the longest pause without one.</param>
-    /// <param name="join">Receives the addresses whenever they have changed. Returns <see langword="false"/> if it could not use them and must be called again soon. Called by one thread at a time.</param>
+    /// <param name="join">
+    /// Receives the addresses whenever they have changed. Returns <see langword="false"/> if it could not use them and must be called again soon. Called by one thread at a time.
+    /// </param>
     /// <param name="isAlone">Returns whether no other member is known yet. The names are then resolved again soon, whatever the answer was.</param>
     /// <param name="clock">The clock for the pauses.</param>
     /// <param name="logger">Receives names that cannot be resolved.</param>

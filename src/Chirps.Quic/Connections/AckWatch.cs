@@ -46,7 +46,10 @@ internal sealed class AckWatch
     public void LargeDatagram(ulong now, bool arrived)
     {
         _lostLarge = arrived ? 0 : _lostLarge + 1;
-        _lostSince = _lostLarge == 1 ? now : _lostSince;
+        if (_lostLarge == 1)
+        {
+            _lostSince = now;
+        }
     }
 
     private static ulong Earlier(ulong a, ulong b) => a == 0 || b == 0 ? Math.Max(a, b) : Math.Min(a, b);

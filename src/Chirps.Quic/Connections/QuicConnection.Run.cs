@@ -6,11 +6,15 @@ namespace Chirps.Quic;
 internal sealed unsafe partial class QuicConnection
 {
     /// <summary>How long an acknowledgement may wait for data to travel with, in nanoseconds.</summary>
-    /// <remarks>ngtcp2 waits for an eighth of the round trip, which is almost nothing within a machine or a rack: each message and answer would cause a separate acknowledgement that wakes the other side.
+    /// <remarks>ngtcp2 waits for an eighth of the round trip, which is almost nothing within a machine or a rack: each
+    /// message and answer would cause a separate acknowledgement that wakes the other side.
     /// The wait must be short, because the same timer also detects lost packets.</remarks>
     private const ulong AckDelayMax = 2 * Clock.Millisecond;
 
-    /// <summary>A turn that moves more bytes than this, either way, is bulk. For <see cref="BulkWindow"/> after it nothing is delayed, because acknowledgements and pacing determine its speed.</summary>
+    /// <summary>
+    /// A turn that moves more bytes than this, either way, is bulk. For <see cref="BulkWindow"/> after it nothing
+    /// is delayed, because acknowledgements and pacing determine its speed.
+    /// </summary>
     private const long BulkBytes = 1000;
 
     private const ulong BulkWindow = Clock.Millisecond;
@@ -229,7 +233,11 @@ internal sealed unsafe partial class QuicConnection
     private void RecordVolume(ulong now)
     {
         var moved = _bytesSent + _bytesReceived;
-        _lastBulk = moved - _movedBytes > BulkBytes ? now : _lastBulk;
+        if (moved - _movedBytes > BulkBytes)
+        {
+            _lastBulk = now;
+        }
+
         _movedBytes = moved;
     }
 

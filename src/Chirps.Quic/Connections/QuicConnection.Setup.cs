@@ -124,7 +124,11 @@ internal sealed unsafe partial class QuicConnection
                 {
                     settings.Token = token;
                     settings.TokenLength = (nuint)(ticket?.AddressToken?.Length ?? 0);
-                    settings.TokenType = token == null ? settings.TokenType : RegularTokenType;
+                    if (token != null)
+                    {
+                        settings.TokenType = RegularTokenType;
+                    }
+
                     error = Ngtcp2.ClientNew(
                         &native, dcid, &scid, &path, Ngtcp2.QuicVersion1, Ngtcp2.CallbacksVersion, ConnectionCallbacks.Client,
                         Ngtcp2.SettingsVersion, &settings, Ngtcp2.ParamsVersion, &parameters, null, (void*)GCHandle.ToIntPtr(_self));

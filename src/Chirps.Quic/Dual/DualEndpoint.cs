@@ -186,7 +186,8 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
                 throw;
             }
 
-            TcpEndpoint OpenTcp(QuicEndpointOptions options, bool listens) => new(options, HandlerFor(isTcp: true), _logger, new Lazy<SystemCredentials>(() => new SystemCredentials(options.Tls)), counters, listens);
+            TcpEndpoint OpenTcp(QuicEndpointOptions options, bool listens)
+                => new(options, HandlerFor(isTcp: true), _logger, new Lazy<SystemCredentials>(() => new SystemCredentials(options.Tls)), counters, listens);
         }
     }
 

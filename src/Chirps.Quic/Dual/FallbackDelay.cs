@@ -1,6 +1,9 @@
 namespace Chirps.Quic.Dual;
 
-/// <summary>Determines how long the preferred transport may stay silent before the other one is tried. Where busy machines slow down handshakes, a second one for each dial would only add load.</summary>
+/// <summary>
+/// Determines how long the preferred transport may stay silent before the other one is tried. Where busy machines
+/// slow down handshakes, a second one for each dial would only add load.
+/// </summary>
 internal sealed class FallbackDelay
 {
     private const int Handshakes = 4;

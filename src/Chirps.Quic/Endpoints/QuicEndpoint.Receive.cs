@@ -193,7 +193,10 @@ internal sealed unsafe partial class QuicEndpoint
         {
             // A token from an earlier connection; an invalid one is ignored (RFC 9000 section 8.1.3).
             proven = header.Token[0] == Ngtcp2Crypto.RegularTokenMagic && VerifyRegularToken(message, &header);
-            header.TokenLength = proven ? header.TokenLength : 0;
+            if (!proven)
+            {
+                header.TokenLength = 0;
+            }
         }
 
         if (!proven && (Options.AddressValidation == AddressValidation.Always || Counters.HandshakesPending * 4 >= Options.HandshakesMax))

@@ -65,7 +65,11 @@ internal sealed unsafe partial class QuicEndpoint : ITransportEndpoint
 
     public bool IsOpen => !_stopping && !Volatile.Read(ref _closed);
 
-    public string? SendProblem => Socket.Failures.Error is var error && error == 0 ? null : System.Runtime.InteropServices.Marshal.GetPInvokeErrorMessage(error);
+    public string? SendProblem => Socket.Failures.Error switch
+    {
+        0 => null,
+        var error => System.Runtime.InteropServices.Marshal.GetPInvokeErrorMessage(error),
+    };
 
     public IPEndPoint LocalEndPoint => Socket.LocalEndPoint;
 

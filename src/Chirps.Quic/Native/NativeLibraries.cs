@@ -44,7 +44,8 @@ internal static class NativeLibraries
 
         var file = choice.Contains('/', StringComparison.Ordinal) ? choice : Folders().Select(folder => Path.Combine(folder, Name)).FirstOrDefault(File.Exists)
             ?? throw new QuicUnavailableException(
-                $"There is no {Name} for {RuntimeInformation.RuntimeIdentifier} beside the program. The package Chirps.Quic has one for Linux on x64 and arm64. A checkout builds it on Linux, with the tools that README.md names.");
+                $"There is no {Name} for {RuntimeInformation.RuntimeIdentifier} beside the program. The package Chirps.Quic has one for Linux on x64 and arm64. "
+                    + "A checkout builds it on Linux, with the tools that README.md names.");
         try
         {
             return NativeLibrary.Load(file);

@@ -40,10 +40,14 @@ internal static unsafe partial class Ngtcp2
     public static partial void TransportParamsDefault(int version, NgTransportParams* parameters);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_conn_client_new_versioned")]
-    public static partial int ClientNew(void** connection, NgCid* dcid, NgCid* scid, NgPath* path, uint quicVersion, int callbacksVersion, void** callbacks, int settingsVersion, NgSettings* settings, int paramsVersion, NgTransportParams* parameters, void* memory, void* userData);
+    public static partial int ClientNew(
+        void** connection, NgCid* dcid, NgCid* scid, NgPath* path, uint quicVersion, int callbacksVersion, void** callbacks, int settingsVersion,
+        NgSettings* settings, int paramsVersion, NgTransportParams* parameters, void* memory, void* userData);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_conn_server_new_versioned")]
-    public static partial int ServerNew(void** connection, NgCid* dcid, NgCid* scid, NgPath* path, uint quicVersion, int callbacksVersion, void** callbacks, int settingsVersion, NgSettings* settings, int paramsVersion, NgTransportParams* parameters, void* memory, void* userData);
+    public static partial int ServerNew(
+        void** connection, NgCid* dcid, NgCid* scid, NgPath* path, uint quicVersion, int callbacksVersion, void** callbacks, int settingsVersion,
+        NgSettings* settings, int paramsVersion, NgTransportParams* parameters, void* memory, void* userData);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_conn_del")]
     public static partial void Delete(void* connection);
@@ -52,13 +56,18 @@ internal static unsafe partial class Ngtcp2
     public static partial int ReadPacket(void* connection, NgPath* path, int infoVersion, NgPacketInfo* info, byte* packet, nuint length, ulong timestamp);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_conn_writev_stream_versioned")]
-    public static partial nint WriteStream(void* connection, NgPath* path, int infoVersion, NgPacketInfo* info, byte* destination, nuint destinationLength, nint* accepted, uint flags, long streamId, NgVec* vectors, nuint vectorCount, ulong timestamp);
+    public static partial nint WriteStream(
+        void* connection, NgPath* path, int infoVersion, NgPacketInfo* info, byte* destination, nuint destinationLength,
+        nint* accepted, uint flags, long streamId, NgVec* vectors, nuint vectorCount, ulong timestamp);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_conn_writev_datagram_versioned")]
-    public static partial nint WriteDatagram(void* connection, NgPath* path, int infoVersion, NgPacketInfo* info, byte* destination, nuint destinationLength, int* accepted, uint flags, ulong datagramId, NgVec* vectors, nuint vectorCount, ulong timestamp);
+    public static partial nint WriteDatagram(
+        void* connection, NgPath* path, int infoVersion, NgPacketInfo* info, byte* destination, nuint destinationLength,
+        int* accepted, uint flags, ulong datagramId, NgVec* vectors, nuint vectorCount, ulong timestamp);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_conn_write_connection_close_versioned")]
-    public static partial nint WriteConnectionClose(void* connection, NgPath* path, int infoVersion, NgPacketInfo* info, byte* destination, nuint destinationLength, NgCloseError* error, ulong timestamp);
+    public static partial nint WriteConnectionClose(
+        void* connection, NgPath* path, int infoVersion, NgPacketInfo* info, byte* destination, nuint destinationLength, NgCloseError* error, ulong timestamp);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_conn_get_conn_info_versioned")]
     [SuppressGCTransition]
@@ -170,7 +179,8 @@ internal static unsafe partial class Ngtcp2
     public static partial int Accept(NgPacketHeader* header, byte* packet, nuint length);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_pkt_write_version_negotiation")]
-    public static partial nint WriteVersionNegotiation(byte* destination, nuint destinationLength, byte random, byte* dcid, nuint dcidLength, byte* scid, nuint scidLength, uint* versions, nuint versionCount);
+    public static partial nint WriteVersionNegotiation(
+        byte* destination, nuint destinationLength, byte random, byte* dcid, nuint dcidLength, byte* scid, nuint scidLength, uint* versions, nuint versionCount);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_pkt_write_stateless_reset")]
     public static partial nint WriteStatelessReset(byte* destination, nuint destinationLength, byte* token, byte* random, nuint randomLength);

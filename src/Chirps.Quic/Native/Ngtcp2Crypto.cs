@@ -26,7 +26,8 @@ internal static unsafe partial class Ngtcp2Crypto
     public static partial nint GenerateRetryToken(byte* token, byte* secret, nuint secretLength, uint version, byte* remote, uint remoteLength, NgCid* retryScid, NgCid* originalDcid, ulong timestamp);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_crypto_verify_retry_token2")]
-    public static partial int VerifyRetryToken(NgCid* originalDcid, byte* token, nuint tokenLength, byte* secret, nuint secretLength, uint version, byte* remote, uint remoteLength, NgCid* dcid, ulong timeout, ulong timestamp);
+    public static partial int VerifyRetryToken(
+        NgCid* originalDcid, byte* token, nuint tokenLength, byte* secret, nuint secretLength, uint version, byte* remote, uint remoteLength, NgCid* dcid, ulong timeout, ulong timestamp);
 
     [LibraryImport(Library, EntryPoint = "ngtcp2_crypto_generate_regular_token")]
     public static partial nint GenerateRegularToken(byte* token, byte* secret, nuint secretLength, byte* remote, uint remoteLength, ulong timestamp);

@@ -75,5 +75,6 @@ internal static unsafe partial class TlsLibrary
     private static partial void Error(byte* text, nuint length);
 
     [LibraryImport(NativeLibraries.Name, EntryPoint = "chirps_tls_credentials_new")]
-    private static partial int CredentialsNew(void** credentials, TlsCallbacks* callbacks, byte* alpn, int resumption, byte* authorities, nuint authoritiesLength, byte* certificate, nuint certificateLength, byte* key, nuint keyLength);
+    private static partial int CredentialsNew(
+        void** credentials, TlsCallbacks* callbacks, byte* alpn, int resumption, byte* authorities, nuint authoritiesLength, byte* certificate, nuint certificateLength, byte* key, nuint keyLength);
 }

@@ -46,7 +46,8 @@ internal readonly record struct ControlFrame(ControlFrameKind Kind, ulong Code, 
     public static bool TryRead(ReadOnlySpan<byte> source, out ControlFrame frame)
     {
         frame = default;
-        if (source.Length is < HeaderBytes or > HeaderBytes + TextBytesMax || !Enum.IsDefined((ControlFrameKind)source[0]) || BinaryPrimitives.ReadUInt16BigEndian(source[9..]) != source.Length - HeaderBytes)
+        if (source.Length is < HeaderBytes or > HeaderBytes + TextBytesMax || !Enum.IsDefined((ControlFrameKind)source[0])
+            || BinaryPrimitives.ReadUInt16BigEndian(source[9..]) != source.Length - HeaderBytes)
         {
             return false;
         }

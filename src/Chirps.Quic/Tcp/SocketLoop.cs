@@ -148,7 +148,10 @@ internal sealed class SocketLoop : IDisposable
                 }
 
                 var wait = Stopwatch.GetElapsedTime(now, due);
-                left = wait < left ? wait : left;
+                if (wait < left)
+                {
+                    left = wait;
+                }
             }
 
             if (left <= TimeSpan.Zero)

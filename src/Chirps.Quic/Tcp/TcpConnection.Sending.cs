@@ -40,7 +40,8 @@ internal sealed partial class TcpConnection
     {
         if (_connecting)
         {
-            if ((SocketError)(int)_socket!.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)! is var error && error != SocketError.Success)
+            var error = (SocketError)(int)_socket!.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
+            if (error != SocketError.Success)
             {
                 EndBy(new SocketException((int)error));
                 return;

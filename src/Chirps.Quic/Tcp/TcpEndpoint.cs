@@ -34,7 +34,8 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
     /// <param name="first">The endpoint whose port this one shares. It passes on the connections for this one.</param>
     /// <exception cref="SocketException">The address cannot be bound.</exception>
     /// <exception cref="TlsMaterialException">The certificate cannot be used.</exception>
-    public TcpEndpoint(QuicEndpointOptions options, ITransportHandler handler, ILogger logger, Lazy<SystemCredentials> credentials, EndpointCounters counters, bool listens = true, TcpEndpoint? first = null)
+    public TcpEndpoint(
+        QuicEndpointOptions options, ITransportHandler handler, ILogger logger, Lazy<SystemCredentials> credentials, EndpointCounters counters, bool listens = true, TcpEndpoint? first = null)
     {
         _first = first;
         Counters = counters;

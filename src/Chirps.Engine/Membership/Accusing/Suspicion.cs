@@ -10,7 +10,10 @@ namespace Chirps.Engine.Membership;
 /// </remarks>
 internal sealed class Suspicion
 {
-    /// <summary>How often the suspect is pinged before the timeout: at two, three and four fifths of it. With only two pings, one live member in 50 minutes was declared dead in a cluster of 30 with 20 % packet loss.</summary>
+    /// <summary>
+    /// How often the suspect is pinged before the timeout: at two, three and four fifths of it. With only two pings, one live
+    /// member in 50 minutes was declared dead in a cluster of 30 with 20 % packet loss.
+    /// </summary>
     public const int PingsMax = 3;
 
     /// <summary>Once another member has declared the death, the timeout is the shortest duration divided by this.</summary>
@@ -72,7 +75,10 @@ internal sealed class Suspicion
     /// <summary>When the suspect is declared dead unless it refutes.</summary>
     public MeshInstant Deadline => _start + DurationWith(_expected);
 
-    /// <summary>The deadline while this node suspects itself. It then receives refutations late, so it waits twice as long. It still expects all K confirmations, because the others may only seem silent to it.</summary>
+    /// <summary>
+    /// The deadline while this node suspects itself. It then receives refutations late, so it waits twice as long. It still
+    /// expects all K confirmations, because the others may only seem silent to it.
+    /// </summary>
     public MeshInstant SelfSuspectDeadline => _start + (DurationWith(ConfirmationsMax) * 2);
 
     /// <summary>When to ping the suspect once more before the deadline; <see langword="null"/> after the last ping.</summary>

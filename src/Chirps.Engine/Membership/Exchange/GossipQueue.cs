@@ -114,7 +114,10 @@ internal sealed class GossipQueue
     }
 
     /// <summary>Inserts a subject at its place in the order.</summary>
-    /// <remarks>The binary search needs a sorted list, and the order depends on the size of the fact. So after any change of a subject's fact or accuser, <see cref="Enqueue"/> must be called.</remarks>
+    /// <remarks>
+    /// The binary search needs a sorted list, and the order depends on the size of the fact. So after any change
+    /// of a subject's fact or accuser, <see cref="Enqueue"/> must be called.
+    /// </remarks>
     private void Insert(MemberRecord subject)
     {
         var low = 0;
@@ -138,7 +141,11 @@ internal sealed class GossipQueue
     private static int Compare(MemberRecord left, MemberRecord right)
     {
         var order = left.Gossip.Transmissions.CompareTo(right.Gossip.Transmissions);
-        order = order != 0 ? order : right.FactBytes.CompareTo(left.FactBytes);
+        if (order == 0)
+        {
+            order = right.FactBytes.CompareTo(left.FactBytes);
+        }
+
         return order != 0 ? order : right.Gossip.QueueOrder.CompareTo(left.Gossip.QueueOrder);
     }
 }

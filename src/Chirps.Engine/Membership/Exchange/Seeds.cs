@@ -76,7 +76,11 @@ internal sealed class Seeds(SwimSettings settings, SeededRandom random)
     /// <summary>Returns the next seed to ask, round robin.</summary>
     public MemberAddress Next()
     {
-        _cursor = _cursor >= _addresses.Count ? 0 : _cursor;
+        if (_cursor >= _addresses.Count)
+        {
+            _cursor = 0;
+        }
+
         return _addresses[_cursor++];
     }
 

@@ -33,7 +33,11 @@ public readonly record struct FactKey(Generation Generation, Incarnation Incarna
     public int CompareTo(FactKey other)
     {
         var order = Generation.CompareTo(other.Generation);
-        order = order != 0 ? order : Incarnation.CompareTo(other.Incarnation);
+        if (order == 0)
+        {
+            order = Incarnation.CompareTo(other.Incarnation);
+        }
+
         return order != 0 ? order : ((byte)Rank).CompareTo((byte)other.Rank);
     }
 

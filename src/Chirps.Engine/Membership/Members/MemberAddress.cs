@@ -80,7 +80,11 @@ public readonly record struct MemberAddress : IComparable<MemberAddress>
     public int CompareTo(MemberAddress other)
     {
         var order = _high.CompareTo(other._high);
-        order = order != 0 ? order : _low.CompareTo(other._low);
+        if (order == 0)
+        {
+            order = _low.CompareTo(other._low);
+        }
+
         return order != 0 ? order : Port.CompareTo(other.Port);
     }
 

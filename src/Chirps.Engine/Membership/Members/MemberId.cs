@@ -4,7 +4,10 @@ using System.Text;
 namespace Chirps.Engine.Membership;
 
 /// <summary>The stable name of a member: 1 to 63 characters of <c>[A-Za-z0-9._-]</c>, the first a letter or digit.</summary>
-/// <remarks>These characters are valid in a URI path segment, so a certificate can bind the name as <c>chirps://cluster/node</c>. Names are compared byte by byte. The default value is not a name.</remarks>
+/// <remarks>
+/// These characters are valid in a URI path segment, so a certificate can bind the name as
+/// <c>chirps://cluster/node</c>. Names are compared byte by byte. The default value is not a name.
+/// </remarks>
 public readonly record struct MemberId : IComparable<MemberId>
 {
     /// <summary>The maximum length of a name.</summary>

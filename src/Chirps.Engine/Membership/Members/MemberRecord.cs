@@ -88,7 +88,11 @@ internal sealed class MemberRecord
             Since = now;
         }
 
-        KnownSince = key.Generation == Key.Generation ? KnownSince : now;
+        if (key.Generation != Key.Generation)
+        {
+            KnownSince = now;
+        }
+
         Key = key;
         Address = address;
         _snapshot = null;

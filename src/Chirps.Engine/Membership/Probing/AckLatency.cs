@@ -54,10 +54,13 @@ internal sealed class AckLatency(TimeSpan usual)
             // A single member that is late repeatedly is slow itself. Only a second one counts.
             var isAlone = _lastLate == 0;
             _lastLate = sender;
-            Lateness = isAlone || taken <= Lateness ? Lateness : Lateness + ((taken - Lateness) / 2);
+            if (!isAlone && taken > Lateness)
+            {
+                Lateness += (taken - Lateness) / 2;
+            }
         }
     }
 
     /// <summary>Records a delay of this process, which delays everything it receives.</summary>
-    public void Delayed(TimeSpan by) => Lateness = by > Lateness ? by : Lateness;
+    public void Delayed(TimeSpan by) => Lateness = TimeSpan.FromTicks(Math.Max(by.Ticks, Lateness.Ticks));
 }

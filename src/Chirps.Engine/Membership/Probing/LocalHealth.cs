@@ -42,7 +42,10 @@ internal sealed class LocalHealth(int saturation)
 
     /// <summary>Ends a period in which one or more probes were not answered.</summary>
     /// <param name="helpers">The number of helpers that were asked to probe the same member.</param>
-    /// <remarks>One nack proves that this node receives datagrams, and so does anything else that arrives. Silent helpers are then not evidence against it: when several members crash at once, some of the helpers are among them.</remarks>
+    /// <remarks>
+    /// One nack proves that this node receives datagrams, and so does anything else that arrives. Silent helpers are then not
+    /// evidence against it: when several members crash at once, some of the helpers are among them.
+    /// </remarks>
     public void ProbesFailed(int helpers)
     {
         if (_hasReceived)

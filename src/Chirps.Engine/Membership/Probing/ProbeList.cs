@@ -4,7 +4,8 @@ namespace Chirps.Engine.Membership;
 
 /// <summary>Schedules probes: each member is probed one round after the last probe between the two, whichever of them began it.</summary>
 /// <remarks>
-/// A round has as many periods as there are other members. The SWIM paper (section 4.3) iterates over a shuffled list instead, which costs each pair two probes per round. Here it is one, and a crash is detected
+/// A round has as many periods as there are other members. The SWIM paper (section 4.3) iterates over a shuffled list instead,
+/// which costs each pair two probes per round. Here it is one, and a crash is detected
 /// as fast: every survivor probes the member within a round of its last message. Members with other evidence against them (a lost connection, a failed probe on behalf of another member) go first.
 /// </remarks>
 /// <param name="self">The hash of this node's name.</param>
@@ -29,7 +30,10 @@ internal sealed class ProbeList(ulong self, TimeSpan period, SeededRandom random
     }
 
     /// <summary>Schedules the first probe of a new or returned member within a round.</summary>
-    /// <remarks>The delay is derived from both names: the same for both members of a pair, and different for each pair. All members learn of a new one at once. Without the delay they would all probe it immediately, and then not at all for a round.</remarks>
+    /// <remarks>
+    /// The delay is derived from both names: the same for both members of a pair, and different for each pair. All members learn of a new one
+    /// at once. Without the delay they would all probe it immediately, and then not at all for a round.
+    /// </remarks>
     public void ScheduleFirstProbe(MeshInstant now, MemberRecord member) =>
         member.Probing.LastProbe = (now, ShareOf(member, 0));
 

@@ -24,7 +24,10 @@ internal sealed class ProbeRound(int helpersMax)
             var most = 0;
             foreach (var probe in _probes)
             {
-                most = probe.Target is not null && probe.HelperCount > most ? probe.HelperCount : most;
+                if (probe.Target is not null && probe.HelperCount > most)
+                {
+                    most = probe.HelperCount;
+                }
             }
 
             return most;

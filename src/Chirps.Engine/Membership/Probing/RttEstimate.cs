@@ -14,7 +14,11 @@ internal readonly record struct RttEstimate(TimeSpan Smoothed, TimeSpan Deviatio
     /// <summary>Returns the estimate after another sample: the time from a ping to its own ack.</summary>
     public RttEstimate With(TimeSpan sample)
     {
-        sample = sample > TimeSpan.Zero ? sample : TimeSpan.FromTicks(1);
+        if (sample <= TimeSpan.Zero)
+        {
+            sample = TimeSpan.FromTicks(1);
+        }
+
         return IsKnown
             ? new RttEstimate((Smoothed * 0.875) + (sample * 0.125), (Deviation * 0.75) + ((Smoothed - sample).Duration() * 0.25))
             : new RttEstimate(sample, sample / 2);

@@ -101,7 +101,8 @@ internal sealed record FirstFormat(Dictionary<uint, FirstFormat.Stream>? Streams
     internal sealed record Stream(uint Id, string Name, ulong CreatedMicroseconds, Dictionary<uint, Topic> Topics);
 
     internal sealed record Topic(
-        uint Id, ulong Key, string Name, ulong CreatedMicroseconds, CompressionKind Compression, ulong ExpiryMicroseconds, ulong SizeBytesMax, byte[]? Options, ulong[] Partitions, Dictionary<uint, Group> Groups)
+        uint Id, ulong Key, string Name, ulong CreatedMicroseconds, CompressionKind Compression, ulong ExpiryMicroseconds,
+        ulong SizeBytesMax, byte[]? Options, ulong[] Partitions, Dictionary<uint, Group> Groups)
     {
         public TopicState ToState() => new()
         {

@@ -123,7 +123,8 @@ internal sealed class CatalogLog : IAsyncDisposable
         _log = _open(_disk.Open(Folder));
         if (_log.NextOffset == _log.StartOffset)
         {
-            throw new InvalidDataException($"The catalog is missing: the folder {Folder} is empty. Restore it, or delete catalog.json to start with an empty store; stored messages are then moved aside.");
+            throw new InvalidDataException($"The catalog is missing: the folder {Folder} is empty. Restore it, "
+                + "or delete catalog.json to start with an empty store; stored messages are then moved aside.");
         }
 
         var state = new CatalogState();

@@ -40,7 +40,11 @@ internal sealed partial class PartitionLog
             // must be there or nothing.
             var end = _view.Last.EndPosition;
             var rolls = end > 0 && !Fits(end, group[start]);
-            end = rolls ? 0 : end;
+            if (rolls)
+            {
+                end = 0;
+            }
+
             var count = 0;
             do
             {
@@ -203,7 +207,11 @@ internal sealed partial class PartitionLog
             if (!isRepeatable || !TryFindStored(id, out offset))
             {
                 offset = next++;
-                id = id == UInt128.Zero ? NewId() : id;
+                if (id == UInt128.Zero)
+                {
+                    id = NewId();
+                }
+
                 // Removed duplicates leave gaps in the request. The remaining messages move up to close them.
                 if (kept < at)
                 {

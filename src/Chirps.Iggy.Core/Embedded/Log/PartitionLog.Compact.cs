@@ -42,7 +42,8 @@ internal sealed partial class PartitionLog
             {
                 compacted.Add(segments[next++], isGone);
             }
-            while (next < Math.Min(first + CompactedAtOnce, segments.Length - 1) && segments[next].BaseOffset < end && segments[next].BaseOffset == compacted.Summary.NextOffset && compacted.Summary.EndPosition <= Settings.SegmentBytes / 2);
+            while (next < Math.Min(first + CompactedAtOnce, segments.Length - 1) && segments[next].BaseOffset < end
+                && segments[next].BaseOffset == compacted.Summary.NextOffset && compacted.Summary.EndPosition <= Settings.SegmentBytes / 2);
 
             if (next == first + 1 && compacted.Summary.EndPosition >= segments[first].Summary.EndPosition)
             {
@@ -76,7 +77,8 @@ internal sealed partial class PartitionLog
         var view = _view;
         var replaced = view.Segments[first..next];
         LogRecovery.WriteIndex(_directory, compacted);
-        _view = new LogView([.. view.Segments[..first], compacted, .. view.Segments[next..]], view.Last, view.SealedBytes + compacted.Summary.EndPosition - replaced.Sum(segment => segment.Summary.EndPosition));
+        _view = new LogView(
+            [.. view.Segments[..first], compacted, .. view.Segments[next..]], view.Last, view.SealedBytes + compacted.Summary.EndPosition - replaced.Sum(segment => segment.Summary.EndPosition));
         foreach (var segment in replaced)
         {
             _unsynced.Remove(segment);

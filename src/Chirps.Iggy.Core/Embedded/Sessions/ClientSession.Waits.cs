@@ -10,7 +10,8 @@ internal sealed partial class ClientSession
 
     private readonly ConcurrentDictionary<ulong, Wait> _waits = new();
 
-    private bool IsWait(IggyCommand command) => IsLoggedIn && Dialect.Messages.HasContext && command is (IggyCommand.PollAndWait or IggyCommand.WaitForMessages or IggyCommand.Fetch or IggyCommand.WaitForChange);
+    private bool IsWait(IggyCommand command)
+        => IsLoggedIn && Dialect.Messages.HasContext && command is (IggyCommand.PollAndWait or IggyCommand.WaitForMessages or IggyCommand.Fetch or IggyCommand.WaitForChange);
 
     /// <summary>Starts a waiting poll. It counts as an outstanding response from now on, so that only the writing task writes.</summary>
     /// <returns><see langword="false"/>, without any effect, if too many polls are waiting.</returns>

@@ -20,7 +20,8 @@ internal sealed partial class CommandHandler
         var status = TryFind(get.Stream, get.Topic, out var stream, out var topic, out var open);
         if (status != IggyStatus.Ok
             || !May(request.Client, Polling, stream, topic)
-            || TryKey(request.Client, topic, open, get.Consumer, get.Partition, advancesRoundRobin: false, out var place) is not (IggyStatus.Ok or IggyStatus.NotAMember or IggyStatus.PartitionNotOwned)
+            || TryKey(request.Client, topic, open, get.Consumer, get.Partition, advancesRoundRobin: false, out var place)
+                is not (IggyStatus.Ok or IggyStatus.NotAMember or IggyStatus.PartitionNotOwned)
             || place.Partition is not { } partition)
         {
             return IggyStatus.Ok;

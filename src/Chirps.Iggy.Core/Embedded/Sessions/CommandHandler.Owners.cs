@@ -28,7 +28,8 @@ internal sealed partial class CommandHandler
             IggyCommand.CreatePartitions or IggyCommand.DeletePartitions => request.TryRead(out PartitionsRequest change) && IsForeign(client, change.Stream, change.Topic),
             IggyCommand.DeleteSegments => request.TryRead(out SegmentsRequest delete) && IsForeign(client, delete.Stream, delete.Topic),
             IggyCommand.CreateGroup => request.TryRead(out CreateGroupRequest create) && IsForeign(client, create.Stream, create.Topic),
-            IggyCommand.DeleteGroup or IggyCommand.JoinGroup => request.TryRead(out GroupTarget target) && IsForeign(client, target.Stream, target.Topic), // a group member would get messages instead of the owner
+            // A group member would get messages instead of the owner.
+            IggyCommand.DeleteGroup or IggyCommand.JoinGroup => request.TryRead(out GroupTarget target) && IsForeign(client, target.Stream, target.Topic),
             _ => false,
         };
     }

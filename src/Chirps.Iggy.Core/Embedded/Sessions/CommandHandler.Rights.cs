@@ -43,8 +43,10 @@ internal sealed partial class CommandHandler
             IggyCommand.UpdateStream or IggyCommand.DeleteStream or IggyCommand.PurgeStream => NeedsAt(Rights.ManageStreams, hasTopic: false),
             IggyCommand.GetTopics => NeedsAt(Topics, hasTopic: false),
             IggyCommand.CreateTopic => NeedsAt(ManagedTopics, hasTopic: false),
-            IggyCommand.GetTopic or IggyCommand.GetGroup or IggyCommand.GetGroups or IggyCommand.CreateGroup or IggyCommand.DeleteGroup or IggyCommand.JoinGroup or IggyCommand.LeaveGroup => NeedsAt(Topics, hasTopic: true),
-            IggyCommand.UpdateTopic or IggyCommand.DeleteTopic or IggyCommand.PurgeTopic or IggyCommand.CreatePartitions or IggyCommand.DeletePartitions or IggyCommand.DeleteSegments => NeedsAt(ManagedTopics, hasTopic: true),
+            IggyCommand.GetTopic or IggyCommand.GetGroup or IggyCommand.GetGroups or IggyCommand.CreateGroup or IggyCommand.DeleteGroup or IggyCommand.JoinGroup or IggyCommand.LeaveGroup
+                => NeedsAt(Topics, hasTopic: true),
+            IggyCommand.UpdateTopic or IggyCommand.DeleteTopic or IggyCommand.PurgeTopic or IggyCommand.CreatePartitions or IggyCommand.DeletePartitions or IggyCommand.DeleteSegments
+                => NeedsAt(ManagedTopics, hasTopic: true),
             IggyCommand.UpdateResource => CheckUpdate(request, user),
             _ => IggyStatus.Ok,
         };

@@ -279,7 +279,15 @@ internal sealed partial class CommandHandler
     private TopicInfo Describe(TopicState topic)
     {
         var open = Storage.Find(topic);
-        var settings = new TopicSettings { Compression = topic.Compression, ExpiryMicroseconds = topic.ExpiryMicroseconds, SizeBytesMax = topic.SizeBytesMax, ReplicationFactor = 1, Options = topic.Options, Defaults = _defaults };
+        var settings = new TopicSettings
+        {
+            Compression = topic.Compression,
+            ExpiryMicroseconds = topic.ExpiryMicroseconds,
+            SizeBytesMax = topic.SizeBytesMax,
+            ReplicationFactor = 1,
+            Options = topic.Options,
+            Defaults = _defaults,
+        };
         return new TopicInfo(topic.Id, topic.CreatedMicroseconds, (uint)topic.Partitions.Length, settings, open?.SizeBytes ?? 0, open?.Messages ?? 0, topic.Name);
     }
 

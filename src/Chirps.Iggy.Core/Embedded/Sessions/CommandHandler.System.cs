@@ -41,7 +41,8 @@ internal sealed partial class CommandHandler
             // Chirps clients can read a separate position for each message, which is needed if duplicates make them non-consecutive.
             var isOurs = login.SdkName == LoginFactory.SdkName || login.Context.StartsWith(PlacesContext, StringComparison.Ordinal);
             request.Client.LogIn(user, wantsPlaces: isVsr || isOurs, wantsEachPlace: isOurs);
-            bodies.WriteLoginReply(request.Reply, isVsr ? new LoginReply(user, request.Client.Id, request.Client.Dialect.Version, request.Client.Dialect.ServerVersion) : new LoginReply(user, 0, 0, ""));
+            bodies.WriteLoginReply(
+                request.Reply, isVsr ? new LoginReply(user, request.Client.Id, request.Client.Dialect.Version, request.Client.Dialect.ServerVersion) : new LoginReply(user, 0, 0, ""));
         }
 
         return status;
@@ -131,7 +132,8 @@ internal sealed partial class CommandHandler
     {
         var local = request.Client.Local;
         var address = local.Address.IsIPv4MappedToIPv6 ? local.Address.MapToIPv4() : local.Address;
-        new ClusterInfo(ClusterInfo.EmbeddedName, [new ClusterNode(ClusterInfo.EmbeddedName, address.ToString(), (ushort)local.Port, 0, 0, 0, 0, 0)]).Write(request.Reply, request.Client.Dialect.Bodies);
+        new ClusterInfo(ClusterInfo.EmbeddedName, [new ClusterNode(ClusterInfo.EmbeddedName, address.ToString(), (ushort)local.Port, 0, 0, 0, 0, 0)])
+            .Write(request.Reply, request.Client.Dialect.Bodies);
         return IggyStatus.Ok;
     }
 

@@ -34,7 +34,15 @@ internal sealed partial class CommandHandler
             return fault;
         }
 
-        var user = new UserState { Id = 0, Name = create.Name, CreatedMicroseconds = Storage.Now(), IsActive = create.Status == Active, Password = PasswordHash.Make(create.Password), Permissions = create.Permissions.ToArray() };
+        var user = new UserState
+        {
+            Id = 0,
+            Name = create.Name,
+            CreatedMicroseconds = Storage.Now(),
+            IsActive = create.Status == Active,
+            Password = PasswordHash.Make(create.Password),
+            Permissions = create.Permissions.ToArray(),
+        };
         var change = await Storage.ChangeAsync(catalog => catalog.AddUser(user, RootName)).ConfigureAwait(false);
         if (change.Status == IggyStatus.Ok)
         {
@@ -112,7 +120,8 @@ internal sealed partial class CommandHandler
         }
 
         var changed = server.Accounts.WithPassword(user, change.NewPassword);
-        return (await Storage.ChangeAsync(catalog => catalog.ChangeUser(user.Id, now => now with { Password = changed.Password, ConfiguredPassword = changed.ConfiguredPassword })).ConfigureAwait(false)).Status;
+        return (await Storage.ChangeAsync(
+            catalog => catalog.ChangeUser(user.Id, now => now with { Password = changed.Password, ConfiguredPassword = changed.ConfiguredPassword })).ConfigureAwait(false)).Status;
     }
 
     private IggyStatus GetUser(Request request)

@@ -78,7 +78,8 @@ internal sealed partial class CommandHandler
         }
 
         return WaitingPollRequest.TryRead(payload.Span, client.Dialect.Bodies, out var request)
-            ? new FetchRequest(request.Poll.Consumer, request.Poll.Stream, request.Poll.Topic, request.Limits, request.Poll.Count, false, [new PollTarget(request.Poll.Partition ?? 0, request.Poll.Strategy)])
+            ? new FetchRequest(
+                request.Poll.Consumer, request.Poll.Stream, request.Poll.Topic, request.Limits, request.Poll.Count, false, [new PollTarget(request.Poll.Partition ?? 0, request.Poll.Strategy)])
             : null;
     }
 
@@ -86,7 +87,8 @@ internal sealed partial class CommandHandler
     /// <param name="client">The client that waits.</param>
     /// <param name="fetch">What it waits for.</param>
     /// <param name="isWoken">
-    /// Whether the topic has changed during the wait. A position after the end then counts too, so that the reader of an emptied partition moves back. It does not count before, or such a reader would poll without a pause.
+    /// Whether the topic has changed during the wait. A position after the end then counts too, so that the reader of an emptied
+    /// partition moves back. It does not count before, or such a reader would poll without a pause.
     /// </param>
     private bool HasEnough(ClientSession client, FetchRequest fetch, bool isWoken = false)
     {

@@ -34,7 +34,11 @@ internal static class OptionText
         while (!rest.IsEmpty)
         {
             var digits = rest.IndexOfAnyExceptInRange('0', '9');
-            digits = digits < 0 ? rest.Length : digits;
+            if (digits < 0)
+            {
+                digits = rest.Length;
+            }
+
             var unitStart = rest[digits..].TrimStart();
             var letters = unitStart.IndexOfAny(_unitEnds);
             var unit = letters < 0 ? unitStart : unitStart[..letters];

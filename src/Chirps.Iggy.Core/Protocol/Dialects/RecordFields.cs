@@ -99,7 +99,9 @@ internal static class RecordFields
     public static bool TryReadBareTopic(ref WireReader reader, [NotNullWhen(true)] out TopicInfo? topic)
     {
         // The fields have the same layout as those of a stream.
-        topic = TryReadStream(ref reader, out var fields) ? new TopicInfo(fields.Id, fields.CreatedMicroseconds, fields.Topics, TopicSettings.Default, fields.SizeBytes, fields.Messages, fields.Name) : null;
+        topic = TryReadStream(ref reader, out var fields)
+            ? new TopicInfo(fields.Id, fields.CreatedMicroseconds, fields.Topics, TopicSettings.Default, fields.SizeBytes, fields.Messages, fields.Name)
+            : null;
         return topic is not null;
     }
 

@@ -10,4 +10,6 @@ namespace Chirps.Iggy.Protocol.Dialects;
 /// <param name="IsEviction">Whether the frame is an eviction, which belongs to no specific request (VSR).</param>
 /// <param name="ChangeNumber">The number of the change that the request made (VSR).</param>
 /// <param name="Accepted">The protocol versions that the server accepts, if it rejected the client's version (VSR).</param>
-internal readonly record struct ResponseHead(IggyStatus Status, int HeaderLength, int BodyLength, byte Operation = 0, ulong RequestNumber = 0, bool IsLast = false, bool IsEviction = false, ulong ChangeNumber = 0, VersionWindow Accepted = default);
+internal readonly record struct ResponseHead(
+    IggyStatus Status, int HeaderLength, int BodyLength, byte Operation = 0, ulong RequestNumber = 0, bool IsLast = false,
+    bool IsEviction = false, ulong ChangeNumber = 0, VersionWindow Accepted = default);

@@ -62,7 +62,11 @@ internal sealed class VsrFrames(uint version) : IFrameCodec
     public RequestMark BeginRequest(WireBuffer buffer, IggyCommand command, WireSession session, ulong number = 0)
     {
         var operation = Operation(command);
-        number = number == 0 ? NextNumber(operation, session) : number;
+        if (number == 0)
+        {
+            number = NextNumber(operation, session);
+        }
+
         var mark = new RequestMark(buffer.Length, operation, number);
         var header = NewHeader(buffer, RequestKind);
         BinaryPrimitives.WriteUInt128LittleEndian(header[RequestClientAt..], session.ClientId);

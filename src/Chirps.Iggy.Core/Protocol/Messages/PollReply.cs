@@ -32,7 +32,8 @@ internal readonly ref struct PollReply
     public static bool TryReadPrefix(ReadOnlySpan<byte> payload, MessageLayout layout, int prefixBytes, out PollReply reply)
     {
         var reader = new WireReader(payload);
-        var read = reader.TryReadUInt32(out var partition) & reader.TryReadUInt64(out var currentOffset) & reader.TryReadUInt32(out var count) & reader.TryReadBytes((uint)(prefixBytes - PrefixBytes), out _);
+        var read = reader.TryReadUInt32(out var partition) & reader.TryReadUInt64(out var currentOffset)
+            & reader.TryReadUInt32(out var count) & reader.TryReadBytes((uint)(prefixBytes - PrefixBytes), out _);
         reply = new PollReply { Partition = partition, CurrentOffset = currentOffset, Count = count, Layout = layout, Area = reader.Rest };
         return read;
     }

@@ -26,7 +26,8 @@ internal readonly record struct PartitionRoute(PartitionContext Context, uint Pa
     /// <summary>Reads the fields.</summary>
     public static bool TryRead(ref WireReader reader, out PartitionRoute route)
     {
-        var read = reader.TryReadUInt64(out var incarnation) & reader.TryReadUInt64(out var metadata) & reader.TryReadUInt32(out var view) & reader.TryReadUInt32(out var partitions) & reader.TryReadByte(out var primary);
+        var read = reader.TryReadUInt64(out var incarnation) & reader.TryReadUInt64(out var metadata) & reader.TryReadUInt32(out var view)
+            & reader.TryReadUInt32(out var partitions) & reader.TryReadByte(out var primary);
         route = new PartitionRoute(new PartitionContext(incarnation, MetadataNumber: metadata), partitions, view, primary);
         return read;
     }

@@ -10,7 +10,8 @@ namespace Chirps.Iggy.Protocol.Requests;
 /// <param name="Strategy">Where to start.</param>
 /// <param name="Count">Maximum number of messages.</param>
 /// <param name="AutoCommit">Whether the server stores the last returned offset before it responds.</param>
-internal readonly record struct PollRequest(IggyConsumer Consumer, IggyIdentifier Stream, IggyIdentifier Topic, uint? Partition, PollingStrategy Strategy, uint Count, bool AutoCommit) : IRequest<PollRequest>
+internal readonly record struct PollRequest(IggyConsumer Consumer, IggyIdentifier Stream, IggyIdentifier Topic, uint? Partition, PollingStrategy Strategy, uint Count, bool AutoCommit)
+    : IRequest<PollRequest>
 {
     /// <inheritdoc/>
     public void Write(WireBuffer buffer, IBodyCodec bodies)

@@ -54,14 +54,19 @@ internal sealed record UpdateResourceRequest(byte Scope, IggyIdentifier Owner, I
             resets.Add(reset);
         }
 
-        if (!UserHeaders.AreValid(reader.Rest) || !OptionList.TryRead(reader.Rest, out var options) || resets.Distinct().Count() != resets.Count || resets.Exists(options.Contains) || resets.Count + options.Keys.Count() == 0)
+        if (!UserHeaders.AreValid(reader.Rest) || !OptionList.TryRead(reader.Rest, out var options) || resets.Distinct().Count() != resets.Count
+            || resets.Exists(options.Contains) || resets.Count + options.Keys.Count() == 0)
         {
             return IggyStatus.InvalidCommand;
         }
 
         var known = KnownOptions.Of(scope)!;
         var status = KnownOptions.Reset(known, resets, version);
-        status = status == IggyStatus.Ok ? KnownOptions.Take(known, options, version, isUpdate: true) : status;
+        if (status == IggyStatus.Ok)
+        {
+            status = KnownOptions.Take(known, options, version, isUpdate: true);
+        }
+
         var name = options.Remove(KnownOptions.Name, out _, out var text) ? Encoding.UTF8.GetString(text) : null;
         request = new UpdateResourceRequest(scope, owner, topic, resets, options) { Name = name };
         return status;

@@ -29,7 +29,8 @@ internal sealed record GroupEntry(string Session, long Sequence)
         try
         {
             var entry = JsonSerializer.Deserialize(json, GroupJson.Default.GroupEntry);
-            var isValid = entry is { Session.Length: > 0, Sequence: > 0 } && entry.Snapshot is null or { IsValid: true } && Array.TrueForAll(entry.Changes ?? [], static change => change?.Kind is not null);
+            var isValid = entry is { Session.Length: > 0, Sequence: > 0 } && entry.Snapshot is null or { IsValid: true }
+                && Array.TrueForAll(entry.Changes ?? [], static change => change?.Kind is not null);
             return isValid ? entry : null;
         }
         catch (JsonException)

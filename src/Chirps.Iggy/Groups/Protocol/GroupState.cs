@@ -95,7 +95,8 @@ internal sealed class GroupState
         [.. OldestFirst(_claims.Values)]);
 
     private static IEnumerable<ClaimRecord> OldestFirst(IEnumerable<ClaimRecord> claims) => claims
-        .OrderBy(static claim => claim.Epoch).ThenBy(static claim => claim.Channel, StringComparer.Ordinal).ThenBy(static claim => claim.Group, StringComparer.Ordinal).ThenBy(static claim => claim.Partition);
+        .OrderBy(static claim => claim.Epoch).ThenBy(static claim => claim.Channel, StringComparer.Ordinal)
+        .ThenBy(static claim => claim.Group, StringComparer.Ordinal).ThenBy(static claim => claim.Partition);
 
     private void Reset(ulong offset, long timeout)
     {
