@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json.Serialization;
 using Chirps.Iggy.Durable;
 
@@ -25,7 +24,6 @@ internal sealed record PublishRequest(
     Guid? MessageId = null,
     int? DeadlineMilliseconds = null) : ICheckedRequest
 {
-    private const int CountMax = 1_000_000;
     private const int ConcurrencyMax = 1024;
 
     /// <summary>The headers. Omitted if there are none, because older nodes reject unknown fields.</summary>
@@ -39,19 +37,9 @@ internal sealed record PublishRequest(
             return problem;
         }
 
-        if (Text is not null && Base64 is not null)
+        if (PayloadFields.Problem(Text, Base64, Count) is { } payloadProblem)
         {
-            return "text, base64: set only one of them";
-        }
-
-        if (Base64 is not null && !Convert.TryFromBase64String(Base64, new byte[Base64.Length], out _))
-        {
-            return "base64: is not valid Base64";
-        }
-
-        if (Count is < 1 or > CountMax)
-        {
-            return $"count: must be 1 to {CountMax}";
+            return payloadProblem;
         }
 
         if (MessageId is not null && Count > 1)
@@ -67,7 +55,7 @@ internal sealed record PublishRequest(
         return Concurrency is < 1 or > ConcurrencyMax ? $"concurrency: must be 1 to {ConcurrencyMax}" : null;
     }
 
-    public byte[] Bytes() => Base64 is not null ? Convert.FromBase64String(Base64) : Encoding.UTF8.GetBytes(Text ?? "");
+    public byte[] Bytes() => PayloadFields.Bytes(Text, Base64);
 
     public PublishSettings Settings() => new(Key, Topic, MessageId, DeadlineMilliseconds is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null) { Headers = Headers.ToBlock() };
 }
