@@ -68,8 +68,8 @@ internal sealed class MessagePump : IDisposable
     /// <summary>The stream.</summary>
     public StreamId Stream { get; }
 
-    /// <summary>Received messages that are not in the stream yet, without those that another silo publishes.</summary>
-    public long Waiting => _subscription.Received - Volatile.Read(ref _passedOn);
+    /// <summary>Received messages that are not in the stream yet, without those that another silo publishes. None if the stream has no subscription.</summary>
+    public long Waiting => _isWanted is { IsCompletedSuccessfully: true, Result: false } ? 0 : _subscription.Received - Volatile.Read(ref _passedOn);
 
     /// <summary>The time since the last message.</summary>
     public TimeSpan Idle => TimeSpan.FromMilliseconds(Environment.TickCount64 - Volatile.Read(ref _activeAt));
