@@ -16,7 +16,7 @@ public enum MeshRequestFailure
     /// <summary>The request or the reply could not be deserialized.</summary>
     Unreadable,
 
-    /// <summary>The node died, left or restarted.</summary>
+    /// <summary>The node died, left or restarted. With <see cref="SendFailure.Stopping"/> as the reason, it has stopped its responder during the request.</summary>
     NodeDead,
 
     /// <summary>The request was not sent or not accepted; see <see cref="MeshRequestException.Reason"/>.</summary>

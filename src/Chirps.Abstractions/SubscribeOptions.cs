@@ -11,7 +11,7 @@ public sealed record SubscribeOptions
     public int? Capacity { get; init; }
 
     /// <summary>How long the handler may take for a message. Then its cancellation token is canceled, and if it stops, the message counts as failed. Without a limit, a handler that hangs stops the subscription; <see langword="null"/> for none.</summary>
-    /// <remarks>A handler of requests is canceled at the deadline of the caller.</remarks>
+    /// <remarks>A handler of requests is also canceled at the deadline of the caller.</remarks>
     public TimeSpan? Timeout { get; init; }
 
     /// <summary>How a <see cref="MessageProfile.Durable"/> message is retried after its handler has thrown. Later messages wait in the meantime, unless <see cref="Concurrency"/> allows more.</summary>

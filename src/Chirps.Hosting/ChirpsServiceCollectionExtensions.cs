@@ -86,7 +86,7 @@ public static class ChirpsServiceCollectionExtensions
         services.TryAddSingleton<IMeshSerializer>(new JsonMeshSerializer());
         services.AddSingleton(provider => new TypeWarnings(options.Mesh.StrictTypes, provider.GetRequiredService<MeshNode>().Counters, provider.GetRequiredService<ILogger<Mesh>>()));
         services.AddSingleton(provider => new MessageValues(provider.GetRequiredService<IMeshSerializer>(), SerializersByTopic(services, provider), provider.GetRequiredService<TypeWarnings>()));
-        services.AddSingleton<HandlerClasses>();
+        services.AddSingleton<HandlerLifeCycle>();
         services.AddSingleton<Mesh>();
         services.AddSingleton<IMesh>(static provider => provider.GetRequiredService<Mesh>());
         services.AddSingleton<IRaftTransport>(provider => new RaftTransport(provider.GetRequiredService<IMeshNode>(), options.Raft, options.Limits, provider.GetRequiredService<ILogger<RaftTransport>>()));

@@ -91,6 +91,9 @@ public sealed class MeshSubscription : IDisposable
     /// <summary>The entry in the list of all subscriptions, which is removed in constant time.</summary>
     internal LinkedListNode<MeshSubscription> Entry { get; }
 
+    /// <summary>See <see cref="SubscriberTable.MakeLocalOnly"/>.</summary>
+    internal bool IsLocalOnly { get; set; }
+
     /// <summary>Whether it was disposed.</summary>
     internal bool IsEnded => _isEnded;
 

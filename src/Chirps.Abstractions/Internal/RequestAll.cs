@@ -43,7 +43,7 @@ internal static class RequestAll
                 {
                     MeshRequestFailure.NoHandler => false,
                     MeshRequestFailure.HandlerFailed or MeshRequestFailure.Unreadable => true,
-                    _ => wasResponder || announces(member),
+                    _ => problem.HandlerError is not null || wasResponder || announces(member),
                 };
                 return isResponder ? new MeshAnswer<TReply>(member, default, problem) : null;
             }

@@ -1,44 +1,81 @@
-using Chirps.Iggy.Consumers;
 using Chirps.Node;
 
 namespace Chirps.Hosting;
 
-/// <summary>Passes the items of a queue to a handler.</summary>
-internal static class HandlerPump
+/// <summary>Passes the items of a queue to a handler. Thread-safe.</summary>
+internal sealed class HandlerPump<T>
 {
-    /// <summary>The default rule for retrying Durable messages.</summary>
-    public static readonly RetryRule Retry = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(500), TimeSpan.MaxValue, AttemptsMax: 8);
-
     /// <summary>More handlers than this never run at the same time. At the end, the loop takes each slot once.</summary>
     private const int ConcurrencyMax = 1 << 16;
 
-    /// <summary>Runs until the queue is completed and empty, or the token is canceled, and all started handlers have returned.</summary>
+    /// <summary>A drain polls, so that items need not signal their end while the host runs.</summary>
+    private const int DrainPollMilliseconds = 2;
+
+    private readonly MessageQueue<T> _queue;
+    private readonly Func<T, ValueTask> _handle;
+    private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _gate = new();
+
+    /// <summary>The numbers of the items that are being handled concurrently.</summary>
+    private readonly HashSet<long> _running = [];
+
+    /// <summary>Items with a lower number are finished, or in <see cref="_running"/>.</summary>
+    private long _next;
+
     /// <param name="queue">The queue.</param>
     /// <param name="concurrency">The maximum number of items handled at the same time.</param>
     /// <param name="handle">Handles an item. Must not throw.</param>
     /// <param name="cancellationToken">Stops handling, when the next item arrives or the queue is completed at the latest. Remaining items stay in the queue.</param>
-    public static async Task RunAsync<T>(MessageQueue<T> queue, int concurrency, Func<T, ValueTask> handle, CancellationToken cancellationToken)
+    public HandlerPump(MessageQueue<T> queue, int concurrency, Func<T, ValueTask> handle, CancellationToken cancellationToken)
     {
-        concurrency = Math.Min(concurrency, ConcurrencyMax);
-        using var free = new SemaphoreSlim(concurrency);
-        var reader = queue.Reader;
-        while (!cancellationToken.IsCancellationRequested && await queue.WaitAsync().ConfigureAwait(false))
+        (_queue, _handle) = (queue, handle);
+        Ended = Task.Run(() => RunAsync(Math.Min(concurrency, ConcurrencyMax), cancellationToken), CancellationToken.None);
+    }
+
+    /// <summary>Completes when the queue is completed and empty, or the token is canceled, and all started handlers have returned.</summary>
+    public Task Ended { get; }
+
+    /// <summary>Begins to call the handler. Until then, items wait.</summary>
+    public void Open() => _opened.TrySetResult();
+
+    /// <summary>Waits until the items that were written so far are handled.</summary>
+    public async Task DrainAsync(CancellationToken cancellationToken)
+    {
+        var written = _queue.Written;
+        while (!Ended.IsCompleted && !HasFinished(written))
         {
-            while (!cancellationToken.IsCancellationRequested && reader.TryRead(out var next))
+            await Task.Delay(DrainPollMilliseconds, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private bool HasFinished(long count)
+    {
+        lock (_gate)
+        {
+            return Volatile.Read(ref _next) >= count && _running.All(number => number >= count);
+        }
+    }
+
+    private async Task RunAsync(int concurrency, CancellationToken cancellationToken)
+    {
+        using var free = new SemaphoreSlim(concurrency);
+        var reader = _queue.Reader;
+        while (!cancellationToken.IsCancellationRequested && await _queue.WaitAsync().ConfigureAwait(false))
+        {
+            while (!cancellationToken.IsCancellationRequested && reader.TryRead(out var item))
             {
-                // Await the handler here to preserve the order.
+                await _opened.Task.ConfigureAwait(false);
                 if (concurrency == 1)
                 {
-                    await handle(next).ConfigureAwait(false);
-                    continue;
+                    await _handle(item).ConfigureAwait(false); // here, to preserve the order
+                }
+                else
+                {
+                    await free.WaitAsync(CancellationToken.None).ConfigureAwait(false);
+                    StartConcurrently(item, _next, free);
                 }
 
-                await free.WaitAsync(CancellationToken.None).ConfigureAwait(false);
-                _ = Task.Run(async () =>
-                {
-                    await handle(next).ConfigureAwait(false);
-                    free.Release();
-                }, CancellationToken.None);
+                Volatile.Write(ref _next, _next + 1);
             }
         }
 
@@ -47,5 +84,24 @@ internal static class HandlerPump
         {
             await free.WaitAsync(CancellationToken.None).ConfigureAwait(false);
         }
+    }
+
+    private void StartConcurrently(T item, long number, SemaphoreSlim free)
+    {
+        lock (_gate)
+        {
+            _running.Add(number);
+        }
+
+        _ = Task.Run(async () =>
+        {
+            await _handle(item).ConfigureAwait(false);
+            lock (_gate)
+            {
+                _running.Remove(number);
+            }
+
+            free.Release();
+        });
     }
 }

@@ -1,6 +1,6 @@
 namespace Chirps.Hosting;
 
-/// <summary>Limits how long a handler takes for a message.</summary>
+/// <summary>Limits how long a handler takes for a message or a request.</summary>
 internal static class HandlerTimeout
 {
     /// <summary>The longest time that a timer can measure. Longer limits have no effect.</summary>
@@ -9,15 +9,32 @@ internal static class HandlerTimeout
     /// <summary>Calls a handler, and cancels its token after the limit.</summary>
     /// <exception cref="TimeoutException">The handler stopped for that reason.</exception>
     public static ValueTask CallAsync<T>(Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MeshMessage<T> message, TimeSpan? limit, CancellationToken cancellationToken)
-        => limit is { } time && time < _longest ? CallAsync(handler, message, time, cancellationToken) : handler(message.Value, message, cancellationToken);
+        => limit < _longest ? LimitMessageAsync(handler, message, limit.Value, cancellationToken) : handler(message.Value, message, cancellationToken);
 
-    private static async ValueTask CallAsync<T>(Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MeshMessage<T> message, TimeSpan limit, CancellationToken cancellationToken)
+    /// <summary>The same for a responder.</summary>
+    public static ValueTask<TReply> CallAsync<T, TReply>(
+        Func<T, MeshMessage<T>, CancellationToken, ValueTask<TReply>> handler, MeshMessage<T> message, TimeSpan? limit, CancellationToken cancellationToken)
+        => limit < _longest ? LimitAsync(handler, message, limit.Value, cancellationToken) : handler(message.Value, message, cancellationToken);
+
+    private static async ValueTask LimitMessageAsync<T>(Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MeshMessage<T> message, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        await LimitAsync(HandleAsync, message, limit, cancellationToken).ConfigureAwait(false);
+
+        async ValueTask<bool> HandleAsync(T value, MeshMessage<T> same, CancellationToken limited)
+        {
+            await handler(value, same, limited).ConfigureAwait(false);
+            return true;
+        }
+    }
+
+    private static async ValueTask<TResult> LimitAsync<T, TResult>(
+        Func<T, MeshMessage<T>, CancellationToken, ValueTask<TResult>> handler, MeshMessage<T> message, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var timer = limited.CancelGuardedAfter(limit);
         try
         {
-            await handler(message.Value, message, limited.Token).ConfigureAwait(false);
+            return await handler(message.Value, message, limited.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException exception) when (limited.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {

@@ -17,6 +17,9 @@ internal sealed partial class Mesh
 
     private readonly ConcurrentDictionary<GroupConsumer, bool> _consumers = new();
 
+    /// <summary>The channels of <see cref="_consumers"/>. Replaced and never changed, because each emit reads it.</summary>
+    private volatile HashSet<string> _consumedChannels = [];
+
     public async ValueTask<SendReceipt> PublishAsync<T>(string channel, T message, SendOptions? options, CancellationToken cancellationToken)
     {
         using var encoded = _values.Write(channel, message);
@@ -25,7 +28,13 @@ internal sealed partial class Mesh
         {
             // Without a key, all messages of a channel would go to one partition, and so to a single consumer.
             var settings = new PublishSettings(options?.OrderingKey ?? DurableChannels.SingleKey(id), MessageId: id, Deadline: options?.Deadline) { Headers = options?.Headers.ToBlock() };
-            return (await _durable.OwnChannels.SendAsync(channel, encoded.Bytes, settings, cancellationToken).ConfigureAwait(false)).ToReceipt();
+            var receipt = (await _durable.OwnChannels.SendAsync(channel, encoded.Bytes, settings, cancellationToken).ConfigureAwait(false)).ToReceipt();
+            if (receipt.Outcome == SendOutcome.Persisted)
+            {
+                _usage.Published(channel);
+            }
+
+            return receipt;
         }
         catch (ChannelException missing) when (missing.Fault == ChannelFault.NoServer)
         {
@@ -34,6 +43,10 @@ internal sealed partial class Mesh
     }
 
     public IMeshSubscription Consume<T>(string channel, string group, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, ConsumeOptions? options)
+        => _handlers.StartDelegate(CreateConsumer(channel, group, handler, options));
+
+    /// <summary>Returns a consumer that joins its group when it is started.</summary>
+    internal ConsumerHandler CreateConsumer<T>(string channel, string group, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, ConsumeOptions? options)
     {
         options ??= new ConsumeOptions();
         ArgumentNullException.ThrowIfNull(handler);
@@ -47,7 +60,8 @@ internal sealed partial class Mesh
             Timeout = options.Timeout,
             HandoverTimeout = options.HandoverTimeout,
         };
-        return Consume(settings);
+        _usage.NoteReader(channel);
+        return new ConsumerHandler(channel, () => Join(settings), EndConsumerAsync);
 
         async ValueTask HandleAsync(ConsumedMessage message, int attempt, CancellationToken cancellationToken)
         {
@@ -96,6 +110,7 @@ internal sealed partial class Mesh
             Limit = options.Limit,
             Follow = options.Follow || options.NewOnly,
         };
+        _usage.NoteReader(channel);
         await foreach (var item in (await _durable.Channels.ReplayAsync(channel, settings, cancellationToken).ConfigureAwait(false)).WithCancellation(cancellationToken).ConfigureAwait(false))
         {
             if (item.Gap is { } gap)
@@ -119,8 +134,15 @@ internal sealed partial class Mesh
         }
     }
 
-    /// <summary>Joins a group.</summary>
+    /// <summary>Joins a group for a service of the node, which consumes until the node leaves.</summary>
     internal IMeshSubscription Consume(ConsumerSettings settings)
+    {
+        var handler = new ConsumerHandler(settings.Channel, () => Join(settings), EndConsumerAsync);
+        handler.Start();
+        return handler;
+    }
+
+    private GroupConsumer Join(ConsumerSettings settings)
     {
         var (channel, group) = (settings.Channel, settings.Group);
         CheckNames(channel, group);
@@ -133,7 +155,16 @@ internal sealed partial class Mesh
         backend.Use();
         var consumer = new GroupConsumer(_node, backend, _requests, settings, _logger);
         _consumers[consumer] = true;
-        return new ChannelConsumer(channel, consumer, EndConsumerAsync);
+        ListConsumedChannels();
+        return consumer;
+    }
+
+    private void ListConsumedChannels()
+    {
+        lock (_consumers)
+        {
+            _consumedChannels = [.. _consumers.Keys.Select(static consumer => consumer.Settings.Channel)];
+        }
     }
 
     private static void CheckNames(string channel, string group)
@@ -163,6 +194,7 @@ internal sealed partial class Mesh
     {
         await consumer.DisposeAsync().ConfigureAwait(false);
         _consumers.TryRemove(consumer, out _);
+        ListConsumedChannels();
     }
 
     /// <summary>Stops all consumers while the server can still be reached, so that their progress is stored and no message is handled again.</summary>
@@ -180,20 +212,4 @@ internal sealed partial class Mesh
 
     [LoggerMessage(2706, LogLevel.Error, "A replay skipped a message that cannot be deserialized as the type that its reader expects: partition {Partition}, offset {Offset} of channel {Channel}")]
     private static partial void LogReplayUnreadable(ILogger logger, int partition, ulong offset, string channel, Exception exception);
-
-    /// <summary>The subscription that is returned to the user.</summary>
-    private sealed class ChannelConsumer(string channel, GroupConsumer consumer, Func<GroupConsumer, Task> end) : IMeshSubscription
-    {
-        private readonly Lazy<Task> _ending = new(() => end(consumer));
-
-        public string Topic => channel;
-
-        public void Dispose()
-        {
-            consumer.Cancel();
-            _ = _ending.Value;
-        }
-
-        public ValueTask DisposeAsync() => new(_ending.Value);
-    }
 }

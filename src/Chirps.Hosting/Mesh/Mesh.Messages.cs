@@ -46,7 +46,8 @@ internal sealed partial class Mesh
         {
             var (known, settings) = (profile.ToProfile(), options.ToSettings());
             var encoded = _values.Write(topic, message);
-            return _node.EmitAsync(encoded.Bytes, known, topic, settings, FanOutReceipts.OfEmit, encoded.Buffer, cancellationToken);
+            var emitting = _node.EmitAsync(encoded.Bytes, known, topic, settings, FanOutReceipts.OfEmit, encoded.Buffer, cancellationToken);
+            return _consumedChannels.Contains(topic) ? CheckSubscribersAsync(emitting, topic) : emitting;
         }
         catch (Exception exception)
         {
@@ -55,17 +56,14 @@ internal sealed partial class Mesh
     }
 
     public IMeshSubscription Subscribe<T>(string topic, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, SubscribeOptions? options)
-    {
-        ArgumentNullException.ThrowIfNull(handler);
-        var chosen = Check(options);
-        return new MessageHandler<T>(_node.Subscribe(topic, chosen.Capacity ?? 0), handler, _values, chosen, _failures, _node.Counters);
-    }
+        => _handlers.StartDelegate(CreateSubscriber(topic, handler, options, isClass: false));
 
     public IMeshSubscription SubscribeMatching<T>(string pattern, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, SubscribeOptions? options)
     {
         ArgumentNullException.ThrowIfNull(handler);
         var chosen = Check(options);
-        return new MessageHandler<T>(_node.Subscribers.AddPattern(pattern, chosen.Capacity ?? 0), handler, _values, chosen, _failures, _node.Counters);
+        _usage.Ignore(chosen.Retry, nameof(chosen.Retry), "pattern subscriber", pattern);
+        return _handlers.StartDelegate(new MessageHandler<T>(_node.Subscribers.AddPattern(pattern, chosen.Capacity ?? 0), handler, chosen, _handlerServices));
     }
 
     public async IAsyncEnumerable<MeshMessage<T>> SubscribeAsync<T>(string topic, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -92,6 +90,25 @@ internal sealed partial class Mesh
 
             yield return read;
         }
+    }
+
+    /// <summary>Subscribes to a topic. Its messages wait until the handler is started.</summary>
+    internal MessageHandler<T> CreateSubscriber<T>(string topic, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, SubscribeOptions? options, bool isClass)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        var chosen = Check(options);
+        return new MessageHandler<T>(_node.Subscribe(topic, chosen.Capacity ?? 0), handler, chosen, _handlerServices) { IsClass = isClass };
+    }
+
+    private async ValueTask<EmitReceipt> CheckSubscribersAsync(ValueTask<EmitReceipt> emitting, string topic)
+    {
+        var receipt = await emitting.ConfigureAwait(false);
+        if (receipt is { Accepted: 0, IsAccepted: true } && !_handlers.IsStopping)
+        {
+            _usage.EmittedToChannel(topic);
+        }
+
+        return receipt;
     }
 
     private async ValueTask<BroadcastReceipt> BroadcastStoredAsync<T>(T message, string topic, SendOptions? options, CancellationToken cancellationToken)

@@ -14,10 +14,18 @@ internal sealed partial class Mesh
     private static readonly TimeSpan _equallyNear = TimeSpan.FromMilliseconds(1);
 
     public IMeshSubscription Respond<TRequest, TReply>(string topic, Func<TRequest, MeshMessage<TRequest>, CancellationToken, ValueTask<TReply>> handler, SubscribeOptions? options)
+        => _handlers.StartDelegate(CreateResponder(topic, handler, reply => _values.WriteReply(topic, reply), options));
+
+    /// <summary>Accepts the requests of a topic. They wait until the handler is started.</summary>
+    internal RequestHandler<TRequest, TReply> CreateResponder<TRequest, TReply>(
+        string topic, Func<TRequest, MeshMessage<TRequest>, CancellationToken, ValueTask<TReply>> handler, Func<TReply, EncodedValue?> write, SubscribeOptions? options)
     {
         CheckRequestTopic(topic);
         ArgumentNullException.ThrowIfNull(handler);
-        return new RequestHandler<TRequest, TReply>(_requests, topic, handler, _values, Check(options), _node.Options.Limits, _failures, _node.Counters);
+        var chosen = Check(options);
+        _usage.Ignore(chosen.Retry, nameof(chosen.Retry), "responder", topic);
+        _usage.Ignore(chosen.OnMissed, nameof(chosen.OnMissed), "responder", topic);
+        return new RequestHandler<TRequest, TReply>(_requests, topic, handler, write, chosen, _handlerServices);
     }
 
     public Task<TReply> RequestAsync<TRequest, TReply>(NodeId target, TRequest request, string topic, TimeSpan? deadline, CancellationToken cancellationToken)
@@ -75,13 +83,15 @@ internal sealed partial class Mesh
             RequestOutcome.NoHandler => (MeshRequestFailure.NoHandler, $"{target} does not answer requests for topic '{topic}'."),
             RequestOutcome.DeadlinePassed => (MeshRequestFailure.DeadlinePassed, $"{target} did not answer a request for topic '{topic}' in time."),
             RequestOutcome.NodeDead => (MeshRequestFailure.NodeDead, $"{target} failed or left before it answered a request for topic '{topic}'."),
+            RequestOutcome.Stopped => (MeshRequestFailure.NodeDead, $"{target} stopped its responder before it answered a request for topic '{topic}'."),
+            RequestOutcome.Null => (MeshRequestFailure.Unreadable, $"The answer of {target} to a request for topic '{topic}' is null, which the type of the reply cannot hold."),
             RequestOutcome.UnknownNode => (MeshRequestFailure.UnknownNode, $"There is no node {target}, so a request for topic '{topic}' was not sent."),
             RequestOutcome.Unreadable => (MeshRequestFailure.Unreadable, $"{target} cannot deserialize the request for topic '{topic}': {text}"),
             RequestOutcome.Failed => (MeshRequestFailure.HandlerFailed, text[(text.IndexOf('\n', StringComparison.Ordinal) + 1)..]),
             _ => (MeshRequestFailure.NotSent, $"{target} did not accept a request for topic '{topic}': {answer.Reason}."),
         };
         return new MeshRequestException(
-            message, failure, answer.MayHaveBeenHandled, target.ToNodeId(), topic, answer.Reason.ToFailure(), answer.Outcome == RequestOutcome.Failed ? text.Split('\n')[0] : null);
+            message, failure, answer.MayHaveBeenHandled, target.ToNodeId(), topic, answer.Reason.ToFailure(), answer.Outcome is RequestOutcome.Failed or RequestOutcome.Stopped ? text.Split('\n')[0] : null);
     }
 
     /// <summary>Sends a request. The wait is in another method, so that its task does not grow by these arguments. Exceptions are in the task, as with an async method.</summary>
@@ -108,6 +118,11 @@ internal sealed partial class Mesh
         await request.Completion.ConfigureAwait(false);
         var (target, topic) = (request.Target, request.Topic);
         using var answer = request.TakeAnswer();
+        if (answer.Outcome == RequestOutcome.Null && default(TReply) is null)
+        {
+            return default!;
+        }
+
         if (answer.Outcome != RequestOutcome.Answered)
         {
             throw Explain(answer, target, topic);

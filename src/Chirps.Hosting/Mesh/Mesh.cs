@@ -19,20 +19,24 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
     private readonly IggyBackendFactory _durable;
     private readonly ILogger _logger;
     private readonly MemberLists _members;
-    private readonly HandlerClasses _handlers;
+    private readonly HandlerLifeCycle _handlers;
+    private readonly HandlerServices _handlerServices;
+    private readonly UsageWarnings _usage;
 
-    public Mesh(MeshNode node, MeshNodeHost host, MessageValues values, HandlerClasses handlers, IggyBackendFactory durable, IOptions<HostOptions> hostOptions, ILogger<Mesh> logger)
+    public Mesh(MeshNode node, MeshNodeHost host, MessageValues values, HandlerLifeCycle handlers, IggyBackendFactory durable, IOptions<HostOptions> hostOptions, ILogger<Mesh> logger)
     {
         (_node, _values, _durable, _logger) = (node, values, durable, logger);
         (_members, _handlers) = (MemberLists.Of(node), handlers);
         _failures = new HandlerFailures(node, () => durable.Backend, logger);
-        host.Stopping = stopping => Task.WhenAll(handlers.StopAsync(stopping), EndConsumersAsync(ShutdownTime.ForHandlers(hostOptions.Value), stopping));
+        _handlerServices = new HandlerServices(node, values, _failures, handlers);
+        _usage = new UsageWarnings(node.Subscribers, durable.Channels, logger);
+        host.Stopping = stopping => FinishWorkAsync(hostOptions.Value, stopping);
         _requests = new NodeRequests(node);
         node.Streams.Error = ErrorOf;
         AnswerReach();
         AnswerKeys();
         AnswerRevocations();
-        handlers.SubscribeTopics(this);
+        handlers.CreateClasses(this);
     }
 
     /// <summary>The node of this host.</summary>
@@ -130,5 +134,13 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
         _handlers.Dispose();
         await EndConsumersAsync(TimeSpan.Zero, new CancellationToken(canceled: true)).ConfigureAwait(false);
         await _requests.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task FinishWorkAsync(HostOptions host, CancellationToken cancellationToken)
+    {
+        await Task.WhenAll(_handlers.EndAsync(cancellationToken), EndConsumersAsync(_handlers.TimeLeft, cancellationToken)).ConfigureAwait(false);
+
+        // A caller that learns of the leave first would give up its request.
+        await _requests.Answers.WaitAsync(ShutdownTime.ForShortStep(host), cancellationToken).ConfigureAwait(false);
     }
 }

@@ -6,50 +6,74 @@ using Chirps.Node.Tracing;
 namespace Chirps.Hosting;
 
 /// <summary>Passes the messages of a subscription to its handler, one after the other or concurrently. A message counts as processed when the handler has returned.</summary>
-internal sealed class MessageHandler<T> : IMeshSubscription
+internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 {
+    private static readonly RetryRule _defaultRetry = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(500), TimeSpan.MaxValue, AttemptsMax: 8);
+
     private readonly MeshSubscription _subscription;
     private readonly Func<T, MeshMessage<T>, CancellationToken, ValueTask> _handler;
+    private readonly HandlerServices _services;
     private readonly MessageValues _values;
     private readonly SubscribeOptions _options;
     private readonly HandlerFailures _failures;
     private readonly MeshMetrics _metrics;
     private readonly RetryRule _retry;
     private readonly CancellationTokenSource _ending = new();
-    private readonly Task _running;
+    private readonly HandlerPump<InboundMessage> _pump;
     private volatile bool _isDisposed;
 
-    public MessageHandler(MeshSubscription subscription, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MessageValues values, SubscribeOptions options, HandlerFailures failures, MeshMetrics metrics)
+    public MessageHandler(MeshSubscription subscription, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, SubscribeOptions options, HandlerServices services)
     {
-        (_subscription, _handler, _values, _options, _failures, _metrics) = (subscription, handler, values, options, failures, metrics);
-        _retry = options.Retry?.ToRule() ?? HandlerPump.Retry;
+        (_subscription, _handler, _options, _services) = (subscription, handler, options, services);
+        (_values, _failures, _metrics) = (services.Values, services.Failures, services.Node.Counters);
+        _retry = options.Retry?.ToRule() ?? _defaultRetry;
 
         // OnError gets the payload after the handler, which may have changed its array.
         subscription.KeepsPayloads = MessageValues.IsBytes<T>() && options.OnError is null;
         if (options.OnMissed is { } onMissed)
         {
-            subscription.Missed = sender => failures.ReportMissed(onMissed, subscription.Topic, sender);
+            subscription.Missed = sender => _failures.ReportMissed(onMissed, subscription.Topic, sender);
         }
 
-        _running = Task.Run(() => HandlerPump.RunAsync(subscription.Queue, options.Concurrency, HandleAsync, _ending.Token));
+        _pump = new HandlerPump<InboundMessage>(subscription.Queue, options.Concurrency, HandleAsync, _ending.Token);
     }
 
     public string Topic => _subscription.Topic;
 
     public Task<bool> Announced => _subscription.WaitUntilAnnouncedAsync();
 
+    /// <summary>Whether the host owns the subscription. That of a delegate takes messages until its owner disposes of it.</summary>
+    public bool IsClass { get; init; }
+
+    public Task Ended => _pump.Ended;
+
+    public long LocalMessages => _subscription.IsLocalOnly ? _subscription.Received : 0;
+
+    public void Start() => _pump.Open();
+
+    public void BeginStop()
+    {
+        if (IsClass)
+        {
+            _services.Node.Subscribers.MakeLocalOnly(_subscription);
+        }
+    }
+
+    public Task DrainAsync(CancellationToken cancellationToken) => _pump.DrainAsync(cancellationToken);
+
     public void Dispose()
     {
         _isDisposed = true;
         _subscription.Dispose();
         _ending.CancelGuarded();
+        _pump.Open();
     }
 
     public async ValueTask DisposeAsync()
     {
         _isDisposed = true;
         _subscription.Dispose();
-        await _running.ConfigureAwait(false);
+        await Ended.ConfigureAwait(false);
         _ending.CancelGuarded();
     }
 
@@ -67,11 +91,12 @@ internal sealed class MessageHandler<T> : IMeshSubscription
             return;
         }
 
-        var begun = 0L; // when the first attempt failed
+        long? begun = null; // when the first attempt failed
         for (var attempt = 1; ; attempt = RetryRule.Next(attempt))
         {
             try
             {
+                _ending.Token.ThrowIfCancellationRequested();
                 using (_metrics.TimeHandler(HandlerCall.Message))
                 {
                     await HandlerTimeout.CallAsync(_handler, attempt == 1 ? read : read with { Attempt = attempt }, _options.Timeout, _ending.Token).ConfigureAwait(false);
@@ -91,8 +116,8 @@ internal sealed class MessageHandler<T> : IMeshSubscription
                     break; // the handler has stopped as requested
                 }
 
-                begun = attempt == 1 ? _failures.Time.GetTimestamp() : begun;
-                if (message.Profile != Profile.Durable || _retry.PauseAfter(attempt, _failures.Time.GetElapsedTime(begun), Random.Shared.NextDouble()) is not { } pause)
+                begun ??= _failures.Time.GetTimestamp();
+                if (message.Profile != Profile.Durable || _retry.PauseAfter(attempt, _failures.Time.GetElapsedTime(begun.Value), Random.Shared.NextDouble()) is not { } pause)
                 {
                     await GiveUpAsync(message, exception, HandlerFailure.Threw, attempt).ConfigureAwait(false);
                     return;
@@ -108,7 +133,7 @@ internal sealed class MessageHandler<T> : IMeshSubscription
 
     private async ValueTask GiveUpAsync(InboundMessage message, Exception exception, HandlerFailure failure, int attempts)
     {
-        if (await _failures.GiveUpAsync(message, exception, failure, _options.OnError, () => _isDisposed, attempts).ConfigureAwait(false))
+        if (await _failures.GiveUpAsync(message, exception, failure, _options.OnError, () => _isDisposed || _subscription.IsLocalOnly, attempts).ConfigureAwait(false))
         {
             message.Dispose();
             return;

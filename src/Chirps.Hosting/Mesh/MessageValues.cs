@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Frozen;
 using System.Text;
 using Chirps.Node;
@@ -57,6 +58,10 @@ internal sealed class MessageValues(IMeshSerializer common, IReadOnlyDictionary<
 
         return new EncodedValue(output.Written, output);
     }
+
+    /// <summary>Serializes a reply.</summary>
+    /// <returns><see langword="null"/> for a null string or byte array, which no bytes can stand for.</returns>
+    public EncodedValue? WriteReply<T>(string topic, T value) => (typeof(T) == typeof(string) || typeof(T) == typeof(byte[])) && value is null ? null : Write(topic, value);
 
     /// <summary>Deserializes a request, a reply or a key-value, for which <see langword="null"/> is an ordinary value. Any exception means that the bytes are not valid.</summary>
     public T Read<T>(string topic, ReadOnlyMemory<byte> bytes)
@@ -144,6 +149,19 @@ internal readonly struct EncodedValue(ReadOnlyMemory<byte> bytes, PooledBytes? b
 
     /// <summary>Holds the bytes; <see langword="null"/> if they belong to the caller.</summary>
     public IDisposable? Buffer => buffer;
+
+    /// <summary>Returns this value, or a copy if the bytes belong to the caller.</summary>
+    public EncodedValue Owned()
+    {
+        if (buffer is not null)
+        {
+            return this;
+        }
+
+        var copy = new PooledBytes();
+        copy.Write(bytes.Span);
+        return new EncodedValue(copy.Written, copy);
+    }
 
     public void Dispose() => buffer?.Dispose();
 }

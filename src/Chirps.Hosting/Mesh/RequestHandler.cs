@@ -7,69 +7,117 @@ using Chirps.Node.Tracing;
 namespace Chirps.Hosting;
 
 /// <summary>Answers the requests of a topic, one after the other or concurrently.</summary>
-internal sealed class RequestHandler<TRequest, TReply> : IMeshSubscription
+internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscription
 {
     /// <summary>Requests that wait at least this long for the handler are logged.</summary>
     private const long LongWaitMilliseconds = 1000;
 
     private readonly NodeRequests _requests;
     private readonly Func<TRequest, MeshMessage<TRequest>, CancellationToken, ValueTask<TReply>> _handler;
-    private readonly MessageValues _values;
+    private readonly Func<TReply, EncodedValue?> _write;
     private readonly SubscribeOptions _options;
-    private readonly HandlerFailures _failures;
-    private readonly MeshMetrics _metrics;
+    private readonly HandlerServices _services;
     private readonly MessageQueue<InboundRequest> _queue;
-    private readonly Task _running;
+    private readonly HandlerPump<InboundRequest> _pump;
+    private readonly CancellationTokenSource _ending = new();
+
+    // Once this handler is closed, the topic may belong to a later one, whose offer it must not change.
+    private readonly Lock _gate = new();
+    private bool _isClosed;
+
+    private long _startedAt = long.MaxValue;
+    private volatile bool _refusesOtherNodes;
 
     public RequestHandler(
-        NodeRequests requests, string topic, Func<TRequest, MeshMessage<TRequest>, CancellationToken, ValueTask<TReply>> handler, MessageValues values, SubscribeOptions options, LimitOptions limits, HandlerFailures failures, MeshMetrics metrics)
+        NodeRequests requests, string topic, Func<TRequest, MeshMessage<TRequest>, CancellationToken, ValueTask<TReply>> handler, Func<TReply, EncodedValue?> write,
+        SubscribeOptions options, HandlerServices services)
     {
-        (_requests, Topic, _handler, _values, _options, _failures, _metrics) = (requests, topic, handler, values, options, failures, metrics);
+        (_requests, Topic, _handler, _write, _options, _services) = (requests, topic, handler, write, options, services);
+        var limits = services.Node.Options.Limits;
         _queue = new MessageQueue<InboundRequest>(options.Capacity ?? limits.SubscriberQueue, MemoryShare.AtMost(limits.SubscriberQueueBytes));
-        requests.Respond(topic, TryTake);
-        _running = Task.Run(() => HandlerPump.RunAsync(_queue, options.Concurrency, HandleAsync, CancellationToken.None));
+        requests.Respond(topic, TryTake, isAnnounced: false);
+        _pump = new HandlerPump<InboundRequest>(_queue, options.Concurrency, HandleAsync, CancellationToken.None);
     }
 
     public string Topic { get; }
 
+    public Task Ended => _pump.Ended;
+
+    public void Start()
+    {
+        _startedAt = Environment.TickCount64;
+        _pump.Open();
+        Offer(!_services.LifeCycle.IsStopping);
+    }
+
+    public void BeginStop() => Offer(false);
+
+    public void RefuseOtherNodes() => _refusesOtherNodes = true;
+
+    public Task DrainAsync(CancellationToken cancellationToken) => _pump.DrainAsync(cancellationToken);
+
     public void Dispose()
     {
-        // Only once, because the open requests may be those of a later handler of the topic.
-        if (End())
+        Close();
+        _ending.CancelGuarded();
+        _pump.Open(); // to refuse the waiting requests
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        Close();
+        return new ValueTask(Ended);
+    }
+
+    private static byte[] Describe(Exception exception) => Encoding.UTF8.GetBytes($"{exception.GetType().FullName}\n{exception.Readable().Message}");
+
+    private static void RefuseLater(InboundRequest request) => _ = Task.Run(() => request.Answer(RequestKind.Refused, default));
+
+    private void Offer(bool isOffered)
+    {
+        lock (_gate)
         {
-            _requests.End(Topic);
+            if (!_isClosed)
+            {
+                _requests.Offer(Topic, isOffered);
+            }
         }
     }
 
-    public async ValueTask DisposeAsync()
+    private void Close()
     {
-        End();
-        await _running.ConfigureAwait(false);
-    }
-
-    /// <returns>Whether this call has ended the handler.</returns>
-    private bool End()
-    {
-        if (!_queue.TryComplete())
+        lock (_gate)
         {
-            return false;
+            if (!_isClosed)
+            {
+                _isClosed = true;
+                _requests.Unrespond(Topic);
+                _queue.TryComplete();
+            }
         }
-
-        _requests.Unrespond(Topic);
-        return true;
     }
 
     // Called on a transport thread, so it must not wait.
-    private bool TryTake(InboundRequest request) => _queue.TryWrite(request, request.Message.Bytes);
+    private bool TryTake(InboundRequest request)
+    {
+        if (_refusesOtherNodes && request.Message.From != _services.Node.Membership.Self.Id)
+        {
+            RefuseLater(request);
+            return true;
+        }
+
+        return _queue.TryWrite(request, request.Message.Bytes);
+    }
 
     private async ValueTask HandleAsync(InboundRequest request)
     {
-        if (Environment.TickCount64 - request.ArrivedAt is var waited && waited >= LongWaitMilliseconds)
+        var waited = Environment.TickCount64 - Math.Max(request.ArrivedAt, _startedAt);
+        if (waited >= LongWaitMilliseconds)
         {
-            _failures.Queued(Topic, waited, _options.Concurrency);
+            _services.Failures.Queued(Topic, waited, _options.Concurrency);
         }
 
-        if (request.Abandoned.IsCancellationRequested)
+        if (request.Abandoned.IsCancellationRequested || _ending.IsCancellationRequested)
         {
             request.Answer(RequestKind.Refused, default);
             return;
@@ -80,46 +128,61 @@ internal sealed class RequestHandler<TRequest, TReply> : IMeshSubscription
         MeshMessage<TRequest> read;
         try
         {
-            read = message.ToMessage(_values.Read<TRequest>(Topic, request.Body), Topic);
+            read = message.ToMessage(_services.Values.Read<TRequest>(Topic, request.Body), Topic);
         }
         catch (Exception exception)
         {
-            _failures.Report(message, Topic, request.Body, exception, HandlerFailure.Unreadable, _options.OnError);
+            _services.Failures.Report(message, Topic, request.Body, exception, HandlerFailure.Unreadable, _options.OnError);
             request.Answer(RequestKind.Unreadable, Encoding.UTF8.GetBytes(exception.Readable().Message));
             return;
         }
 
-        EncodedValue answer;
+        EncodedValue? answer;
         try
         {
             TReply reply;
-            using (_metrics.TimeHandler(HandlerCall.Request))
+            using (_ending.Token.UnsafeRegister(static running => ((InboundRequest)running!).End(), request))
+            using (_services.Node.Counters.TimeHandler(HandlerCall.Request))
             {
-                reply = await _handler(read.Value, read, request.Abandoned).ConfigureAwait(false);
+                reply = await HandlerTimeout.CallAsync(_handler, read, _options.Timeout, request.Abandoned).ConfigureAwait(false);
             }
 
-            answer = _values.Write(Topic, reply);
+            answer = _write(reply);
         }
         catch (Exception exception)
         {
-            // A handler that stops because the caller no longer waits has not failed.
-            var isCanceled = exception is OperationCanceledException && request.Abandoned.IsCancellationRequested;
-            if (isCanceled && !request.IsAwaited)
-            {
-                request.Dispose();
-                return;
-            }
-
-            if (!isCanceled)
-            {
-                _failures.Report(message, Topic, request.Body, exception, HandlerFailure.Threw, _options.OnError);
-            }
-
-            request.Answer(RequestKind.Failed, Encoding.UTF8.GetBytes($"{exception.GetType().FullName}\n{exception.Readable().Message}"));
+            Fail(request, exception);
             return;
         }
 
-        request.Answer(RequestKind.Answer, answer.Bytes);
-        answer.Dispose();
+        if (answer is not { } encoded)
+        {
+            request.Answer(RequestKind.Failed, Describe(new ArgumentNullException(null, "The reply is null.")), RequestFrame.NullDetail);
+            return;
+        }
+
+        request.Answer(RequestKind.Answer, encoded.Bytes);
+        encoded.Dispose();
+    }
+
+    private void Fail(InboundRequest request, Exception exception)
+    {
+        // A handler that stops as requested has not failed. It may observe the host's token instead of its own.
+        var isRequested = request.Abandoned.IsCancellationRequested || _ending.IsCancellationRequested || _services.LifeCycle.IsStopping;
+        var isCanceled = exception is OperationCanceledException && isRequested;
+        if (isCanceled && !request.IsAwaited)
+        {
+            request.Dispose();
+            return;
+        }
+
+        if (!isCanceled)
+        {
+            _services.Failures.Report(request.Message, Topic, request.Body, exception, HandlerFailure.Threw, _options.OnError);
+        }
+
+        // Database clients report a cancellation with their own exceptions.
+        var isStop = isCanceled || _ending.IsCancellationRequested;
+        request.Answer(RequestKind.Failed, Describe(exception), isStop ? RequestFrame.StoppedDetail : "");
     }
 }

@@ -40,7 +40,8 @@ internal sealed class InboundRequest : IDisposable
     /// <summary>Sends the answer or a failure, and disposes of the request. Does not wait for delivery.</summary>
     /// <param name="kind">The kind of answer.</param>
     /// <param name="body">The body. It is copied before this returns.</param>
-    public void Answer(RequestKind kind, ReadOnlyMemory<byte> body) => _requests.Answer(this, kind, body);
+    /// <param name="detail">See <see cref="RequestFrame.StoppedDetail"/> and <see cref="RequestFrame.NullDetail"/>.</param>
+    public void Answer(RequestKind kind, ReadOnlyMemory<byte> body, string detail = "") => _requests.Answer(this, kind, body, detail);
 
     /// <summary>Whether the requester still waits for the answer.</summary>
     public bool IsAwaited => _isEndedHere || !_ending.IsCancellationRequested;
@@ -51,7 +52,7 @@ internal sealed class InboundRequest : IDisposable
     /// <summary>Cancels the handler because this node stops answering.</summary>
     public void End()
     {
-        _isEndedHere = !_ending.IsCancellationRequested;
+        _isEndedHere = IsAwaited;
         Abandon();
     }
 

@@ -31,6 +31,9 @@ internal sealed class NodeRequests : IAsyncDisposable
     private readonly OpenRequests _open;
     private readonly ConcurrentDictionary<string, Func<InboundRequest, bool>> _responders = new(StringComparer.Ordinal);
 
+    /// <summary>Whether a topic is announced, or its announcement was withdrawn. One that was never announced has no entry.</summary>
+    private readonly ConcurrentDictionary<string, bool> _offers = new(StringComparer.Ordinal);
+
     /// <summary>For each member, the last generation that was found to support requests. Saves each request a search of the key-values.</summary>
     private readonly ConcurrentDictionary<MemberId, Generation> _supporting = new();
 
@@ -51,6 +54,9 @@ internal sealed class NodeRequests : IAsyncDisposable
         _watching = Task.Run(WatchAsync);
         _ = AnnounceAsync("", isAnswered: true);
     }
+
+    /// <summary>The answers that are on their way to their requesters.</summary>
+    public UnsettledAnswers Answers { get; } = new();
 
     /// <exception cref="ArgumentOutOfRangeException">The deadline is not positive, or longer than a timer supports.</exception>
     public static void CheckDeadline(TimeSpan deadline)
@@ -73,21 +79,28 @@ internal sealed class NodeRequests : IAsyncDisposable
 
         if (isAnnounced)
         {
-            _ = AnnounceAsync(topic, isAnswered: true);
+            Offer(topic, isOffered: true);
+        }
+    }
+
+    /// <summary>Announces a topic that this node answers, or withdraws the announcement. Direct requests are accepted either way. Calls for one topic must not overlap.</summary>
+    public void Offer(string topic, bool isOffered)
+    {
+        var wasOffered = _offers.GetValueOrDefault(topic);
+        _offers[topic] = isOffered;
+        if (isOffered != wasOffered)
+        {
+            _ = AnnounceAsync(topic, isOffered);
         }
     }
 
     /// <summary>Stops answering a topic.</summary>
     public void Unrespond(string topic)
     {
-        if (_responders.TryRemove(topic, out _))
-        {
-            _ = AnnounceAsync(topic, isAnswered: false);
-        }
+        Offer(topic, isOffered: false);
+        _offers.TryRemove(topic, out _);
+        _responders.TryRemove(topic, out _);
     }
-
-    /// <summary>Cancels the handlers of a topic.</summary>
-    public void End(string topic) => _open.End(topic);
 
     /// <summary>Whether a member is known to answer a topic; with an empty topic, to support requests.</summary>
     public bool Announces(MemberId member, string topic) => Announces(member, topic, KeyPrefix + topic);
@@ -163,7 +176,7 @@ internal sealed class NodeRequests : IAsyncDisposable
     }
 
     /// <summary>Sends an answer, and disposes of the request. The body is copied before this returns. Does not wait for delivery.</summary>
-    internal void Answer(InboundRequest request, RequestKind kind, ReadOnlyMemory<byte> body)
+    internal void Answer(InboundRequest request, RequestKind kind, ReadOnlyMemory<byte> body, string detail)
     {
         var longest = _node.Options.Limits.PayloadBytesMax(Profile.Control);
         if (body.Length > longest)
@@ -171,8 +184,8 @@ internal sealed class NodeRequests : IAsyncDisposable
             (kind, body) = (RequestKind.Failed, Encoding.UTF8.GetBytes($"{typeof(InvalidOperationException).FullName}\nThe answer has {body.Length} bytes; Limits:ControlBytes allows {longest}."));
         }
 
-        var frame = new RequestFrame(kind, request.Key.Correlation, default, "", body);
-        OutgoingFrame.Send(_node, request.Message.From, frame, SettingsFor(request.Topic) with { IsAnswer = true }, pending: null, CancellationToken.None);
+        var frame = new RequestFrame(kind, request.Key.Correlation, default, detail, body);
+        OutgoingFrame.Send(_node, request.Message.From, frame, SettingsFor(request.Topic) with { IsAnswer = true }, pending: null, CancellationToken.None, Answers);
         request.Dispose();
     }
 
@@ -183,7 +196,7 @@ internal sealed class NodeRequests : IAsyncDisposable
     {
         if (member == _node.Membership.Self.Id)
         {
-            return topic.Length == 0 || _responders.ContainsKey(topic);
+            return topic.Length == 0 || _offers.GetValueOrDefault(topic);
         }
 
         return _node.ClusterState.Of(member)?.Find(key) is not null;
@@ -198,6 +211,12 @@ internal sealed class NodeRequests : IAsyncDisposable
             {
                 responders.Add(member.Id);
             }
+        }
+
+        // The work that a stopping node finishes may need its own responder.
+        if (responders.Count == 0 && _offers.ContainsKey(topic))
+        {
+            responders.Add(_node.Membership.Self.Id);
         }
 
         return responders;

@@ -42,21 +42,17 @@ internal sealed class OpenRequests : IDisposable
         }
     }
 
-    /// <summary>Cancels the handlers of a topic, or of all topics if it is <see langword="null"/>.</summary>
-    public void End(string? topic)
+    /// <summary>Cancels all handlers.</summary>
+    public void Dispose()
     {
         lock (_gate)
         {
-            foreach (var request in _requests.Values.Where(request => topic is null || request.Topic == topic))
+            foreach (var request in _requests.Values)
             {
                 request.End();
             }
         }
-    }
 
-    public void Dispose()
-    {
-        End(topic: null);
         _timer.Dispose();
     }
 

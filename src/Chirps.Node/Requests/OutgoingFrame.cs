@@ -13,6 +13,7 @@ internal sealed class OutgoingFrame : ISendListener
 
     private byte[] _buffer = [];
     private PendingRequests? _pending;
+    private UnsettledAnswers? _answers;
     private ulong _number;
 
     private OutgoingFrame()
@@ -26,11 +27,15 @@ internal sealed class OutgoingFrame : ISendListener
     /// <param name="settings">The settings of its message.</param>
     /// <param name="pending">Gets the result of the send; <see langword="null"/> if that is of no interest.</param>
     /// <param name="cancellationToken">Gives up the send, without a result.</param>
-    public static void Send(MeshNode node, MemberId target, in RequestFrame frame, in SendSettings settings, PendingRequests? pending, CancellationToken cancellationToken)
+    /// <param name="answers">Counts the frame until it is settled, if it is an answer.</param>
+    public static void Send(
+        MeshNode node, MemberId target, in RequestFrame frame, in SendSettings settings, PendingRequests? pending, CancellationToken cancellationToken, UnsettledAnswers? answers = null)
     {
         var outgoing = Pool<OutgoingFrame>.Rent() ?? new OutgoingFrame();
         var bytes = outgoing.Write(frame);
         (outgoing._pending, outgoing._number) = (pending, frame.Correlation);
+        outgoing._answers = answers;
+        answers?.Add();
         try
         {
             node.Send(target, bytes, frame.MessageTopic, settings with { TracedTopic = frame.TracedTopic }, outgoing, cancellationToken);
@@ -58,7 +63,8 @@ internal sealed class OutgoingFrame : ISendListener
             _buffer = [];
         }
 
-        _pending = null;
+        _answers?.Remove();
+        (_pending, _answers) = (null, null);
         Pool<OutgoingFrame>.Return(this);
     }
 

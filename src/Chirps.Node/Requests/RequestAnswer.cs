@@ -26,6 +26,12 @@ internal enum RequestOutcome
 
     /// <summary>No node of this name is known.</summary>
     UnknownNode,
+
+    /// <summary>The node has canceled the running handler.</summary>
+    Stopped,
+
+    /// <summary>The node has answered with a null string or byte array.</summary>
+    Null,
 }
 
 /// <summary>The result of a request. Dispose it after use: the buffer of its message is then reused.</summary>
@@ -40,6 +46,8 @@ internal readonly record struct RequestAnswer(RequestOutcome Outcome, bool MayHa
     public static RequestAnswer? Of(InboundMessage message, in RequestFrame frame) => frame.Kind switch
     {
         RequestKind.Answer => new RequestAnswer(RequestOutcome.Answered, true, FailureReason.None, message, frame.Body),
+        RequestKind.Failed when frame.Topic == RequestFrame.StoppedDetail => new RequestAnswer(RequestOutcome.Stopped, true, FailureReason.Stopping, message, frame.Body),
+        RequestKind.Failed when frame.Topic == RequestFrame.NullDetail => new RequestAnswer(RequestOutcome.Null, true, FailureReason.None, message),
         RequestKind.Failed => new RequestAnswer(RequestOutcome.Failed, true, FailureReason.None, message, frame.Body),
         RequestKind.Unreadable => new RequestAnswer(RequestOutcome.Unreadable, false, FailureReason.None, message, frame.Body),
         RequestKind.Refused => new RequestAnswer(RequestOutcome.NotSent, false, FailureReason.Stopping, message),

@@ -32,7 +32,7 @@ internal enum RequestKind : byte
 /// <param name="Kind">The kind of the frame.</param>
 /// <param name="Correlation">The requester's number for the request.</param>
 /// <param name="Timeout">For <see cref="RequestKind.Ask"/>: how long the requester still waits.</param>
-/// <param name="Topic">For <see cref="RequestKind.Ask"/>: the topic of the request; otherwise empty.</param>
+/// <param name="Topic">For <see cref="RequestKind.Ask"/>: the topic of the request. For <see cref="RequestKind.Failed"/>: an optional detail. Otherwise empty.</param>
 /// <param name="Body">The content of the request or answer.</param>
 internal readonly record struct RequestFrame(RequestKind Kind, ulong Correlation, TimeSpan Timeout, string Topic, ReadOnlyMemory<byte> Body)
 {
@@ -41,6 +41,12 @@ internal readonly record struct RequestFrame(RequestKind Kind, ulong Correlation
 
     /// <summary>The topic of messages with answers.</summary>
     public const string AnswerTopic = "chirps.answer";
+
+    /// <summary>Marks a failure whose handler was canceled by its own node. It is not a kind, because older nodes would ignore that and wait until their deadline.</summary>
+    public const string StoppedDetail = "stopped";
+
+    /// <summary>Marks a failure that stands for a null string or byte array. Older nodes would take an answer without a body for an empty value.</summary>
+    public const string NullDetail = "null";
 
     /// <summary>The longest topic. With it, the longest request still fits into a frame that every node accepts.</summary>
     public const int TopicBytesMax = 200;

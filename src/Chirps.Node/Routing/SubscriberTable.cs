@@ -24,6 +24,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
     private readonly LinkedList<MeshSubscription> _subscriptions = [];
     private volatile MeshSubscription[] _toAll = [];
     private volatile int _count; // zero without subscribers: then the topic need not even be decoded
+    private volatile bool _hasLocalOnly;
     private bool _isClosed;
 
     public MeshSubscription Add(string topic, int capacity, Func<string, bool>? filter = null)
@@ -47,6 +48,21 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
 
     /// <summary>Returns whether a topic that is not internal has a subscriber.</summary>
     public bool HasSubscriber(string topic) => Matching(topic).Length > 0 || Of(topic).Length > 0;
+
+    /// <summary>Returns whether a topic is subscribed by its name. Calls no filter.</summary>
+    public bool HasSubscriberByName(string topic) => Array.Exists(Of(topic), static one => one.IsWanted is null);
+
+    /// <summary>Ends a subscription for other nodes, for stored messages and in reports. It still receives what this node sends.</summary>
+    public void MakeLocalOnly(MeshSubscription subscription)
+    {
+        lock (_writing)
+        {
+            (subscription.IsLocalOnly, _hasLocalOnly) = (true, true);
+            subscription.Announcement?.Dispose();
+        }
+
+        RaiseChanged(subscription);
+    }
 
     /// <summary>Delivers a message to all subscribers of its topic.</summary>
     /// <remarks><paramref name="frames"/> may give the payload's buffer to the subscribers, so the payload must not be used after this returns.</remarks>
@@ -77,6 +93,11 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         var isLoss = !isBroadcast && !isInternal;
         var toAll = isInternal ? [] : Matching(name); // first: their filters may subscribe by name
         var named = Of(name);
+        if (_hasLocalOnly && from.ToString() != node)
+        {
+            (named, toAll) = (Array.FindAll(named, IsPublic), Array.FindAll(toAll, IsPublic));
+        }
+
         if (named.Length + toAll.Length == 0)
         {
             return RefuseWithoutSubscriber(isLoss);
@@ -148,7 +169,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
     }
 
     /// <summary>The subscriptions that receive Durable messages: all but those to internal topics and patterns.</summary>
-    public IEnumerable<MeshSubscription> Readers => All().Where(static one => !Topics.IsInternal(one.Topic) && !one.Shape.IsPattern);
+    public IEnumerable<MeshSubscription> Readers => All().Where(static one => IsPublic(one) && !Topics.IsInternal(one.Topic) && !one.Shape.IsPattern);
 
     /// <summary>Raised when a subscription begins or ends, unless it has a pattern.</summary>
     public event Action? Changed;
@@ -191,7 +212,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
     /// <summary>Counts a repeated message, which was not delivered again.</summary>
     public void CountDuplicate() => metrics.DuplicateReceived();
 
-    public IReadOnlyList<SubscriptionReport> Report() => [.. All().Select(static subscription => subscription.Report())];
+    public IReadOnlyList<SubscriptionReport> Report() => [.. All().Where(IsPublic).Select(static subscription => subscription.Report())];
 
     public void Close()
     {
@@ -205,6 +226,8 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
             subscription.Dispose();
         }
     }
+
+    private static bool IsPublic(MeshSubscription subscription) => !subscription.IsLocalOnly;
 
     private MeshSubscription Add(string topic, PatternShape shape, int capacity, Func<string, bool>? filter, InterestKey? announced)
     {

@@ -1,0 +1,192 @@
+using System.Diagnostics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+
+namespace Chirps.Hosting;
+
+/// <summary>Takes the handlers of a host through their start and stop, as <c>docs/reference/life-cycle.md</c> describes. Thread-safe.</summary>
+/// <remarks>The stop has three steps: <see cref="BeginStop"/> at <c>ApplicationStopping</c>, <see cref="DrainClassesAsync"/> among the hosted services, and <see cref="EndAsync"/>.</remarks>
+internal sealed class HandlerLifeCycle : IDisposable
+{
+    /// <summary>How far a drain follows messages that handlers send to each other. A handler that keeps sending to itself would otherwise use up the shutdown time.</summary>
+    private const int RoundsMax = 8;
+
+    private readonly IServiceProvider _services;
+    private readonly HostOptions _host;
+    private readonly CancellationToken _applicationStopping;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<HandlerClass, IHandler> _unstarted = [];
+    private readonly List<IHandler> _classes = [];
+    private readonly HashSet<IHandler> _delegates = [];
+    private volatile Stopwatch? _sinceStop;
+    private Task? _classesDrained;
+
+    public HandlerLifeCycle(IServiceProvider services, IOptions<HostOptions> host)
+    {
+        (_services, _host) = (services, host.Value);
+        _applicationStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
+        _applicationStopping.Register(BeginStop);
+    }
+
+    /// <summary>Whether the stop has begun. The application's callbacks can learn of it before <see cref="BeginStop"/> runs.</summary>
+    public bool IsStopping => _sinceStop is not null || _applicationStopping.IsCancellationRequested;
+
+    /// <summary>How long running work can still continue before it is canceled.</summary>
+    public TimeSpan TimeLeft => ShutdownTime.ForHandlers(_host, _sinceStop?.Elapsed ?? TimeSpan.Zero);
+
+    /// <summary>Subscribes to the topics of all classes, so that no sender is refused while the host starts.</summary>
+    public void CreateClasses(Mesh mesh)
+    {
+        var classes = _services.GetServices<HandlerClass>();
+        lock (_gate)
+        {
+            foreach (var added in IsStopping ? [] : classes)
+            {
+                _unstarted[added] = added.Create(_services, mesh);
+            }
+        }
+    }
+
+    /// <summary>Starts a class, unless the stop has begun.</summary>
+    public void Start(HandlerClass added)
+    {
+        IHandler? handler;
+        lock (_gate)
+        {
+            _unstarted.Remove(added, out handler);
+        }
+
+        if (handler is not null)
+        {
+            Start(handler, _classes);
+        }
+    }
+
+    /// <summary>Starts the handler of a delegate, which takes part in the stop unless it has ended before.</summary>
+    public THandler StartDelegate<THandler>(THandler handler)
+        where THandler : IHandler
+    {
+        Start(handler, _delegates);
+        _ = ForgetAsync(handler);
+        return handler;
+    }
+
+    /// <summary>Waits for the work that the classes have accepted. They are drained together because they can use each other, and stay usable afterwards.</summary>
+    public Task DrainClassesAsync(CancellationToken cancellationToken)
+    {
+        BeginStop();
+        lock (_gate)
+        {
+            var classes = _classes.ToArray();
+            return _classesDrained ??= Task.Run(() => FinishOrCancelAsync(classes, limit => DrainAsync(classes, limit), cancellationToken), CancellationToken.None);
+        }
+    }
+
+    /// <summary>Waits for the accepted work of classes and delegates, and ends the classes. Called before the node leaves.</summary>
+    public Task EndAsync(CancellationToken cancellationToken)
+    {
+        BeginStop();
+        IHandler[] classes, all;
+        lock (_gate)
+        {
+            (classes, all) = (_classes.ToArray(), [.. _classes, .. _delegates]);
+        }
+
+        return FinishOrCancelAsync(all, FinishAsync, cancellationToken);
+
+        async Task FinishAsync(CancellationToken limit)
+        {
+            await DrainAsync(all, limit).ConfigureAwait(false);
+
+            // Requests of other nodes have arrived in the meantime, and their handlers may need the other ones.
+            Array.ForEach(all, static handler => handler.RefuseOtherNodes());
+            await DrainAsync(all, limit).ConfigureAwait(false);
+            await WaitAsync(classes.Select(static handler => handler.DisposeAsync().AsTask()), limit).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Cancels the classes.</summary>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            CancelUnstarted();
+            _classes.ForEach(static handler => handler.Dispose());
+        }
+    }
+
+    /// <summary>Waits for the accepted work, and for the messages that it sends to this node.</summary>
+    private static async Task DrainAsync(IHandler[] handlers, CancellationToken limit)
+    {
+        for (var round = 0; round < RoundsMax; round++)
+        {
+            var before = handlers.Sum(static handler => handler.LocalMessages);
+            await WaitAsync(handlers.Select(handler => handler.DrainAsync(limit)), limit).ConfigureAwait(false);
+            handlers = Array.FindAll(handlers, static handler => handler.LocalMessages > 0);
+            if (handlers.Sum(static handler => handler.LocalMessages) == before)
+            {
+                return;
+            }
+        }
+    }
+
+    /// <summary>Does not throw, so that one failed handler cannot cut short the stop of the others.</summary>
+    private static async Task WaitAsync(IEnumerable<Task> tasks, CancellationToken limit)
+        => await Task.WhenAll(tasks).WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private void Start(IHandler handler, ICollection<IHandler> started)
+    {
+        handler.Start(); // outside the lock, because it may resolve services that subscribe
+        lock (_gate)
+        {
+            started.Add(handler);
+            if (IsStopping)
+            {
+                handler.BeginStop();
+            }
+        }
+    }
+
+    private void BeginStop()
+    {
+        lock (_gate)
+        {
+            _sinceStop ??= Stopwatch.StartNew();
+            CancelUnstarted();
+            Array.ForEach<IHandler>([.. _classes, .. _delegates], static handler => handler.BeginStop());
+        }
+    }
+
+    private void CancelUnstarted()
+    {
+        foreach (var handler in _unstarted.Values)
+        {
+            handler.Dispose();
+        }
+
+        _unstarted.Clear();
+    }
+
+    private async Task FinishOrCancelAsync(IHandler[] handlers, Func<CancellationToken, Task> finish, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var timer = limit.CancelGuardedAfter(TimeLeft);
+        await finish(limit.Token).ConfigureAwait(false);
+        if (limit.IsCancellationRequested)
+        {
+            Array.ForEach(handlers, static handler => handler.Dispose());
+            var ended = Task.WhenAll(handlers.Select(static handler => handler.Ended));
+            await ended.WaitAsync(ShutdownTime.ForShortStep(_host), cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task ForgetAsync(IHandler handler)
+    {
+        await handler.Ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_gate)
+        {
+            _delegates.Remove(handler);
+        }
+    }
+}
