@@ -1,14 +1,25 @@
+using Chirps.Grains;
 using Chirps.Hosting;
 using Chirps.Node;
 using Chirps.Tests.Iggy;
 using Chirps.Tests.Node;
+using DemoTools;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace Chirps.Tests.Hosting;
 
-/// <summary>Hosts without Orleans, each with a node, built as in user programs.</summary>
+public enum HostKind
+{
+    Plain,
+    Web,
+    Silo,
+}
+
+/// <summary>Hosts with a node each, built as in user programs. They have no Orleans unless a test asks for a silo.</summary>
 public sealed class MeshHosts : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-mesh-").FullName;
@@ -36,8 +47,34 @@ public sealed class MeshHosts : IAsyncDisposable
 
     public async Task<IHost> StartHostAsync(string name, Action<IServiceCollection>? services = null, Action<MeshOptions>? configure = null)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
-        builder.Services.AddChirps(new ConfigurationManager(), options =>
+        var host = Build(name, HostKind.Plain, services, configure);
+        await host.StartAsync();
+        return host;
+    }
+
+    /// <summary>Builds a host without starting it.</summary>
+    public IHost Build(string name, HostKind kind, Action<IServiceCollection>? services = null, Action<MeshOptions>? configure = null)
+    {
+        IHostApplicationBuilder builder = kind == HostKind.Web ? WebApplication.CreateEmptyBuilder(new WebApplicationOptions()) : Host.CreateEmptyApplicationBuilder(settings: null);
+        (builder as WebApplicationBuilder)?.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
+        if (kind == HostKind.Silo)
+        {
+            var options = new MeshOptions();
+            Configure(options);
+            builder.UseOrleans(silo => silo.UseLocalhostClustering(FreePort.Take(), gatewayPort: 0).AddChirps(options));
+        }
+        else
+        {
+            builder.Services.AddChirps(new ConfigurationManager(), Configure);
+        }
+
+        _warnings.Watch(builder.Services);
+        services?.Invoke(builder.Services);
+        var host = builder is WebApplicationBuilder web ? web.Build() : ((HostApplicationBuilder)builder).Build();
+        _hosts.Add(host);
+        return host;
+
+        void Configure(MeshOptions options)
         {
             options.Mesh.NodeId = name;
             options.Mesh.ListenAddress = "127.0.0.1:0";
@@ -50,13 +87,7 @@ public sealed class MeshHosts : IAsyncDisposable
             MeshFixture.UseLongTimeouts(options);
             Server?.Configure(options);
             configure?.Invoke(options);
-        });
-        _warnings.Watch(builder.Services);
-        services?.Invoke(builder.Services);
-        var host = builder.Build();
-        _hosts.Add(host);
-        await host.StartAsync();
-        return host;
+        }
     }
 
     /// <summary>Kills a node without a graceful shutdown.</summary>

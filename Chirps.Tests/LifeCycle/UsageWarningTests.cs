@@ -1,0 +1,73 @@
+using Chirps.Hosting;
+using Chirps.Tests.Fakes;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Chirps.Tests.LifeCycle;
+
+public sealed class UsageWarningTests : LifeCycleSuite
+{
+    private readonly RecordingLogger _log = new();
+
+    [Fact]
+    [Expects(2730)]
+    public async Task An_option_that_cannot_apply_causes_one_warning()
+    {
+        var options = new SubscribeOptions { Retry = new RetryOptions(), OnMissed = static _ => { } };
+        var app = await StartAsync("a", services => Logged(services).AddResponder<string, string, Script>("stock", options).AddSubscriber<string, Script>("prices", options));
+
+        app.Mesh.SubscribeMatching<string>("prices.*", app.Script.HandleAsync, options).Dispose();
+        app.Mesh.SubscribeMatching<string>("prices.*", app.Script.HandleAsync, options).Dispose();
+
+        string[] expected =
+        [
+            "SubscribeOptions.Retry has no effect on the responder of stock",
+            "SubscribeOptions.OnMissed has no effect on the responder of stock",
+            "SubscribeOptions.Retry has no effect on the pattern subscriber of prices.*",
+        ];
+        Assert.Equal(expected, Warnings("has no effect"));
+    }
+
+    [Fact]
+    [Expects(2731)]
+    public async Task Emitting_to_a_consumed_channel_warns_once_unless_the_topic_has_a_subscriber()
+    {
+        var app = await StartAsync("a", services => Logged(services)
+            .AddConsumer<string, Script>("orders", "billing").AddConsumer<string, Script>("both", "billing").AddSubscriber<string, Script>("both"));
+
+        foreach (var topic in new[] { "both", "neither", "orders", "orders" })
+        {
+            await app.Mesh.EmitAsync("tea", MessageProfile.Control, topic);
+        }
+
+        Assert.Contains("topic orders", Assert.Single(Warnings("EmitAsync found")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Expects(2732)]
+    public async Task Publishing_to_a_subscribed_topic_warns_once_unless_the_channel_has_a_reader()
+    {
+        var app = await StartAsync("a", services => Logged(services).AddSubscriber<string, Script>("prices").AddSubscriber<string, Script>("both"));
+        var reader = await StartAsync("b", static services => services.AddConsumer<string, Script>("both", "billing"));
+        await reader.Mesh.PublishAsync("both", "first");
+        await reader.Script.FinishedAsync("first");
+        string[] channels = ["both", "neither", "prices", "prices"];
+
+        await MeshFixture.Eventually("the node warns", async () =>
+        {
+            foreach (var channel in channels)
+            {
+                await app.Mesh.PublishAsync(channel, "tea");
+            }
+
+            return Warnings("PublishAsync stored").Length > 0;
+        });
+
+        Assert.Contains("channel prices", Assert.Single(Warnings("PublishAsync stored")), StringComparison.Ordinal);
+    }
+
+    private IServiceCollection Logged(IServiceCollection services) => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(_log));
+
+    private string[] Warnings(string part) => [.. _log.At(LogLevel.Warning).Where(line => line.Contains(part, StringComparison.Ordinal))];
+}
