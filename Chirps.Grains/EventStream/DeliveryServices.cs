@@ -3,6 +3,8 @@ using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Serialization;
 using Orleans.Streams;
@@ -35,6 +37,9 @@ internal sealed class DeliveryServices(string provider, string channel, ChirpsSt
     public IDurableChannels Channels { get; } = services.GetRequiredService<IDurableChannels>();
 
     public TimeProvider Time { get; } = services.GetRequiredService<TimeProvider>();
+
+    /// <summary>How long a client may be unreachable. Orleans calls it unavailable as soon as its gateway stops, although it connects again.</summary>
+    public TimeSpan ClientGrace { get; } = 2 * services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ClientDropTimeout;
 
     public ILogger Log { get; } = services.GetRequiredService<RepeatedWarnings>().CreateLogger<EventReader>();
 

@@ -27,6 +27,9 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
     private bool _hasAccepted;
     private int _rewinds;
 
+    /// <summary>When the first call began that the subscriber has not answered.</summary>
+    private long? _unansweredSince;
+
     private bool _isGone;
     private volatile Task _report = Task.CompletedTask;
 
@@ -64,7 +67,7 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
                 }
             }
         }
-        catch (ClientNotAvailableException) when (Grain.IsClient())
+        catch (ClientNotAvailableException) when (Grain.IsClient() && !MayReturn())
         {
             await Services.Explicit.UnregisterConsumer(Id, stream.Id).WaitAsync(cancellationToken);
             _isGone = true;
@@ -112,9 +115,15 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
 
     private async ValueTask<object?> AnswerAsync(Task call, CancellationToken cancellationToken)
     {
+        _unansweredSince ??= Services.Time.GetTimestamp();
         await call.WaitAsync(cancellationToken);
+        _unansweredSince = null;
         return Services.Orleans.AnswerOf(call);
     }
+
+    /// <summary>Whether an unavailable client may connect again. The client inside a silo has ended with that silo.</summary>
+    private bool MayReturn()
+        => !Grain.Key.AsSpan().StartsWith("hosted-"u8) && _unansweredSince is { } since && Services.Time.GetElapsedTime(since) < Services.ClientGrace;
 
     /// <summary>Continues at the position of a handshake, if there is one.</summary>
     private void Follow(object? handshake)

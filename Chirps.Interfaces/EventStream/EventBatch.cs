@@ -34,7 +34,7 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
     /// <summary>Returns new copies of the events. Their tokens are of Orleans' own type, which every grain storage can keep.</summary>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
-        var events = _serializer.Deserialize<object?[]>(_stored.Events);
+        var events = ReadEvents();
         for (var index = _first; index < events.Length; index++)
         {
             yield return new((T)events[index]!, new EventSequenceToken(_mark.SequenceNumber, index));
@@ -56,4 +56,17 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
     bool IDurableDelivery.StaysUnread(bool isSilo) => false;
 
     void IOnDeserialized.OnDeserialized(DeserializationContext context) => _serializer = context.ServiceProvider.GetRequiredService<Serializer>();
+
+    private object?[] ReadEvents()
+    {
+        try
+        {
+            return _serializer.Deserialize<object?[]>(_stored.Events);
+        }
+        catch (SerializerException exception)
+        {
+            throw new InvalidDataException(
+                $"Cannot deserialize an event of stream {StreamId}. If its class was renamed or removed, restore it. 'chirps replay' shows the stored name.", exception);
+        }
+    }
 }

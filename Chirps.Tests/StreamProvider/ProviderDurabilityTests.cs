@@ -1,7 +1,11 @@
+using System.Text;
 using Chirps.Iggy.Durable;
 using Chirps.Tests.Iggy.Embedded;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
+using Orleans.Streams.Core;
 
 namespace Chirps.Tests.StreamProvider;
 
@@ -206,5 +210,49 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
         await Task.WhenAll(inboxes.Select(static inbox => inbox.AssertGetsAsync(1, 2, 3, 4)));
     }
 
+    [Theory]
+    [InlineData("away", 3_600_000, true)]
+    [InlineData("away", 100, false)]
+    [InlineData("hosted-127.0.0.1:1@1", 3_600_000, false)]
+    [Expects(3270, 3271, "Orleans", "Polly")]
+    public async Task A_client_without_a_gateway_keeps_its_subscription_while_it_may_return(string client, int dropMilliseconds, bool isKept)
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { Duration = TimeSpan.FromSeconds(1) };
+        _cluster.Configure = silo => silo.Configure<SiloMessagingOptions>(options => options.ClientDropTimeout = TimeSpan.FromMilliseconds(dropMilliseconds));
+        await _cluster.InitializeAsync();
+        var (id, services) = (StreamId.Create("prices", "tea"), _cluster.Orleans.Client.ServiceProvider);
+        var manager = services.GetRequiredService<IStreamSubscriptionManagerAdmin>().GetStreamSubscriptionManager(StreamSubscriptionManagerType.ExplicitSubscribeOnly);
+        var observer = _cluster.Orleans.Client.GetGrain<IAuditor>(GrainId.Create("sys.client", $"{client}+{Guid.NewGuid():N}"));
+        await manager.AddSubscription(StreamCluster.Events, id, (GrainReference)observer);
+
+        await _cluster.PublishAsync(id, 1);
+        await _cluster.DrainAsync();
+
+        Assert.Equal(isKept, (await manager.GetSubscriptions(StreamCluster.Events, id)).Any());
+    }
+
+    [Fact]
+    [Expects(3270, 3271, 4181)]
+    public async Task An_event_of_a_renamed_class_fails_with_advice()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 1 };
+        await _cluster.InitializeAsync();
+        var id = StreamId.Create("prices", "tea");
+        await _cluster.Stream<object>(id).OnNextAsync(new Price1(5));
+        await _cluster.DrainAsync();
+        var stored = await (await _cluster.Channels.ReplayAsync(_cluster.Channel, new ReplaySettings())).SingleAsync();
+        var inbox = await _cluster.SubscribeAsync<object>(id);
+
+        var former = Encoding.Latin1.GetString(stored.Payload).Replace(nameof(Price1), "Price0", StringComparison.Ordinal);
+        await _cluster.Channels.PublishAsync(_cluster.Channel, Encoding.Latin1.GetBytes(former), new PublishSettings("prices/tea"));
+        await _cluster.Stream<object>(id).OnNextAsync(new Price1(6));
+
+        await inbox.AssertGetsAsync(new Price1(6));
+        Assert.Contains("renamed", Assert.Single(inbox.Errors).Message, StringComparison.Ordinal);
+    }
+
     private static Func<int, Task> FailAt(int poison) => number => number == poison ? throw new IOException("The database is away.") : Task.CompletedTask;
 }
+
+[GenerateSerializer]
+public sealed record Price1(int Cents);

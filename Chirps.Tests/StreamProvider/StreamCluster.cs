@@ -25,7 +25,7 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     /// <summary>A durable server outside of the mesh.</summary>
     public string ServerUrl { get; set; } = "";
 
-    public Action<ISiloBuilder>? Configure { get; init; }
+    public Action<ISiloBuilder>? Configure { get; set; }
 
     public Ledger Ledger { get; } = new();
 
