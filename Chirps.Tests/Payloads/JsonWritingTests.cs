@@ -178,6 +178,12 @@ public sealed class JsonWritingTests
         Assert.Equal("{'number':0,'isFirst':true} without _balance", Write(new PartlyHidden()));
         Assert.Equal("{'number':1,'content':{}} without _balance", Write(new Envelope<Hidden>(1, new Hidden())));
         Assert.Equal("[1] without Total", Write(new Paged { 1 }));
+        Assert.Equal("[1] without Total", Write<List<int>>(new Paged { 1 }));
+        Assert.Equal("[1] without Total", Write<IReadOnlyList<int>>(new Paged { 1 }));
+        Assert.Equal("[[1]] without Key", Write(Enumerable.Range(1, 1).GroupBy(static number => number % 2)));
+        Assert.Contains("without their content", Write<object>(new System.Collections.Specialized.NameValueCollection { ["a"] = "1" }), StringComparison.Ordinal);
+        Assert.EndsWith("without Tenant", Write(new ExplicitTenant(1)), StringComparison.Ordinal);
+        Assert.Equal("[1]", Write(Yield(1)));
         Assert.StartsWith("[2,1] without the order", Write(new Stack<int>([1, 2])), StringComparison.Ordinal);
     }
 
@@ -189,6 +195,11 @@ public sealed class JsonWritingTests
         Assert.Equal("{'amount':1}", Write(new Deposited(1), JsonSerializerOptions.Web));
         Assert.Equal("{'number':1,'content':{}} without Price", Write(new Envelope<Bid>(1, new Bid()), GeneratedTypes.Default.Options));
         Assert.Equal("{'Customer':'a','Amount':1}", Write(new Payment("a", 1), WriteOnlyTypes.Default.Options));
+    }
+
+    private static IEnumerable<int> Yield(int number)
+    {
+        yield return number;
     }
 
     /// <summary>Returns the JSON with single quotes, followed by the omissions.</summary>

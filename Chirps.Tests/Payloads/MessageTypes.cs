@@ -110,6 +110,16 @@ internal sealed class Account
     public int Retired { get; set; }
 }
 
+internal interface IHasTenant
+{
+    string Tenant { get; set; }
+}
+
+internal sealed record ExplicitTenant(int Number) : IHasTenant
+{
+    string IHasTenant.Tenant { get; set; } = "acme";
+}
+
 internal sealed class Paged : List<int>
 {
     public int Total { get; set; }

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Chirps.Payloads;
@@ -37,7 +38,7 @@ internal sealed record Omission(Type Type, string Members, Loss Loss)
         var members = StateMember.NotIn(contract.Properties, runtime).FindAll(member => member switch
         {
             // Of a collection, only the items are written, and not a page number that a derived class adds.
-            _ when !contract.IsObject() => member.IsData && !member.Field.DeclaringType!.IsOfFramework() && !MayDescribeItems(member),
+            _ when !contract.IsObject() => IsAddedToCollection(member, isDeclared: runtime == contract.Type),
             { IsData: true } => true,
             { IsCallback: true } => false,
             _ => writesNothing || !member.Field.DeclaringType!.IsAssignableFrom(contract.Type),
@@ -66,9 +67,22 @@ internal sealed record Omission(Type Type, string Members, Loss Loss)
             return new Omission(type, "the order of its items, which arrive reversed", Loss.Part);
         }
 
-        // A JToken is written as the list of its children, and a BigInteger as properties such as IsEven.
-        var opaque = type.WithBases().FirstOrDefault(static one => one.FullName is "Newtonsoft.Json.Linq.JToken" or "System.Numerics.BigInteger");
+        if (type.WithAncestors().Any(static one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IGrouping<,>)))
+        {
+            return new Omission(type, nameof(IGrouping<,>.Key), Loss.Part);
+        }
+
+        // A JToken is written as the list of its children, a NameValueCollection as that of its names, and a BigInteger as properties such as IsEven.
+        var opaque = type.WithBases()
+            .FirstOrDefault(static one => one.FullName is "Newtonsoft.Json.Linq.JToken" or "System.Collections.Specialized.NameValueCollection" or "System.Numerics.BigInteger");
         return opaque is null ? null : new Omission(opaque, "their content, which needs a JsonConverter", Loss.Tolerated);
+    }
+
+    /// <summary>Behind an interface, only public properties count: iterators and lazy queries keep their working state in other members.</summary>
+    private static bool IsAddedToCollection(StateMember member, bool isDeclared)
+    {
+        var isData = isDeclared ? member.IsData : member.Member is PropertyInfo { GetMethod.IsPublic: true } && !member.Field.DeclaringType!.IsAssignableTo(typeof(IQueryable));
+        return isData && !member.Field.DeclaringType!.IsOfFramework() && !MayDescribeItems(member);
     }
 
     private static bool MayDescribeItems(StateMember member) => member.Field.FieldType.IsCollection() || member.Name is "Count" or "IsReadOnly";

@@ -46,7 +46,7 @@ internal sealed record StateMember(FieldInfo Field, ClrMember Member)
     private static IEnumerable<StateMember> DeclaredBy(Type type)
     {
         var properties = type.GetProperties(Declared);
-        return type.GetFields(Declared).Select(field => new StateMember(field, Array.Find(properties, property => property.Name == SourceName(field)) ?? (ClrMember)field));
+        return type.GetFields(Declared).Select(field => new StateMember(field, Array.Find(properties, property => property.Name.Split('.')[^1] == SourceName(field)) ?? (ClrMember)field));
     }
 
     /// <summary>C# names the field of a property <c>&lt;Price&gt;k__BackingField</c>, and F# <c>Price@</c>.</summary>
