@@ -33,7 +33,11 @@ public sealed class InviteCommandTests : IAsyncLifetime
         var one = (await _silo.RunAsync("certs", "invite", "--names", "worker-1", "--json")).Json;
         Assert.Equal(1, one.GetProperty("count").GetInt32());
 
-        Assert.Equal(ExitCode.Ok, (await _silo.RunAsync("certs", "revoke", "--invitation", invitation.Id)).Code);
+        var mistyped = (invitation.Id[0] == 'a' ? 'b' : 'a') + invitation.Id[1..];
+        Assert.Contains("is mistyped", (await _silo.RunAsync("certs", "revoke", "--invitation", mistyped)).ErrorLine, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Usage, (await _silo.RunAsync("certs", "revoke", "--invitation", invitation.Id[1..])).Code);
+        var inCapitals = await _silo.RunAsync("certs", "revoke", "--invitation", invitation.Id.ToUpperInvariant());
+        Assert.Equal((ExitCode.Ok, ""), (inCapitals.Code, inCapitals.Error));
         var revoked = await _silo.RunAsync("certs", "revoke", "worker-1");
         Assert.Equal(ExitCode.Ok, revoked.Code);
         Assert.StartsWith("This node refuses the current certificates of 'worker-1'. It knows no other member.", Assert.Single(revoked.Lines), StringComparison.Ordinal);

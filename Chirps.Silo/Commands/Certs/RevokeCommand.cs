@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Chirps.Hosting.Http;
+using Chirps.Node.Credentials;
 using Chirps.Silo.Commands.Client;
 
 namespace Chirps.Silo.Commands.Certs;
@@ -49,6 +50,11 @@ internal static class RevokeCommand
             if (reply.IsUnknownNode)
             {
                 await call.Error.WriteLineAsync($"chirps: warning: this node knows no member named '{reply.Node}', and remembers none. The name is revoked anyway; check its spelling with 'chirps members'.");
+            }
+
+            if (request.Invitation is { } id && !InvitationId.HasCheckDigit(id))
+            {
+                call.Error.Warn($"the id {id} is mistyped, unless a version before 0.5 created the invitation. Compare it with the one that 'chirps certs invite' has printed");
             }
 
             return reply.IsDone ? ExitCode.Ok : ExitCode.Negative;

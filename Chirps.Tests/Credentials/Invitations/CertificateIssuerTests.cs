@@ -171,7 +171,7 @@ public sealed class CertificateIssuerTests : IDisposable
     {
         var secret = Secret();
         Assert.True(Invitation.TryRead(secret, out var invitation));
-        Revoke(Revocation.OfInvitation(invitation.Id), _clock.Now);
+        Revoke(Revocation.OfInvitation(invitation.Id.ToUpperInvariant()), _clock.Now);
 
         AssertRefused(CertificateRefusal.Revoked, Ask(secret, "worker-1", Request()), "the invitation was revoked");
     }

@@ -98,7 +98,7 @@ internal sealed record RevokeRequest(string? Node = null, string? Invitation = n
             return $"node: '{Node}' is not a valid name";
         }
 
-        return Invitation is not null && !(Invitation.Length is > 0 and <= 64 && Invitation.All(char.IsAsciiHexDigit)) ? "invitation: must be the id that 'chirps certs invite' has printed" : null;
+        return Invitation is not null && !InvitationId.IsWellFormed(Invitation) ? "invitation: must be the id that 'chirps certs invite' has printed" : null;
     }
 }
 

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-
 namespace Chirps.Node.Credentials;
 
 /// <summary>An invitation in the form in which people pass it on: <c>address[,address]/fingerprint/secret</c>.</summary>
@@ -9,7 +7,6 @@ namespace Chirps.Node.Credentials;
 internal sealed record InvitationLine(IReadOnlyList<string> Addresses, string Fingerprint, string Secret)
 {
     private const int FingerprintLength = 64;
-    private const int IdLength = 12;
 
     /// <summary>The problem with a text that cannot be parsed.</summary>
     public const string Damaged = "is damaged, or is not an invitation: copy the whole line address/fingerprint/secret that 'chirps certs invite' prints";
@@ -27,7 +24,7 @@ internal sealed record InvitationLine(IReadOnlyList<string> Addresses, string Fi
     {
         var invitation = new Invitation
         {
-            Id = RandomNumberGenerator.GetHexString(IdLength, lowercase: true),
+            Id = InvitationId.New(),
             Cluster = cluster,
             Names = names,
             From = now,

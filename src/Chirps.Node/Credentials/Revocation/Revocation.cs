@@ -20,7 +20,7 @@ internal readonly record struct Revocation(string What, string Statement)
     public static string OfNode(MemberId node) => NodeKind + node;
 
     /// <summary>Returns <see cref="What"/> for an invitation.</summary>
-    public static string OfInvitation(string id) => $"invitation/{id}";
+    public static string OfInvitation(string id) => $"invitation/{id.ToLowerInvariant()}";
 
     /// <summary>Parses lines of <see cref="ToString"/>, and skips others.</summary>
     public static IEnumerable<Revocation> Parse(IEnumerable<string> lines)
