@@ -7,6 +7,8 @@ namespace Chirps.Tests.Architecture;
 
 public sealed class CoreRulesTests
 {
+    private static readonly string[] _pureFolders = ["src/Chirps.Engine", "test/Chirps.Simulation", "src/Chirps.Consensus/Raft", "src/Chirps.Consensus/Voting/Core"];
+
     [Fact]
     public void The_engine_references_only_the_platform() => Assert.All(
         typeof(SwimEngine).Assembly.GetReferencedAssemblies(),
@@ -27,7 +29,7 @@ public sealed class CoreRulesTests
     [InlineData("lock (")]
     [InlineData("async ")]
     public void Core_sources_use_neither_locks_nor_tasks(string forbidden) => Assert.DoesNotContain(
-        Repository.Sources("src/Chirps.Engine").Concat(Repository.Sources("test/Chirps.Simulation")).Concat(Repository.Sources("src/Chirps.Consensus/Raft")),
+        _pureFolders.SelectMany(Repository.Sources),
         file => File.ReadAllText(file).Contains(forbidden, StringComparison.Ordinal));
 
     /// <summary>On Linux, both methods of .NET ignore a failed sync.</summary>

@@ -37,7 +37,7 @@ public sealed class FoundingTests : IAsyncLifetime
 
         await _mesh.StartAsync("c");
         await _mesh.WaitsAsync('a', "run chirps leases recover on c");
-        Assert.StartsWith("a group of voters exists, and is stored on c", await _mesh.Voter('a').FoundAsync(CancellationToken.None), StringComparison.Ordinal);
+        Assert.StartsWith("a group of voters exists, and is stored on c", await _mesh.FoundAsync('a'), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -68,7 +68,7 @@ public sealed class FoundingTests : IAsyncLifetime
         await _mesh.StartAsync("ab");
         await _mesh.WaitsAsync('a', "run chirps leases found");
 
-        Assert.Null(await _mesh.Voter('d').FoundAsync(CancellationToken.None));
+        Assert.Null(await _mesh.FoundAsync('d'));
         Assert.True(await _mesh.WriteAsync('a', "new") > version);
         await _mesh.StartAsync("c");
         Assert.Equal("new", await _mesh.ReadAsync('c'));

@@ -173,7 +173,7 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
 
         var (leases, values) = (LongLeases(hosts["d"]), hosts["d"].Services.GetRequiredService<IAgreedValues>());
         await using var held = await leases.AcquireAsync("job");
-        await MeshFixture.Eventually("three nodes vote", () => hosts["d"].Services.GetRequiredService<VoterNode>().Voters.Count == 3);
+        await MeshFixture.Eventually("three nodes vote", () => hosts["d"].Services.GetRequiredService<KnownGroup>().Voters.Count == 3);
 
         hosts["d"].Services.GetRequiredService<FaultyTransport>().Unreachable[hosts["d"].Services.GetRequiredService<ConsensusClient>().Finder.Last!.Node] = true;
 

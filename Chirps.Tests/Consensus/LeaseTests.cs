@@ -65,11 +65,12 @@ public sealed class LeaseTests : IAsyncLifetime
     public async Task No_node_votes_before_leases_are_used()
     {
         var host = await _mesh.StartAsync("a");
-        var node = host.Services.GetRequiredService<VoterNode>();
+        var node = host.Services.GetRequiredService<KnownGroup>();
 
-        var hasMajority = await node.HasMajorityAsync(CancellationToken.None);
+        var reply = await host.Services.GetRequiredService<VoterChannel>().SendAsync(node.Self.Node, ReadRequest.Probe, MeshFixture.WaitTimeout);
 
-        Assert.Equal((false, 0, null), (hasMajority, node.Voters.Count, node.Status));
+        Assert.IsType<NotLeaderReply>(reply);
+        Assert.Equal((0, null), (node.Voters.Count, node.Status));
     }
 
     [Fact]
@@ -114,19 +115,19 @@ public sealed class LeaseTests : IAsyncLifetime
     [Fact]
     public async Task A_question_that_waits_at_a_leader_is_answered_when_it_stops()
     {
-        var nodes = new Dictionary<string, VoterNode>();
+        var nodes = new Dictionary<string, ConsensusNode>();
         IHost? last = null;
         foreach (var name in new[] { "a", "b", "c" })
         {
             last = await _mesh.StartAsync(name);
-            nodes[name] = last.Services.GetRequiredService<VoterNode>();
+            nodes[name] = last.Services.GetRequiredService<ConsensusNode>();
         }
 
         await VoteAsync(last!, "a", "b", "c");
-        var leader = VoterId.Parse(nodes["c"].Status!.Leader).Node;
-        var other = nodes.First(node => node.Key != leader.ToString()).Value;
+        var leader = VoterId.Parse(nodes["c"].Group.Status!.Leader).Node;
+        var other = nodes.First(node => node.Key != leader.ToString()).Value.Channel;
         var waiting = other.SendAsync(leader, new WatchLeaseRequest("job", KnownFence: 0), MeshFixture.WaitTimeout);
-        await other.HasMajorityAsync(CancellationToken.None); // the leader has read the question before this one
+        await other.SendAsync(leader, ReadRequest.Probe, MeshFixture.WaitTimeout); // the leader has read the question before this one
 
         await _mesh.StopAsync(leader.ToString());
 
@@ -144,7 +145,7 @@ public sealed class LeaseTests : IAsyncLifetime
         }
 
         await VoteAsync(hosts[0], "a", "b", "c");
-        var before = hosts[2].Services.GetRequiredService<VoterNode>().Self;
+        var before = hosts[2].Services.GetRequiredService<KnownGroup>().Self;
         await using var held = await ConsensusMesh.Leases(hosts[0]).AcquireAsync("job");
 
         await _mesh.StopAsync("c");
@@ -152,7 +153,7 @@ public sealed class LeaseTests : IAsyncLifetime
         hosts[2] = await _mesh.StartAsync("c", "a", "b", "c");
 
         await VoteAsync(hosts[2], "a", "b", "c");
-        Assert.NotEqual(before, hosts[2].Services.GetRequiredService<VoterNode>().Self);
+        Assert.NotEqual(before, hosts[2].Services.GetRequiredService<KnownGroup>().Self);
         Assert.True(held.IsHeld);
     }
 
@@ -169,7 +170,7 @@ public sealed class LeaseTests : IAsyncLifetime
 
         await young.Services.GetRequiredService<IMesh>().JoinAsync([old.Services.GetRequiredService<IMesh>().Self.Address]);
 
-        await MeshFixture.Eventually("one group is left", () => young.Services.GetRequiredService<VoterNode>().Voters.Select(static voter => voter.Node.ToString()).SequenceEqual(["a"]));
+        await MeshFixture.Eventually("one group is left", () => young.Services.GetRequiredService<KnownGroup>().Voters.Select(static voter => voter.Node.ToString()).SequenceEqual(["a"]));
         Assert.True(first.IsHeld);
         await MeshFixture.Eventually("fences are above those of the other group", async () =>
         {
@@ -181,7 +182,7 @@ public sealed class LeaseTests : IAsyncLifetime
     /// <summary>Waits until a host knows exactly these voters and their leader, and votes itself with its current disk.</summary>
     private static Task VoteAsync(IHost host, params string[] names)
     {
-        var node = host.Services.GetRequiredService<VoterNode>();
+        var node = host.Services.GetRequiredService<KnownGroup>();
         node.MarkWanted();
         return MeshFixture.Eventually($"{string.Join(", ", names)} vote", () => node.Status is { Leader.Length: > 0 } && node.Voters.Contains(node.Self) && node.Voters.Select(static voter => voter.Node.ToString()).SequenceEqual(names));
     }

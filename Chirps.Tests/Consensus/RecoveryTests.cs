@@ -27,7 +27,7 @@ public sealed class RecoveryTests : IAsyncLifetime
 
         await MeshFixture.Eventually("c knows that it was replaced", () => _mesh.VotersOf('c') == "abd" && _mesh.Health('c') is { IsGood: true, Text: "ok" });
         Assert.Equal(version, (await _mesh.Get<IAgreedValues>('c').WatchAsync("key").FirstAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout)).Version);
-        Assert.StartsWith("a majority of the voters", await _mesh.Voter('c').RecoverAsync(CancellationToken.None), StringComparison.Ordinal);
+        Assert.StartsWith("a majority of the voters", await _mesh.RecoverAsync('c'), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -61,7 +61,7 @@ public sealed class RecoveryTests : IAsyncLifetime
         _mesh.LoseDisks("ab");
         await _mesh.StartAsync("c");
 
-        Assert.Null(await _mesh.Voter('c').RecoverAsync(CancellationToken.None));
+        Assert.Null(await _mesh.RecoverAsync('c'));
 
         Assert.Equal("kept", await _mesh.ReadAsync('c'));
         Assert.True((await _mesh.Get<IAgreedValues>('c').ReadAsync("key")).Version > highest);
@@ -83,8 +83,8 @@ public sealed class RecoveryTests : IAsyncLifetime
         await _mesh.StartAsync("ab");
         await MeshFixture.Eventually("a knows that only c votes", () => _mesh.VotersOf('a') == "c");
 
-        Assert.Equal("b stores later changes than a. Run the command there", await _mesh.Voter('a').RecoverAsync(CancellationToken.None));
-        Assert.Null(await _mesh.Voter('b').RecoverAsync(CancellationToken.None));
+        Assert.Equal("b stores later changes than a. Run the command there", await _mesh.RecoverAsync('a'));
+        Assert.Null(await _mesh.RecoverAsync('b'));
 
         Assert.Equal("kept", await _mesh.ReadAsync('a'));
     }

@@ -45,7 +45,11 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
     public T Get<T>(char name)
         where T : notnull => _hosts[name].Services.GetRequiredService<T>();
 
-    public VoterNode Voter(char name) => Get<VoterNode>(name);
+    public KnownGroup Voter(char name) => Get<KnownGroup>(name);
+
+    public Task<string?> FoundAsync(char name) => Get<VoterNode>(name).FoundAsync(CancellationToken.None);
+
+    public Task<string?> RecoverAsync(char name) => Get<VoterNode>(name).RecoverAsync(CancellationToken.None);
 
     public HealthCheck Health(char name) => Get<MeshNode>(name).Health().Checks.Single(static check => check.Name == "voter");
 

@@ -9,7 +9,6 @@ using Chirps.Consensus.Voting;
 using Chirps.Hosting;
 using Chirps.Hosting.Http;
 using Chirps.Node;
-using Chirps.Node.Raft;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -32,14 +31,13 @@ public static class ChirpsConsensusExtensions
 
         services.TryAddSingleton(TimeProvider.System);
         services.AddSingleton(provider => ReadOptions(provider.GetService<IConfiguration>(), configure));
-        services.AddSingleton(static provider => new VoterNode(
-            provider.GetRequiredService<MeshNode>(),
-            provider.GetRequiredService<IRaftTransport>(),
-            provider.GetRequiredService<ConsensusOptions>(),
-            provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<RepeatedWarnings>().CreateLogger("Chirps.Consensus").Guarded()));
-        services.AddSingleton(new InitialKeyValue(MeshNode.VoterKey, Encoding.UTF8.GetBytes(VoterView.Starting)));
-        services.AddSingleton<ConsensusClient>();
+        AddVoter(services);
+        services.AddSingleton(static provider =>
+        {
+            // The voter opens the channel and follows the mesh. A lease can be requested before the host has started it.
+            _ = provider.GetRequiredService<VoterNode>();
+            return new ConsensusClient(provider.GetRequiredService<ConsensusNode>());
+        });
         services.AddSingleton(static provider => new SessionHolder(provider.GetRequiredService<ConsensusClient>()));
         services.AddSingleton<LeaseService>();
         services.AddSingleton<ILeases>(static provider => provider.GetRequiredService<LeaseService>());
@@ -54,6 +52,28 @@ public static class ChirpsConsensusExtensions
         services.AddHostedService<HeldLeasesLifecycle>();
         return services;
     }
+
+    private static void AddVoter(IServiceCollection services) => services
+        .AddSingleton(new InitialKeyValue(MeshNode.VoterKey, Encoding.UTF8.GetBytes(VoterView.Starting)))
+        .AddSingleton(static provider => new ConsensusLog(provider.GetRequiredService<RepeatedWarnings>().CreateLogger("Chirps.Consensus").Guarded()))
+        .AddSingleton(static provider => new RequestQuotas(provider.GetRequiredService<MeshNode>().Options.Raft.Requests))
+        .AddSingleton(static provider => new VoterDisk(DirectoryOf(provider.GetRequiredService<ConsensusOptions>(), provider.GetRequiredService<MeshNode>())))
+        .AddSingleton<LocalReplica>()
+        .AddSingleton<MeshObserver>()
+        .AddSingleton<KnownGroup>()
+        .AddSingleton(CreateMetrics)
+        .AddSingleton<VoterChannel>()
+        .AddSingleton<ConsensusNode>()
+        .AddSingleton<VoterNode>();
+
+    private static ConsensusMetrics CreateMetrics(IServiceProvider provider)
+    {
+        var (mesh, group, replica) = (provider.GetRequiredService<MeshNode>(), provider.GetRequiredService<KnownGroup>(), provider.GetRequiredService<LocalReplica>());
+        return new ConsensusMetrics(mesh.Metrics, () => group.IsVoter && group.HasLeader, provider.GetRequiredService<RequestQuotas>(), () => replica.Running?.Hook.Usage ?? default);
+    }
+
+    private static string DirectoryOf(ConsensusOptions options, MeshNode mesh)
+        => options.DataDirectory.Length > 0 ? options.DataDirectory : DataDirectory.FolderOf(mesh.Options.Mesh.DataDirectory, "consensus", mesh.Membership.Self.Id);
 
     private static ConsensusOptions ReadOptions(IConfiguration? configuration, Action<ConsensusOptions>? configure)
     {

@@ -21,7 +21,7 @@ internal sealed class TableLifetime(ConsensusHostedService consensus, TableStore
     /// <summary>How long the silos of a lost table need to notice the loss and end. Orleans waits two seconds before it ends the process.</summary>
     private static readonly TimeSpan _endTime = TimeSpan.FromSeconds(5);
 
-    private VoterNode Voter => services.GetRequiredService<VoterNode>();
+    private KnownGroup Group => services.GetRequiredService<KnownGroup>();
 
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -29,7 +29,7 @@ internal sealed class TableLifetime(ConsensusHostedService consensus, TableStore
         lifecycle.Subscribe<TableLifetime>(ServiceLifecycleStage.AfterRuntimeGrainServices - 2, WaitForFormerSilosAsync);
         lifecycle.Subscribe<TableLifetime>(ServiceLifecycleStage.AfterRuntimeGrainServices + 1, stopping =>
         {
-            _ = WatchGroupAsync(Voter);
+            _ = WatchGroupAsync(Group);
             return Task.CompletedTask;
         });
         SerializeStage(lifecycle, ServiceLifecycleStage.AfterRuntimeGrainServices);
@@ -54,20 +54,20 @@ internal sealed class TableLifetime(ConsensusHostedService consensus, TableStore
     private async Task WaitForFormerSilosAsync(CancellationToken cancellationToken)
     {
         var isEmpty = (await table.ReadAll().ConfigureAwait(false)).Members.Count == 0;
-        if (isEmpty && Voter.Origin.IsReplacement)
+        if (isEmpty && Group.Origin.IsReplacement)
         {
             await Task.Delay(_endTime, time, cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>Reads the table when the mesh has another group of voters. Orleans itself would read it only after up to half a minute.</summary>
-    private async Task WatchGroupAsync(VoterNode voter)
+    private async Task WatchGroupAsync(KnownGroup group)
     {
-        var (origin, checks) = (voter.Origin, 0);
+        var (origin, checks) = (group.Origin, 0);
         while (!store.IsStopping)
         {
             await Task.Delay(_checkInterval, time).ConfigureAwait(false);
-            var current = voter.Origin;
+            var current = group.Origin;
             if (current != origin)
             {
                 var raising = table.RaiseVersionAsync();

@@ -27,19 +27,20 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
         HoldEndpoints.Map(group);
     }
 
-    private static async Task<IResult> ListAsync(ILeases leases, VoterNode node, IMesh mesh, CancellationToken cancellationToken)
+    private static async Task<IResult> ListAsync(ILeases leases, VoterNode node, KnownGroup group, IMesh mesh, CancellationToken cancellationToken)
     {
-        var voters = node.Voters.Select(static voter => voter.Node.ToString()).ToArray();
-        var leader = node.Status is { Leader.Length: > 0 } status ? Raft.VoterId.Parse(status.Leader).Node.ToString() : null;
+        var voters = group.Voters.Select(static voter => voter.Node.ToString()).ToArray();
+        var leader = group.Status is { Leader.Length: > 0 } status ? Raft.VoterId.Parse(status.Leader).Node.ToString() : null;
         if (voters.Length == 0)
         {
             // Without voters there are no leases. Asking for them would found the group.
             var isolation = mesh.Joined.IsCompleted ? null : "this node has not joined the mesh, so it does not know whether a group of voters exists";
-            return Results.Ok(new LeasesReply([], null, [], node.Problem ?? isolation));
+            return Results.Ok(new LeasesReply([], null, [], node.Health.Problem ?? isolation));
         }
 
         return await MajorityAnswer.WithinAsync(_timeout, leases.ListAsync, cancellationToken) is { } list
-            ? Results.Ok(new LeasesReply(voters, leader, [.. list.Select(static lease => new LeaseReply(lease.Name, lease.Holder.Node.Value, lease.Holder.Fence, [.. lease.Waiting.Select(static one => one.Value)]))]))
+            ? Results.Ok(new LeasesReply(voters, leader, [.. list.Select(static lease
+                => new LeaseReply(lease.Name, lease.Holder.Node.Value, lease.Holder.Fence, [.. lease.Waiting.Select(static one => one.Value)]))]))
             : NoMajority(node);
     }
 
@@ -77,5 +78,5 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
         }
     }
 
-    private static IResult NoMajority(VoterNode node) => Results.Json(new { error = node.ExplainTimeout() }, statusCode: StatusCodes.Status503ServiceUnavailable);
+    private static IResult NoMajority(VoterNode node) => Results.Json(new { error = node.Health.ExplainTimeout() }, statusCode: StatusCodes.Status503ServiceUnavailable);
 }

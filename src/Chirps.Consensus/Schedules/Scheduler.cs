@@ -1,11 +1,11 @@
-using Chirps.Consensus.Voting;
+using Chirps.Consensus.Sessions;
 
 namespace Chirps.Consensus.Schedules;
 
 /// <summary>
 /// Runs scheduled work. When an occurrence is due, all nodes wait in line for its lease: the first one runs it, and the others find it done, or repeat it if the first one has died.
 /// </summary>
-internal sealed partial class Scheduler(RunStore store, VoterNode node, TimeProvider hostTime, ILogger<Scheduler> logger)
+internal sealed partial class Scheduler(RunStore store, ConsensusNode node, TimeProvider hostTime, ILogger<Scheduler> logger)
 {
     /// <summary>Timers follow neither a clock that is set nor a suspended machine, so the time of day is read again after this time.</summary>
     private static readonly TimeSpan _longestSleep = TimeSpan.FromMinutes(1);

@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.State;
-using Chirps.Consensus.Voting;
 using Chirps.Consensus.Wire;
 using Chirps.Node.Raft;
 
@@ -10,7 +9,7 @@ namespace Chirps.Consensus.Sessions;
 
 /// <summary>Sends requests to the voters, and repeats those that get no answer. Every request can arrive more than once. Thread-safe.</summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "Requests can outlive the host, and a semaphore without a wait handle has nothing to release.")]
-internal sealed class ConsensusClient(VoterNode node)
+internal sealed class ConsensusClient(ConsensusNode node)
 {
     private const int MediumValueBytes = 4 * 1024;
     private const int LargeValueBytes = 128 * 1024;
@@ -27,7 +26,7 @@ internal sealed class ConsensusClient(VoterNode node)
     private readonly SemaphoreSlim _largeWrites = new(2);
     private int _next;
 
-    public VoterNode Node => node;
+    public ConsensusNode Node => node;
 
     public LeaderFinder Finder => _finder;
 
@@ -48,7 +47,7 @@ internal sealed class ConsensusClient(VoterNode node)
         // An operator who lists the leases during an outage must not take the node out of its load balancer.
         if (request is not ListPageRequest)
         {
-            node.MarkUsed();
+            node.Group.MarkUsed();
         }
 
         var (slots, time) = request switch
@@ -76,22 +75,22 @@ internal sealed class ConsensusClient(VoterNode node)
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<Reply> WatchAsync(WatchRequest request, bool isRetry, CancellationToken cancellationToken)
     {
-        node.MarkUsed();
+        node.Group.MarkUsed();
 
         // Nothing changes without a leader, so all watches wait for the one search instead of polling.
         var route = await _finder.GetAsync(cancellationToken).ConfigureAwait(false);
-        var voters = node.Voters;
+        var voters = node.Group.Voters;
         var voter = route.Node;
-        if (!isRetry && node.Status is { Leader.Length: > 0 } && voters.Contains(node.Self))
+        if (!isRetry && node.Group.HasLeader && voters.Contains(node.Group.Self))
         {
-            voter = node.Self.Node;
+            voter = node.Group.Self.Node;
         }
         else if (voters.Count > 0)
         {
             voter = voters[(int)((uint)Interlocked.Increment(ref _next) % (uint)voters.Count)].Node;
         }
 
-        var reply = await node.SendAsync(voter, request, VoterRequest.LongestWait + _replyTimeout, cancellationToken).ConfigureAwait(false);
+        var reply = await node.Channel.SendAsync(voter, request, VoterRequest.LongestWait + _replyTimeout, cancellationToken).ConfigureAwait(false);
         if (reply is NoReply && voter == route.Node)
         {
             _finder.Report(route, works: false);
@@ -161,7 +160,7 @@ internal sealed class ConsensusClient(VoterNode node)
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, route.Replaced);
         try
         {
-            return await node.SendAsync(route.Node, route.Forwards ? new ForwardRequest(request, timeout) : request, timeout, either.Token).ConfigureAwait(false);
+            return await node.Channel.SendAsync(route.Node, route.Forwards ? new ForwardRequest(request, timeout) : request, timeout, either.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -1,12 +1,11 @@
 using System.Diagnostics;
-using Chirps.Consensus.Voting;
 using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
 
 namespace Chirps.Consensus.Sessions;
 
 /// <summary>Finds the route to the leader: directly if possible, otherwise through a follower. All requests of a node share one search. Thread-safe.</summary>
-internal sealed class LeaderFinder(VoterNode node)
+internal sealed class LeaderFinder(ConsensusNode node)
 {
     private static readonly TimeSpan _probeTimeout = TimeSpan.FromSeconds(1);
     private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(100));
@@ -31,7 +30,7 @@ internal sealed class LeaderFinder(VoterNode node)
     /// <summary>Returns the route. Waits while there is none that works.</summary>
     public ValueTask<LeaderRoute> GetAsync(CancellationToken cancellationToken)
     {
-        node.MarkWanted();
+        node.Group.MarkWanted();
         LeaderRoute? route;
         bool isProbeDue;
         lock (_gate)
@@ -123,7 +122,7 @@ internal sealed class LeaderFinder(VoterNode node)
             (named, _named) = (_named, default);
         }
 
-        foreach (var voter in node.Voters.Select(static voter => voter.Node).Append(named).Where(static voter => !voter.IsDefault))
+        foreach (var voter in node.Group.Voters.Select(static voter => voter.Node).Append(named).Where(static voter => !voter.IsDefault))
         {
             _ = ProbeVoterAsync(voter, mayForward);
         }
@@ -158,7 +157,7 @@ internal sealed class LeaderFinder(VoterNode node)
             }
         }
 
-        var reply = await node.SendAsync(voter, forwards ? new ForwardRequest(ReadRequest.Probe, _probeTimeout) : ReadRequest.Probe, _probeTimeout).ConfigureAwait(false);
+        var reply = await node.Channel.SendAsync(voter, forwards ? new ForwardRequest(ReadRequest.Probe, _probeTimeout) : ReadRequest.Probe, _probeTimeout).ConfigureAwait(false);
         lock (_gate)
         {
             _probing.Remove((voter, forwards));

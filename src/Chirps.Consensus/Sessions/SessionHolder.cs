@@ -40,7 +40,7 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
 
             if (_thread is null)
             {
-                _thread = new Thread(() => LoopGuard.Run("Renewing leases", Run, client.Node.Log)) { IsBackground = true, Name = "leases", Priority = ThreadPriority.AboveNormal };
+                _thread = new Thread(() => LoopGuard.Run("Renewing leases", Run, client.Node.Log.Logger)) { IsBackground = true, Name = "leases", Priority = ThreadPriority.AboveNormal };
                 _thread.UnsafeStart();
             }
 

@@ -66,7 +66,7 @@ internal sealed class SessionRenewer(ConsensusClient client, SessionKind kind, F
                 former?.End(); // its leases must be lost before another process can acquire them
                 var session = new Session(SessionId.Create(kind.LeaseTime, Guid.NewGuid()), clock);
                 var previous = ReplaceId(session.Id);
-                await client.AskLeaderAsync(new ChangeRequest(new OpenCommand(session.Id, previous, client.Node.Self.Node.ToString())), cancellationToken).ConfigureAwait(false);
+                await client.AskLeaderAsync(new ChangeRequest(new OpenCommand(session.Id, previous, client.Node.Group.Self.Node.ToString())), cancellationToken).ConfigureAwait(false);
                 await RenewAsync(session, cancellationToken).ConfigureAwait(false);
                 Volatile.Write(ref _session, session);
                 opened();
@@ -132,7 +132,7 @@ internal sealed class SessionRenewer(ConsensusClient client, SessionKind kind, F
         (var previous, _lastId) = (_lastId, id);
         try
         {
-            var stored = IsStored ? client.Node.ReplaceSession(id) : Guid.Empty;
+            var stored = IsStored ? client.Node.Disk.ReplaceSession(id) : Guid.Empty;
             return previous == Guid.Empty ? stored : previous;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

@@ -14,7 +14,7 @@ namespace Chirps.Benchmarks.Leases;
 internal sealed class LeaseBenchNode(IHost host)
 {
     private readonly ILeases _leases = host.Services.GetRequiredService<ILeases>();
-    private readonly VoterNode _voter = host.Services.GetRequiredService<VoterNode>();
+    private readonly KnownGroup _voter = host.Services.GetRequiredService<KnownGroup>();
 
     // Keeps threads that have ended. Without them, the sum would fall when the pool shrinks after a load.
     private readonly Dictionary<string, double> _threadTimes = [];

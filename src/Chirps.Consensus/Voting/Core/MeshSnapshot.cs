@@ -53,6 +53,18 @@ internal sealed class MeshSnapshot
 
     public Participant? Find(MemberId node) => _byNode.GetValueOrDefault(node);
 
+    /// <summary>Returns the current voters: those in the log of this node while it votes, otherwise those of <see cref="Group"/>.</summary>
+    /// <param name="logged">The voters in the log; empty without a replica.</param>
+    /// <param name="commit">The commit index of that log.</param>
+    public IReadOnlyList<VoterId> CurrentVoters(IReadOnlyList<VoterId> logged, ulong? commit) => Group switch
+    {
+        null => logged,
+
+        // The log of a voter that was removed still lists it.
+        _ when Group.Origin == Own.Stored && Group.Commit > commit && !Group.Voters.Contains(Own.Self) => Group.Voters,
+        _ => logged.Contains(Own.Self) ? logged : Group.Voters,
+    };
+
     /// <summary>Whether a voter may be running with its disk.</summary>
     public bool IsRunning(VoterId voter) => Find(voter.Node) is { Status: MemberStatus.Alive or MemberStatus.Suspect } member && !member.HasOtherDisk(voter);
 

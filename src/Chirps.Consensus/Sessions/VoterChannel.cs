@@ -1,12 +1,16 @@
 using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
+using Chirps.Node;
 using Chirps.Node.Raft;
 
-namespace Chirps.Consensus.Voting;
+namespace Chirps.Consensus.Sessions;
 
-/// <content>Sends and receives requests and replies.</content>
-internal sealed partial class VoterNode
+/// <summary>Carries requests to the voters and their replies. It knows nothing of replicas or groups. Thread-safe.</summary>
+internal sealed class VoterChannel(MeshNode mesh, IRaftTransport transport, ConsensusMetrics metrics, ConsensusLog log)
 {
+    /// <summary>The transport number for requests. The group uses the next one.</summary>
+    public const ulong Number = 0xC0_05_E5_00_00_00_00_00;
+
     /// <summary>An upper bound for the bytes that the transport adds to a message.</summary>
     private const int FrameBytes = 64;
 
@@ -18,11 +22,29 @@ internal sealed partial class VoterNode
 
     private readonly TaskCompletionSource _allAnswered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _unanswered = 1; // requests in progress, plus one until the node shuts down
-
-    public RequestQuotas Quotas { get; }
+    private IRaftGroup _requests = null!;
 
     /// <summary>The size of the largest message that the transport carries.</summary>
-    private int MessageBytes => Math.Min(_mesh.Options.Limits.ControlBytes, Math.Min(_mesh.Options.Raft.PeerQueueBytes, _mesh.Options.Raft.GroupQueueBytes));
+    public int MessageBytes => MessageBytesOf(mesh.Options);
+
+    /// <inheritdoc cref="MessageBytes" />
+    public static int MessageBytesOf(MeshOptions options) => Math.Min(options.Limits.ControlBytes, Math.Min(options.Raft.PeerQueueBytes, options.Raft.GroupQueueBytes));
+
+    /// <summary>Begins to receive. Call it before the first request is sent.</summary>
+    /// <param name="answer">Answers a request, which is <see langword="null"/> if it is unknown or damaged. Starts on the transport's thread.</param>
+    public void Open(Func<VoterRequest?, Task<Reply>> answer) => _requests = transport.Open(Number, new RaftGroupOptions { Arrived = requests => Serve(requests, answer) });
+
+    /// <summary>Closes the channel when the requests in progress are answered, or the time is over.</summary>
+    public async Task CloseAsync(TimeSpan timeout)
+    {
+        Answered();
+        await _allAnswered.Task.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _requests.Dispose();
+    }
+
+    /// <summary>Sends several requests at once, and returns their replies in the same order.</summary>
+    public Task<Reply[]> SendAllAsync(IEnumerable<(MemberId Node, VoterRequest Request)> requests, TimeSpan timeout, CancellationToken cancellationToken)
+        => Task.WhenAll(requests.Select(one => SendAsync(one.Node, one.Request, timeout, cancellationToken)));
 
     /// <summary>Sends a request to a node, which can be this one, and waits for the reply.</summary>
     /// <returns>The reply; a <see cref="NoReply"/> if there was none.</returns>
@@ -45,24 +67,24 @@ internal sealed partial class VoterNode
     }
 
     /// <summary>Answers the requests that have arrived. Runs on the transport's thread, so it must not block.</summary>
-    private void Serve(IRaftGroup requests)
+    private void Serve(IRaftGroup requests, Func<VoterRequest?, Task<Reply>> answer)
     {
         while (requests.TryReceive(out var delivery))
         {
             if (delivery.WantsAnswer && !delivery.Message.IsEmpty)
             {
                 Interlocked.Increment(ref _unanswered);
-                _ = ServeAsync(requests, delivery);
+                _ = ServeAsync(requests, delivery, answer);
             }
         }
     }
 
-    private async Task ServeAsync(IRaftGroup requests, RaftDelivery delivery)
+    private async Task ServeAsync(IRaftGroup requests, RaftDelivery delivery, Func<VoterRequest?, Task<Reply>> answer)
     {
         try
         {
             var request = VoterRequest.Decode(delivery.Message);
-            var bytes = (await AnswerAsync(request).ConfigureAwait(false)).Encode();
+            var bytes = (await answer(request).ConfigureAwait(false)).Encode();
             var sent = requests.Answer(delivery with { Class = LaneFor(requests, delivery.From, bytes) }, bytes);
 
             // Only the replies to reads are large, and reads have no effect.
@@ -72,7 +94,7 @@ internal sealed partial class VoterNode
             }
             else if (sent == RaftSend.QueueFull && bytes.Length > SmallMessageBytes)
             {
-                Metrics.Deferred();
+                metrics.Deferred();
                 requests.Answer(delivery with { Class = RaftMessageClass.Consensus }, DeclinedReply.Busy.Encode());
             }
         }
@@ -82,7 +104,7 @@ internal sealed partial class VoterNode
         }
         catch (Exception exception)
         {
-            LogFailed(exception);
+            log.LogFailed(exception);
         }
         finally
         {

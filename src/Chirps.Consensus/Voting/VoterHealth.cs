@@ -3,8 +3,8 @@ using Chirps.Node;
 
 namespace Chirps.Consensus.Voting;
 
-/// <content>Reports why leases and values are not available: in the health check, the log and the HTTP API.</content>
-internal sealed partial class VoterNode
+/// <summary>Reports why leases and values are not available: in the health check, the log and the HTTP API.</summary>
+internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Founding founding, bool isNamed, TimeProvider time, ConsensusLog log)
 {
     private const string CheckName = "voter";
 
@@ -14,64 +14,59 @@ internal sealed partial class VoterNode
     /// <summary>How long a node that has never seen the voters work reports a problem only as information. Nodes that are started together come up one by one.</summary>
     private static readonly TimeSpan _startTime = TimeSpan.FromSeconds(30);
 
-    private bool _hasStartedOnFullDisk;
     private bool _hasWorked;
     private bool _hasWarned;
     private (Origin Group, long Timestamp)? _problemSince;
     private volatile string? _reported;
 
     /// <summary>Whether the replica was on the disk at the start, and has not heard a leader yet.</summary>
-    private volatile bool _isRestarting;
-
-    private volatile bool _isUsed;
+    private volatile bool _isRestarting = replica.Running is not null;
 
     /// <summary>Why no group of voters works, whom this node waits for, and what an operator can do; <see langword="null"/> if this node knows of no problem.</summary>
     public string? Problem
     {
         get
         {
-            if (_waiting is { } waiting)
+            if (replica.Running is null && founding.Waiting is { } waiting)
             {
                 return waiting;
             }
 
-            var (voters, mesh) = (Voters, _known);
-            var works = IsVoter ? Status is { Leader.Length: > 0 } : voters.Count == 0 || mesh.HasMajority(voters);
+            var (voters, mesh) = (group.Voters, group.Mesh);
+            var works = group.IsVoter ? group.HasLeader : voters.Count == 0 || mesh.HasMajority(voters);
             return works ? null : RecoveryPlan.Explain(voters, mesh);
         }
     }
 
     /// <summary>Explains why a request was not answered in time.</summary>
-    public string ExplainTimeout() => Problem ?? (Voters is { Count: > 0 } voters ? RecoveryPlan.Explain(voters, _known) : "the group of voters has not been founded yet. Try again");
-
-    /// <summary>Records that this node needs the voters, so that it is not ready without them.</summary>
-    public void MarkUsed() => _isUsed = true;
+    public string ExplainTimeout()
+        => Problem ?? (group.Voters is { Count: > 0 } voters ? RecoveryPlan.Explain(voters, group.Mesh) : "the group of voters has not been founded yet. Try again");
 
     /// <summary>Checks whether this node can use the voters and fills its own seat, so that an operator can stop the next node.</summary>
-    private HealthCheck Check()
+    public HealthCheck Check()
     {
-        if (Status?.Failure is { } failure)
+        if (group.Status?.Failure is { } failure)
         {
             return new(CheckName, false, $"this voter has stopped: {failure}");
         }
 
-        if (_running?.Raft.Failure.IsCompleted == true)
+        if (replica.Running is { HasFailed: true })
         {
             return new(CheckName, false, "the disk failed, or an unexpected error occurred. This node does not vote until the process is restarted; see the log");
         }
 
-        if (_hasStartedOnFullDisk && _running is null && Voters.Contains(Self))
+        if (replica.HasStartedOnFullDisk && replica.Running is null && group.Voters.Contains(group.Self))
         {
             return new(CheckName, false, "the disk was full at the start. Free space, and restart the process");
         }
 
-        var isVoter = IsVoter;
-        var lacksReplica = !isVoter && _named.Contains(Self.Node) && Voters.Count > 0;
+        var isVoter = group.IsVoter;
+        var lacksReplica = !isVoter && isNamed && group.Voters.Count > 0;
         if (Problem is { } problem)
         {
             // An election does not make a voter unready, and a node that neither votes nor uses the voters can serve without them.
-            var lacksMajority = isVoter && (_isRestarting || !_known.HasMajority(Voters));
-            var isAffected = lacksReplica || lacksMajority || ((isVoter || _isUsed) && _reported is not null);
+            var lacksMajority = isVoter && (_isRestarting || !group.Mesh.HasMajority(group.Voters));
+            var isAffected = lacksReplica || lacksMajority || ((isVoter || group.IsUsed) && _reported is not null);
             return new(CheckName, !isAffected, problem);
         }
 
@@ -79,29 +74,29 @@ internal sealed partial class VoterNode
     }
 
     /// <summary>Logs a problem that lasts, and its end. Called by the steering loop.</summary>
-    private void ReportProblem()
+    public void Report(bool isStopping)
     {
-        _isRestarting &= Status is not { Leader.Length: > 0 };
+        _isRestarting &= !group.HasLeader;
         if (Problem is not { } problem)
         {
             if (_reported is not null)
             {
-                LogAvailable();
+                log.LogAvailable();
             }
 
             (_problemSince, _reported, _hasWarned) = (null, null, false);
-            _hasWorked |= Voters.Count > 0 && !_isRestarting;
+            _hasWorked |= group.Voters.Count > 0 && !_isRestarting;
             return;
         }
 
         // A group that was just founded or recovered gets time for its first election.
-        var since = _problemSince?.Group == Origin ? _problemSince.Value.Timestamp : _time.GetTimestamp();
-        _problemSince = (Origin, since);
+        var since = _problemSince?.Group == group.Origin ? _problemSince.Value.Timestamp : time.GetTimestamp();
+        _problemSince = (group.Origin, since);
 
         // A failed replica hears no leader even if the others work, and has logged its own event.
-        var hasFailed = _running?.Raft.Failure.IsCompleted == true;
-        var isAffected = !hasFailed && _stop == StopPhase.None && (_isUsed || IsVoter || _waiting is not null);
-        var duration = _time.GetElapsedTime(since);
+        var hasFailed = replica.Running is { HasFailed: true };
+        var isAffected = !hasFailed && !isStopping && (group.IsUsed || group.IsVoter || founding.Waiting is not null);
+        var duration = time.GetElapsedTime(since);
         var warns = _hasWorked || duration >= _startTime;
         if (!isAffected || duration < _reportAfter || (problem == _reported && warns == _hasWarned))
         {
@@ -110,22 +105,13 @@ internal sealed partial class VoterNode
 
         if (warns)
         {
-            LogUnavailable(problem);
+            log.LogUnavailable(problem);
         }
         else
         {
-            LogNotYetAvailable(problem);
+            log.LogNotYetAvailable(problem);
         }
 
         (_reported, _hasWarned) = (problem, warns);
     }
-
-    [LoggerMessage(6020, LogLevel.Warning, "Leases and agreed values are not available: {Problem}")]
-    private partial void LogUnavailable(string problem);
-
-    [LoggerMessage(6024, LogLevel.Information, "Leases and agreed values are not available yet: {Problem}")]
-    private partial void LogNotYetAvailable(string problem);
-
-    [LoggerMessage(6021, LogLevel.Information, "Leases and agreed values are available")]
-    private partial void LogAvailable();
 }

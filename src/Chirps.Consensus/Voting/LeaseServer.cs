@@ -6,8 +6,8 @@ using Chirps.Engine.Time;
 
 namespace Chirps.Consensus.Voting;
 
-/// <content>Answers the requests for leases and values with the local replica.</content>
-internal sealed partial class VoterNode
+/// <summary>Answers the requests for leases and values with the local replica. Thread-safe.</summary>
+internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, CancellationToken stopping)
 {
     /// <summary>The number of revoked leases in the reply to a renewal. The others follow when these are released.</summary>
     private const int RevokedMax = 1000;
@@ -16,47 +16,35 @@ internal sealed partial class VoterNode
     private static readonly TimeSpan _waitWithoutLeader = TimeSpan.FromSeconds(1);
 
     private readonly Quota _listing = new(LeaseListings.CountMax);
-    private Answer _successor = new(AnswerKind.NotLeader);
+    private readonly LeaseListings _listings = new(Math.Min(256 * 1024, node.Channel.MessageBytes / 2), time);
 
-    private LeaseListings Listings => LazyInitializer.EnsureInitialized(ref field, () => new LeaseListings(Math.Min(256 * 1024, MessageBytes / 2), _time));
+    /// <summary>The answer to the requests that still wait when this node stops.</summary>
+    public Answer Successor { get; set; } = new(AnswerKind.NotLeader);
 
-    private async Task<Reply> AnswerAsync(VoterRequest? request)
+    /// <summary>Starts on the transport's thread, so it must not block.</summary>
+    public Task<Reply> AnswerAsync(RunningReplica running, VoterRequest? request) => request switch
     {
-        if (request is GroupRequest aboutGroup)
-        {
-            return await AnswerGroupRequestAsync(aboutGroup).ConfigureAwait(false);
-        }
-
-        if (_running is not { } running)
-        {
-            return new NotLeaderReply();
-        }
-
-        var answering = request switch
-        {
-            RenewRequest renew => RenewAsync(running, renew.Session),
-            ChangeRequest change => ChangeAsync(running, change),
-            AcquireRequest acquire => AcquireAsync(running, acquire),
-            ReadRequest { Key.Length: 0 } => ReadAsync(running, null, static _ => new ValueReply(default, 0)),
-            ReadRequest read => WithinAsync(Quotas.ServedReads, () => ReadAsync(running, null, state => ValueOf(state, read.Key))),
-            ReadHolderRequest read => WithinAsync(Quotas.ServedReads, () => ReadAsync(running, null, state => HolderOf(state, read.Name))),
-            ListPageRequest { Listing: not 0 } page => Task.Run(() => Listings.Next(page)),
-            ListRequest list => WithinAsync(_listing, () => ListAsync(running, isPaged: list is ListPageRequest)),
-            WatchRequest when !IsVoter => Task.FromResult<Reply>(new NotLeaderReply()),
-            WatchValueRequest watch => WatchAsync(running, watch.Key, state => state.Get(watch.Key).Version == watch.KnownVersion ? null : ValueOf(state, watch.Key)),
-            WatchLeaseRequest watch => WatchAsync(running, watch.Name, state => state.HolderOf(watch.Name).Fence == watch.KnownFence ? null : HolderOf(state, watch.Name)),
-            ForwardRequest forward => WithinAsync(Quotas.Forwarded(forward.Request), () => ForwardAsync(running.Hook.Leader, forward)),
-            _ => Task.FromResult<Reply>(DeclinedReply.Refused),
-        };
-        return await answering.ConfigureAwait(false);
-    }
+        RenewRequest renew => RenewAsync(running, renew.Session),
+        ChangeRequest change => ChangeAsync(running, change),
+        AcquireRequest acquire => AcquireAsync(running, acquire),
+        ReadRequest { Key.Length: 0 } => ReadAsync(running, null, static _ => new ValueReply(default, 0)),
+        ReadRequest read => WithinAsync(node.Quotas.ServedReads, () => ReadAsync(running, null, state => ValueOf(state, read.Key))),
+        ReadHolderRequest read => WithinAsync(node.Quotas.ServedReads, () => ReadAsync(running, null, state => HolderOf(state, read.Name))),
+        ListPageRequest { Listing: not 0 } page => Task.Run(() => _listings.Next(page)),
+        ListRequest list => WithinAsync(_listing, () => ListAsync(running, isPaged: list is ListPageRequest)),
+        WatchRequest when !node.Group.IsVoter => Task.FromResult<Reply>(new NotLeaderReply()),
+        WatchValueRequest watch => WatchAsync(running, watch.Key, state => state.Get(watch.Key).Version == watch.KnownVersion ? null : ValueOf(state, watch.Key)),
+        WatchLeaseRequest watch => WatchAsync(running, watch.Name, state => state.HolderOf(watch.Name).Fence == watch.KnownFence ? null : HolderOf(state, watch.Name)),
+        ForwardRequest forward => WithinAsync(node.Quotas.Forwarded(forward.Request), () => ForwardAsync(running.Hook.Leader, forward)),
+        _ => Task.FromResult<Reply>(DeclinedReply.Refused),
+    };
 
     /// <summary>Answers a request if its quota has room. Otherwise the client repeats it after a pause.</summary>
     private async Task<Reply> WithinAsync(Quota quota, Func<Task<Reply>> answer)
     {
         if (!quota.TryTake())
         {
-            Metrics.Deferred();
+            node.Metrics.Deferred();
             return DeclinedReply.Busy;
         }
 
@@ -68,29 +56,6 @@ internal sealed partial class VoterNode
         {
             quota.Return();
         }
-    }
-
-    /// <summary>Raises the fences of a new group above those of earlier ones.</summary>
-    /// <returns><see langword="null"/> if they are; otherwise why not.</returns>
-    private async ValueTask<Answer?> RaiseAsync(Running running)
-    {
-        if (running.IsRaised)
-        {
-            return null;
-        }
-
-        var isRaised = false;
-        var answer = await running.Raft.ReadAsync(Group, state => isRaised = state.IsRaised).ConfigureAwait(false);
-        if (answer.Kind == AnswerKind.Value && !isRaised)
-        {
-            // The only use of the time of day: earlier groups had lower fences, unless the clock was set back since then.
-            var now = (_time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-            answer = await running.Raft.ProposeAsync(Group, new RaiseCommand(now).Encode()).ConfigureAwait(false);
-            isRaised = answer.Kind == AnswerKind.Applied;
-        }
-
-        running.IsRaised = isRaised;
-        return isRaised ? null : answer;
     }
 
     private static ValueReply ValueOf(ConsensusState state, string key)
@@ -105,15 +70,15 @@ internal sealed partial class VoterNode
         return new HolderReply(node, fence);
     }
 
-    private static async Task<Reply> ReadAsync(Running running, Func<MeshInstant, bool>? first, Func<ConsensusState, Reply> read)
+    private static async Task<Reply> ReadAsync(RunningReplica running, Func<MeshInstant, bool>? first, Func<ConsensusState, Reply> read)
     {
         Reply? reply = null;
-        var answer = await running.Raft.ReadAsync(Group, first, state => reply = read(state)).ConfigureAwait(false);
+        var answer = await running.Raft.ReadAsync(RunningReplica.Group, first, state => reply = read(state)).ConfigureAwait(false);
         return reply ?? Reply.Declined(answer);
     }
 
     /// <summary>Answers a renewal. The process relies on the answer from the moment it sent the request, so a majority must first confirm that this node leads.</summary>
-    private Task<Reply> RenewAsync(Running running, Guid session)
+    private Task<Reply> RenewAsync(RunningReplica running, Guid session)
     {
         var keepsTime = AllVotersKeepSessionTimes();
         return ReadAsync(running, now => running.Hook.Expiry.TryRenew(now, session), state =>
@@ -130,21 +95,21 @@ internal sealed partial class VoterNode
     /// <summary>Whether every node that could lead next knows the lease time of a session. A leader of version 1 uses its own.</summary>
     private bool AllVotersKeepSessionTimes()
     {
-        var (mesh, voters) = (_known, Voters);
+        var (mesh, voters) = (node.Group.Mesh, node.Group.Voters);
         var hasOldMember = mesh.Members.Any(static member => member is { IsAlive: true, View.IsLegacy: true });
         var hasOldVoter = voters.Any(voter => mesh.Find(voter.Node) is { View.IsLegacy: true } or { IsAlive: true, View: null });
         return !hasOldMember && !hasOldVoter;
     }
 
-    private async Task<Reply> ChangeAsync(Running running, ChangeRequest request)
+    private async Task<Reply> ChangeAsync(RunningReplica running, ChangeRequest request)
     {
         // A new group leads before its fences are raised, and its founder may have crashed in between.
-        return await RaiseAsync(running).ConfigureAwait(false) is { } declined
+        return await running.RaiseAsync().ConfigureAwait(false) is { } declined
             ? Reply.Declined(declined)
             : await ProposeAsync(running, request.Command, request.ReplyFor).ConfigureAwait(false);
     }
 
-    private async Task<Reply> AcquireAsync(Running running, AcquireRequest request)
+    private async Task<Reply> AcquireAsync(RunningReplica running, AcquireRequest request)
     {
         var (command, leader) = (request.Command, running.Hook.Leader);
         var reply = await ProposeAsync(running, command, AttemptReply.Of).ConfigureAwait(false);
@@ -154,18 +119,18 @@ internal sealed partial class VoterNode
         }
 
         var part = new StatePart(command.Name, command.Session, command.Attempt);
-        return await WithinAsync(Quotas.ServedWaits, () => WaitAsync(running, leader, part, request.Wait, reply, state =>
+        return await WithinAsync(node.Quotas.ServedWaits, () => WaitAsync(running, leader, part, request.Wait, reply, state =>
         {
             var attempt = AttemptReply.Of(state.StatusOf(command.Name, command.Session, command.Attempt));
             return attempt.Status == StateCode.Waiting ? null : attempt;
         })).ConfigureAwait(false);
     }
 
-    private async Task<Reply> ProposeAsync(Running running, StateCommand command, Func<CommandResult, Reply> replyFor)
+    private async Task<Reply> ProposeAsync(RunningReplica running, StateCommand command, Func<CommandResult, Reply> replyFor)
     {
         var admission = running.Hook.Admission;
         Reply? checkedReply = null;
-        var answer = await running.Raft.ProposeAsync(Group, command.Encode(), Admit, (state, index) => admission.Proposed(command, state, index)).ConfigureAwait(false);
+        var answer = await running.Raft.ProposeAsync(RunningReplica.Group, command.Encode(), Admit, (state, index) => admission.Proposed(command, state, index)).ConfigureAwait(false);
         var reply = answer.Kind switch
         {
             AnswerKind.Applied => replyFor(answer.Result),
@@ -174,7 +139,7 @@ internal sealed partial class VoterNode
         };
         if (reply == DeclinedReply.Busy)
         {
-            Metrics.Deferred();
+            node.Metrics.Deferred();
         }
 
         return reply;
@@ -186,17 +151,17 @@ internal sealed partial class VoterNode
         }
     }
 
-    private async Task<Reply> ListAsync(Running running, bool isPaged)
+    private async Task<Reply> ListAsync(RunningReplica running, bool isPaged)
     {
         // Only the copy is made on the loop of the replica, which renewals need too.
         LeaseRow[] leases = [];
-        var answer = await running.Raft.ReadAsync(Group, state => leases = state.ListLeases()).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var answer = await running.Raft.ReadAsync(RunningReplica.Group, state => leases = state.ListLeases()).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         if (answer.Kind != AnswerKind.Value)
         {
             return Reply.Declined(answer);
         }
 
-        return isPaged ? Listings.First(leases) : new ListReply(LeaseListings.Sort(leases));
+        return isPaged ? _listings.First(leases) : new ListReply(LeaseListings.Sort(leases));
     }
 
     private async Task<Reply> ForwardAsync(LeaderRoute leader, ForwardRequest forward)
@@ -206,11 +171,11 @@ internal sealed partial class VoterNode
             return new NotLeaderReply();
         }
 
-        Metrics.Forwarded();
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(leader.Replaced, _stopping.Token);
+        node.Metrics.Forwarded();
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(leader.Replaced, stopping);
         try
         {
-            return await SendAsync(leader.Node, forward.Request, forward.Timeout, either.Token).ConfigureAwait(false);
+            return await node.Channel.SendAsync(leader.Node, forward.Request, forward.Timeout, either.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
@@ -218,37 +183,37 @@ internal sealed partial class VoterNode
         }
     }
 
-    private Task<Reply> WatchAsync(Running running, string name, Func<ConsensusState, Reply?> check)
-        => WithinAsync(Quotas.ServedWaits, () => WaitAsync(running, running.Hook.Leader, new StatePart(name), VoterRequest.LongestWait, DeclinedReply.Busy, check));
+    private Task<Reply> WatchAsync(RunningReplica running, string name, Func<ConsensusState, Reply?> check)
+        => WithinAsync(node.Quotas.ServedWaits, () => WaitAsync(running, running.Hook.Leader, new StatePart(name), VoterRequest.LongestWait, DeclinedReply.Busy, check));
 
     /// <summary>Waits until a part of the state satisfies a condition. If the leader changes or this node shuts down, the reply names the next leader, so that the client continues at once.</summary>
     /// <param name="running">The replica.</param>
     /// <param name="leader">The leader that it knew when the request arrived.</param>
     /// <param name="part">The part of the state.</param>
-    /// <param name="time">How long the client wants to wait.</param>
+    /// <param name="wait">How long the client wants to wait.</param>
     /// <param name="unchanged">The reply when the time is over.</param>
     /// <param name="check">Returns the reply if the condition is satisfied.</param>
-    private async Task<Reply> WaitAsync(Running running, LeaderRoute leader, StatePart part, TimeSpan time, Reply unchanged, Func<ConsensusState, Reply?> check)
+    private async Task<Reply> WaitAsync(RunningReplica running, LeaderRoute leader, StatePart part, TimeSpan wait, Reply unchanged, Func<ConsensusState, Reply?> check)
     {
         var answer = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
         bool Condition(ConsensusState state) => check(state) is { } reply && answer.TrySetResult(reply);
-        if (!running.Raft.Post(Group, (_, _, state) => running.Hook.Add(state, part, Condition)))
+        if (!running.Raft.Post(RunningReplica.Group, (_, _, state) => running.Hook.Add(state, part, Condition)))
         {
             return new NotLeaderReply();
         }
 
         var longest = leader.Node.IsDefault ? _waitWithoutLeader : VoterRequest.LongestWait;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(leader.Replaced, _stopping.Token);
-        await ((Task)answer.Task).WaitAsync(time < longest ? time : longest, _time, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(leader.Replaced, stopping);
+        await ((Task)answer.Task).WaitAsync(wait < longest ? wait : longest, time, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (answer.Task.IsCompleted)
         {
             return await answer.Task.ConfigureAwait(false);
         }
 
-        running.Raft.Post(Group, (_, _, _) => running.Hook.Remove(part, Condition));
-        if (_stopping.IsCancellationRequested)
+        running.Raft.Post(RunningReplica.Group, (_, _, _) => running.Hook.Remove(part, Condition));
+        if (stopping.IsCancellationRequested)
         {
-            return Reply.Declined(_successor);
+            return Reply.Declined(Successor);
         }
 
         return leader.Replaced.IsCancellationRequested ? new NotLeaderReply(running.Hook.Leader.Node) : unchanged;

@@ -1,0 +1,54 @@
+using Chirps.Consensus.Replication;
+
+namespace Chirps.Consensus;
+
+/// <summary>The log events of voters and leases, in the category <c>Chirps.Consensus</c>.</summary>
+internal sealed partial class ConsensusLog(ILogger logger)
+{
+    private readonly ILogger _logger = logger;
+
+    public ILogger Logger => _logger;
+
+    [LoggerMessage(6000, LogLevel.Information, "Founded the group of voters for leases and agreed values")]
+    public partial void LogFounded();
+
+    [LoggerMessage(6001, LogLevel.Information, "{Voter} {Change} the voters: {Answer}")]
+    public partial void LogChanged(string voter, string change, AnswerKind answer);
+
+    [LoggerMessage(6002, LogLevel.Warning, "Found two groups of voters, and left the group of this node. Its leases and values are lost. Its files were moved to {Directory}")]
+    public partial void LogGaveUp(string directory);
+
+    [LoggerMessage(6003, LogLevel.Warning, "{Node} continues as the only voter, as requested by an operator. Other members are added when they are available")]
+    public partial void LogRecovered(string node);
+
+    [LoggerMessage(6004, LogLevel.Error, "Changing the voters or answering a request failed. It will be retried")]
+    public partial void LogFailed(Exception exception);
+
+    [LoggerMessage(6020, LogLevel.Warning, "Leases and agreed values are not available: {Problem}")]
+    public partial void LogUnavailable(string problem);
+
+    [LoggerMessage(6021, LogLevel.Information, "Leases and agreed values are available")]
+    public partial void LogAvailable();
+
+    [LoggerMessage(6022, LogLevel.Warning, "{Node} founded a new group of voters without waiting for other nodes, as requested by an operator")]
+    public partial void LogFoundedByOperator(string node);
+
+    [LoggerMessage(6023, LogLevel.Warning, "This voter stops before the others were ready for it. It keeps its seat")]
+    public partial void LogSeatKept();
+
+    [LoggerMessage(6024, LogLevel.Information, "Leases and agreed values are not available yet: {Problem}")]
+    public partial void LogNotYetAvailable(string problem);
+
+    [LoggerMessage(6025, LogLevel.Warning,
+        "The disk of this voter lacks changes that it has confirmed, as after a restore from a backup. Its files were moved to {Directory}, and it copies the data from the other voters")]
+    public partial void LogDiskSetBack(string directory);
+
+    [LoggerMessage(6026, LogLevel.Error, "The disk of {Directory} is full. This node uses the other voters, and does not vote until the process is restarted")]
+    public partial void LogDiskFull(string directory);
+
+    [LoggerMessage(6027, LogLevel.Information, "Lost the lease {Name} with fence {Fence}: {Why}")]
+    public partial void LogLost(string name, long fence, string why);
+
+    [LoggerMessage(6028, LogLevel.Information, "{Voter} gets no vote yet, because it did not copy the leases and values in time")]
+    public partial void LogStalled(string voter);
+}

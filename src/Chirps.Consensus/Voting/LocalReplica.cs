@@ -1,0 +1,146 @@
+using Chirps.Consensus.Raft;
+using Chirps.Consensus.Replication;
+using Chirps.Consensus.Sessions;
+using Chirps.Consensus.State;
+using Chirps.Node;
+using Chirps.Node.Raft;
+
+namespace Chirps.Consensus.Voting;
+
+/// <summary>Starts and stops the replica on this node's disk. Any thread may read it; changes run one at a time, in <see cref="StepRunner"/>.</summary>
+internal sealed class LocalReplica(MeshNode mesh, IRaftTransport transport, VoterDisk disk, ConsensusOptions options, TimeProvider time, ConsensusLog log)
+{
+    public static readonly RaftSettings Settings = new() { Heartbeat = TimeSpan.FromMilliseconds(200), Election = TimeSpan.FromMilliseconds(600), InFlight = 8 };
+
+    private volatile RunningReplica? _running;
+
+    /// <summary>The replica; <see langword="null"/> if none was started.</summary>
+    public RunningReplica? Running => _running;
+
+    /// <summary>The id of this node and its disk as a voter.</summary>
+    public VoterId Self => new(transport.Self, disk.DiskId);
+
+    public bool HasStartedOnFullDisk { get; private set; }
+
+    /// <summary>Returns what the disk and a report of the replica say about the group.</summary>
+    public VoterView ViewWith(ReplicaReport? report) => VoterView.Of(Self, disk.Origin, disk.Remembered, report?.Committed);
+
+    /// <summary>Reads from the replica, without asking the others.</summary>
+    /// <returns>The report; <see langword="null"/> if there is no replica, or it has stopped.</returns>
+    public async Task<ReplicaReport?> ReportAsync(CancellationToken cancellationToken)
+    {
+        var (origin, result) = (disk.Origin, new TaskCompletionSource<ReplicaReport>(TaskCreationOptions.RunContinuationsAsynchronously));
+        if (_running is not { } running || !running.Raft.Post(RunningReplica.Group, (now, core, state) => result.SetResult(new ReplicaReport(now, core, origin, state.Revision))))
+        {
+            return null;
+        }
+
+        // A replica that fails skips its inputs.
+        while (!result.Task.IsCompleted && running.Status?.Failure is null && !running.HasFailed)
+        {
+            await ((Task)result.Task.WaitAsync(Step.LongPause, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+
+        return result.Task.IsCompleted ? await result.Task.ConfigureAwait(false) : null;
+    }
+
+    /// <summary>Starts the replica on the disk, if there is one. If the disk is full, the node starts without it, and uses the other voters.</summary>
+    public void OpenStored()
+    {
+        try
+        {
+            _running = disk.Origin.IsNone || disk.IsRecovering ? null : Start();
+        }
+        catch (IOException exception) when (DiskSpace.IsFull(exception))
+        {
+            HasStartedOnFullDisk = true;
+            log.LogDiskFull(disk.Directory);
+        }
+    }
+
+    /// <inheritdoc cref="Effect.Found" />
+    public void Found(Origin origin, bool isCommanded)
+    {
+        disk.Join(origin, founds: true);
+        _running = Start();
+        _running.Raft.Campaign(RunningReplica.Group);
+        if (isCommanded)
+        {
+            log.LogFoundedByOperator(Self.Node.ToString());
+        }
+        else
+        {
+            log.LogFounded();
+        }
+    }
+
+    /// <inheritdoc cref="Effect.Join" />
+    public void Join(Origin origin)
+    {
+        if (disk.Origin.IsNone)
+        {
+            disk.Join(origin, founds: false);
+        }
+
+        _running ??= Start();
+    }
+
+    /// <inheritdoc cref="Effect.Recover" />
+    /// <remarks>The replica serves no request until then.</remarks>
+    public async Task RecoverAsync(Origin origin, CancellationToken stopping)
+    {
+        disk.Join(origin, disk.HasFounded, recovers: true);
+        await StopAsync().ConfigureAwait(false);
+        var running = Start();
+        try
+        {
+            await running.RaiseAllAsync(stopping).ConfigureAwait(false);
+            disk.Join(origin, disk.HasFounded);
+        }
+        catch
+        {
+            await running.Raft.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+
+        _running = running;
+        log.LogRecovered(Self.Node.ToString());
+    }
+
+    /// <inheritdoc cref="Effect.Retire" />
+    /// <returns>The new path of the old files.</returns>
+    public async Task<string> RetireAsync()
+    {
+        await StopAsync().ConfigureAwait(false);
+        return disk.Retire(time.GetUtcNow());
+    }
+
+    public async Task StopAsync()
+    {
+        if (_running is { } running)
+        {
+            _running = null;
+            await running.Raft.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private RunningReplica Start()
+    {
+        var hook = new ConsensusHook(new SessionExpiry(options.LeaseTime), new Admission(Usage.Max(options.StoredValueBytes)));
+        var raft = new RaftNode<ConsensusState>(transport, new RaftNodeOptions
+        {
+            DataDirectory = disk.Directory,
+            Voters = disk.HasFounded ? [Self] : [],
+            Groups = 1,
+            FirstNumber = VoterChannel.Number,
+            DiskId = disk.DiskId,
+            Origin = disk.Origin,
+            TakesOver = disk.IsRecovering,
+            Raft = Settings,
+            LogFileBytes = 16 * 1024 * 1024,
+            MessageBytes = VoterChannel.MessageBytesOf(mesh.Options),
+        }, log.Logger, hook);
+        return new RunningReplica(raft, hook, time);
+    }
+}
