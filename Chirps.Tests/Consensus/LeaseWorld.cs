@@ -8,22 +8,15 @@ using Chirps.Simulation;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>Simulates voters and processes that compete for a few leases, in virtual time and from one seed. Each has its own lease time, and its clock runs at a different speed.</summary>
-internal sealed class LeaseWorld
+internal sealed class LeaseWorld : EventWorld
 {
     private const int LeaseSecondsMax = 4;
 
-    private readonly PriorityQueue<(Action Run, Func<bool>? If), (long Time, long Order)> _events = new();
-    private readonly HashSet<(int From, int To)> _cut = [];
     private readonly Dictionary<string, (long Fence, SimulatedHolder Holder)> _held = [];
-    private readonly List<string> _trace = [];
-    private readonly bool _hasLoss;
-    private readonly bool _hasDelays;
-    private long _order;
 
     public LeaseWorld(ulong seed)
+        : base(seed)
     {
-        Random = new SeededRandom(seed);
-        (_hasLoss, _hasDelays) = (Random.Next(2) == 0, Random.Next(3) == 0);
         Voters = [.. Enumerable.Range(0, 4).Select(number => new SimulatedVoter(this, number))];
         Holders = [.. Enumerable.Range(0, 4).Select(number => new SimulatedHolder(this, 10 + number))];
         foreach (var voter in Voters)
@@ -32,23 +25,15 @@ internal sealed class LeaseWorld
         }
     }
 
-    public SeededRandom Random { get; }
-
     public IReadOnlyList<SimulatedVoter> Voters { get; }
 
     public IReadOnlyList<SimulatedHolder> Holders { get; }
-
-    public MeshInstant Now { get; private set; }
-
-    public bool IsFaulty { get; private set; } = true;
 
     /// <summary>The number of leases granted so far.</summary>
     public int Grants { get; private set; }
 
     /// <summary>The number of revoked leases that were released without a confirmation.</summary>
     public int ForcedReleases { get; set; }
-
-    public string Trace => string.Join('\n', _trace.TakeLast(80));
 
     /// <summary>Returns a clock that runs up to 1 % too fast or too slow, and starts at a random time.</summary>
     public Func<MeshInstant> Clock()
@@ -58,25 +43,6 @@ internal sealed class LeaseWorld
     }
 
     public TimeSpan NewLeaseTime() => TimeSpan.FromSeconds(1 + Random.Next(LeaseSecondsMax));
-
-    public Guid NewId() => new(Random.Next(int.MaxValue), 0, 0, BitConverter.GetBytes(++_order));
-
-    public void At(MeshInstant time, Action run, Func<bool>? condition = null) => _events.Enqueue((run, condition), (time.Nanoseconds, _order++));
-
-    public void After(TimeSpan delay, Action run, Func<bool>? condition = null) => At(Now + delay, run, condition);
-
-    /// <summary>Sends a message. While there are faults, it can be lost, delayed or duplicated.</summary>
-    public void Send(int from, int to, Action arrive)
-    {
-        for (var copies = IsFaulty && Random.Next(20) == 0 ? 2 : 1; copies > 0; copies--)
-        {
-            if (!(IsFaulty && _hasLoss && Random.Next(10) == 0))
-            {
-                var late = IsFaulty && _hasDelays && Random.Next(10) == 0 ? Random.Next(2500) : 0;
-                After(TimeSpan.FromMicroseconds(200 + Random.Next(3000)) + TimeSpan.FromMilliseconds(late), arrive, () => !_cut.Contains((from, to)));
-            }
-        }
-    }
 
     /// <summary>Checks a granted lease: no other process may still consider itself the holder by its own clock, and the fence must be higher than the last one.</summary>
     public void Granted(SimulatedHolder holder, string name, long fence)
@@ -102,7 +68,7 @@ internal sealed class LeaseWorld
         RunFor(faulty);
         Record("faults end");
         IsFaulty = false;
-        _cut.Clear();
+        Cut.Clear();
         foreach (var voter in Voters)
         {
             voter.Resume();
@@ -182,7 +148,7 @@ internal sealed class LeaseWorld
     {
         IsFaulty = false;
         RunFor(TimeSpan.FromSeconds(3));
-        _cut.UnionWith(Voters.SelectMany(static voter => new[] { (0, voter.Number), (voter.Number, 0) }));
+        Cut.UnionWith(Voters.SelectMany(static voter => new[] { (0, voter.Number), (voter.Number, 0) }));
         RunFor(TimeSpan.FromSeconds(8));
         foreach (var voter in Voters.Skip(1))
         {
@@ -192,7 +158,7 @@ internal sealed class LeaseWorld
         RunFor(SessionExpiry.TimeoutFor(TimeSpan.FromSeconds(LeaseSecondsMax)));
         Voters[0].Recover();
         RunFor(TimeSpan.FromSeconds(1));
-        _cut.Clear();
+        Cut.Clear();
     }
 
     /// <summary>Whether leases are granted within the next seconds.</summary>
@@ -201,24 +167,6 @@ internal sealed class LeaseWorld
         var before = Grants;
         RunFor(TimeSpan.FromSeconds(10));
         return Grants > before;
-    }
-
-    public void Record(string text) => _trace.Add($"{Now} {text}");
-
-    private void RunFor(TimeSpan time)
-    {
-        var end = Now + time;
-        while (_events.TryPeek(out _, out var next) && next.Time <= end.Nanoseconds)
-        {
-            var (run, condition) = _events.Dequeue();
-            Now = MeshInstant.Max(Now, new MeshInstant(next.Time));
-            if (condition?.Invoke() != false)
-            {
-                run();
-            }
-        }
-
-        Now = end;
     }
 
     private void ScheduleFaults()
@@ -230,24 +178,7 @@ internal sealed class LeaseWorld
         Repeat(2000, () => Random.Pick(Holders).Pause(TimeSpan.FromMilliseconds(Random.Next(5000))));
         Repeat(4000, LoseDisk);
         Repeat(1000, () => Random.Pick(Voters).Revoke($"lease {Random.Next(2)}"));
-        Repeat(2500, () =>
-        {
-            _cut.Clear();
-            int[] all = [.. Voters.Select(static voter => voter.Number), .. Holders.Select(static holder => holder.Number)];
-            var side = all.Where(_ => Random.Next(2) == 0).ToHashSet();
-            var isOneWay = Random.Next(3) == 0;
-            foreach (var (inside, outside) in all.Where(side.Contains).SelectMany(_ => all.Where(one => !side.Contains(one)), static (inside, outside) => (inside, outside)))
-            {
-                _cut.Add((inside, outside));
-                if (!isOneWay)
-                {
-                    _cut.Add((outside, inside));
-                }
-            }
-
-            Record($"cut off: {string.Join(',', side)}{(isOneWay ? " (one way)" : "")}");
-            After(TimeSpan.FromMilliseconds(Random.Next(4000)), _cut.Clear);
-        });
+        Repeat(2500, () => Partition([.. Voters.Select(static voter => voter.Number), .. Holders.Select(static holder => holder.Number)], millisecondsMax: 4000));
     }
 
     /// <summary>Deletes the disk of a voter, but only after the group has replaced the last one that lost its disk. Raft does not tolerate the loss of a majority.</summary>
@@ -261,12 +192,6 @@ internal sealed class LeaseWorld
             Random.Pick(Voters).LoseDisk();
         }
     }
-
-    private void Repeat(int milliseconds, Action fault) => After(TimeSpan.FromMilliseconds(300 + Random.Next(milliseconds)), () =>
-    {
-        fault();
-        Repeat(milliseconds, fault);
-    }, () => IsFaulty);
 
     /// <summary>Returns the members as the mesh reports them to a node: whether each is alive or stopping, and its disk.</summary>
     public MeshSnapshot MeshOf(SimulatedVoter self) => new(self.Id.Node, Voters.Select(static voter => voter.Member));

@@ -1,0 +1,25 @@
+using Chirps.Consensus.Raft;
+using Chirps.Consensus.Replication;
+using Chirps.Consensus.Storage;
+using Chirps.Consensus.Voting;
+
+namespace Chirps.Tests.Consensus;
+
+/// <summary>What a <see cref="SimulatedMember"/> keeps after a crash: the content of a <see cref="VoterDisk"/>, and Raft's log.</summary>
+internal sealed class SimulatedGroupDisk(VoterId id)
+{
+    public VoterId Id => id;
+
+    public GroupImage Log { get; } = new();
+
+    public Origin Origin { get; set; }
+
+    public bool HasFounded { get; set; }
+
+    public bool IsRecovering { get; set; }
+
+    public GroupRecord? Remembered { get; set; }
+
+    /// <summary>Returns an empty disk for the same node.</summary>
+    public SimulatedGroupDisk Replace() => new(id with { Life = id.Life + 1 });
+}
