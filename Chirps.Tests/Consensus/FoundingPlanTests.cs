@@ -27,7 +27,8 @@ public sealed class FoundingPlanTests
     [InlineData($"a#9 b#8 c#7 d#4,knows={Lost}", "founds")]
     [InlineData($"a#9 b#8 c#7 d#4,stores={Lost}", "has a group")] // a former voter can recover it
     [InlineData("b#2,knows=7@0:b#2 a#1", "founds")] // its claim has begun
-    public void Without_named_voters_a_majority_of_the_seeds_must_know_of_no_group(string members, string expected) => Assert.StartsWith(expected, Decide(members, isNamed: false), StringComparison.Ordinal);
+    public void Without_named_voters_a_majority_of_the_seeds_must_know_of_no_group(string members, string expected)
+        => Assert.StartsWith(expected, Decide(members, isNamed: false), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("a#1 b#2", "waiting for c: a group of voters is founded when all named voters have answered that they know of none. If there is no group, run chirps leases found")]

@@ -25,7 +25,8 @@ public sealed class HandoverTests : IAsyncLifetime
 
         await _mesh.CrashAsync("bc");
 
-        await MeshFixture.Eventually("the loss is logged", () => _mesh.Log.Any(line => line.Contains($"Lost the lease jobs with fence {lease.Fence}: it was not renewed in time", StringComparison.Ordinal)));
+        await MeshFixture.Eventually("the loss is logged", ()
+            => _mesh.Log.Any(line => line.Contains($"Lost the lease jobs with fence {lease.Fence}: it was not renewed in time", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -111,6 +112,7 @@ public sealed class HandoverTests : IAsyncLifetime
     private async Task JoinAsync(string names)
     {
         await _mesh.StartAsync(names);
-        await MeshFixture.Eventually($"the voters know {names}", () => "abc".All(voter => _mesh.Get<MeshNode>(voter).ClusterState.Count(static state => state.Find(MeshNode.VoterKey)?.Value.Length > 10) == 3 + names.Length));
+        await MeshFixture.Eventually($"the voters know {names}", ()
+            => "abc".All(voter => _mesh.Get<MeshNode>(voter).ClusterState.Count(static state => state.Find(ReservedKeys.Voter)?.Value.Length > 10) == 3 + names.Length));
     }
 }

@@ -184,6 +184,7 @@ public sealed class LeaseTests : IAsyncLifetime
     {
         var node = host.Services.GetRequiredService<KnownGroup>();
         node.MarkWanted();
-        return MeshFixture.Eventually($"{string.Join(", ", names)} vote", () => node.Status is { Leader.Length: > 0 } && node.Voters.Contains(node.Self) && node.Voters.Select(static voter => voter.Node.ToString()).SequenceEqual(names));
+        return MeshFixture.Eventually($"{string.Join(", ", names)} vote", ()
+            => node.HasLeader && node.Voters.Contains(node.Self) && node.Voters.Select(static voter => voter.Node.ToString()).SequenceEqual(names));
     }
 }

@@ -7,8 +7,10 @@ namespace Chirps.Tests.Consensus;
 
 /// <summary>Describes a mesh in one line, for tables of decisions. The first member is the one that decides.</summary>
 /// <remarks>
-/// <c>a#1</c> is node a with disk 1; <c>a</c> has no consensus service. After commas follow its state (<c>dead=SECONDS</c>, <c>suspect</c>, <c>left</c>, <c>new</c>, <c>starting</c>, <c>legacy</c>, <c>refused</c>,
-/// <c>zone=NAME</c>, <c>signaled</c>, <c>draining</c>, <c>drained</c>), and its group: <c>stores=GROUP</c> with a replica, <c>knows=GROUP</c> without. <c>7@5:a#1+b#2</c> is the group of rank 7 with its voters at commit 5.
+/// <c>a#1</c> is node a with disk 1; <c>a</c> has no consensus service. After commas follow its state
+/// (<c>dead=SECONDS</c>, <c>suspect</c>, <c>left</c>, <c>new</c>, <c>starting</c>, <c>legacy</c>, <c>refused</c>,
+/// <c>zone=NAME</c>, <c>signaled</c>, <c>draining</c>, <c>drained</c>), and its group: <c>stores=GROUP</c> with a replica, <c>knows=GROUP</c> without.
+/// <c>7@5:a#1+b#2</c> is the group of rank 7 with its voters at commit 5.
 /// </remarks>
 internal static class MeshNotation
 {

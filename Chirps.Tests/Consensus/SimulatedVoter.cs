@@ -208,7 +208,12 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
     {
         if (result is { Code: (int)StateCode.Waiting })
         {
-            _waiting.Add((command.Name, state => state.StatusOf(command.Name, command.Session, command.Attempt) is var now && now.Code != (int)StateCode.Waiting && Tell(answer, now)));
+            _waiting.Add((command.Name, state =>
+            {
+                var status = state.StatusOf(command.Name, command.Session, command.Attempt);
+                return status.Code != (int)StateCode.Waiting && Tell(answer, status);
+            }
+            ));
         }
         else
         {
@@ -334,7 +339,8 @@ internal sealed class SimulatedVoter(LeaseWorld world, int number)
     private void Send(Outbound outbound)
     {
         var from = Id;
-        world.Send(number, int.Parse(outbound.To.Node.ToString()[1..], null), () => world.Find(outbound.To)?.Run(() => world.Find(outbound.To)?.Core.Receive(world.Find(outbound.To)!._clock(), from, outbound.Message)));
+        world.Send(number, int.Parse(outbound.To.Node.ToString()[1..], null), ()
+            => world.Find(outbound.To)?.Run(() => world.Find(outbound.To)?.Core.Receive(world.Find(outbound.To)!._clock(), from, outbound.Message)));
     }
 
     private void Apply()

@@ -14,7 +14,8 @@ public sealed class VoterDiskTests : IDisposable
     {
         var disk = new VoterDisk(Path.Combine(_directory, "a"));
         var retiring = Task.Factory.StartNew(
-            () => Enumerable.Range(0, 500).Select(number => disk.Retire(DateTimeOffset.UnixEpoch.AddSeconds(number))).ToArray(), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            () => Enumerable.Range(0, 500).Select(number => disk.Retire(DateTimeOffset.UnixEpoch.AddSeconds(number))).ToArray(),
+            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
         while (!retiring.IsCompleted)
         {

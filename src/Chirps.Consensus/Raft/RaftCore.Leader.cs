@@ -56,7 +56,10 @@ internal sealed partial class RaftCore
     /// <summary>Whether this leader is handing over to a follower, and accepts no commands.</summary>
     public bool IsResigning => _resignsUntil is not null;
 
-    /// <summary>Hands leadership over to the first follower that has the complete log (Ongaro's dissertation, section 3.10). Accepts no commands meanwhile; continues to lead if no follower takes over within the election timeout.</summary>
+    /// <summary>
+    /// Hands leadership over to the first follower that has the complete log (Ongaro's dissertation, section 3.10). Accepts no commands meanwhile; continues to lead if no
+    /// follower takes over within the election timeout.
+    /// </summary>
     /// <returns><see langword="false"/> if this replica is not the leader or the only voter.</returns>
     public bool TryResign(MeshInstant now)
     {

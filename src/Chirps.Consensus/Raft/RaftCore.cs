@@ -121,7 +121,11 @@ internal sealed partial class RaftCore
         set
         {
             // When a quiet leader has work again, it sends a heartbeat immediately.
-            _heartbeatAt = _isQuiet && !value ? default : _heartbeatAt;
+            if (_isQuiet && !value)
+            {
+                _heartbeatAt = default;
+            }
+
             _isQuiet = value;
         }
     }
@@ -148,7 +152,11 @@ internal sealed partial class RaftCore
             return;
         }
 
-        _resignsUntil = now >= _resignsUntil ? null : _resignsUntil;
+        if (now >= _resignsUntil)
+        {
+            _resignsUntil = null;
+        }
+
         if (now >= _quorumAt)
         {
             CheckQuorum(now);

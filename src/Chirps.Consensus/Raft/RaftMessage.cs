@@ -26,7 +26,10 @@ internal enum MessageKind : byte
 /// <summary>A message between two replicas of a group. Each field lists the kinds that use it.</summary>
 internal sealed record RaftMessage(MessageKind Kind, ulong Term)
 {
-    /// <summary>PreVote, Vote: the sender's last index. Append: the index before the entries. AppendReply: the highest stored index, or the index of the rejected Append. Snapshot: its index.</summary>
+    /// <summary>
+    /// PreVote, Vote: the sender's last index. Append: the index before the entries. AppendReply: the highest stored index, or the index of the rejected Append. Snapshot: its
+    /// index.
+    /// </summary>
     public ulong Index { get; init; }
 
     /// <summary>The term of the entry at <see cref="Index"/>. In a rejected AppendReply: the term of the entry at <see cref="Hint"/>.</summary>
@@ -38,7 +41,10 @@ internal sealed record RaftMessage(MessageKind Kind, ulong Term)
     /// <summary>Heartbeat, HeartbeatReply: the round that confirms reads.</summary>
     public ulong Round { get; init; }
 
-    /// <summary>Rejected AppendReply: where the logs may match. Granted VoteReply: how long ago the voter last heard a leader, in units of 100 ns. Append, Heartbeat: 1 if the leader is quiet. Vote: 1 if the leader has handed over to the sender.</summary>
+    /// <summary>
+    /// Rejected AppendReply: where the logs may match. Granted VoteReply: how long ago the voter last heard a leader, in units of 100 ns. Append, Heartbeat: 1 if the leader is
+    /// quiet. Vote: 1 if the leader has handed over to the sender.
+    /// </summary>
     public ulong Hint { get; init; }
 
     /// <summary>Replies: whether the request was rejected.</summary>

@@ -4,7 +4,8 @@ using Chirps.Engine.Membership;
 namespace Chirps.Consensus.Raft;
 
 /// <summary>
-/// Identifies a voter by its node and its disk. A node that returns without its disk has forgotten its votes, so it counts as another voter. Written as <c>node-1#3f2a9c1b</c>; node names cannot contain <c>#</c>.
+/// Identifies a voter by its node and its disk. A node that returns without its disk has forgotten its votes, so it counts as another voter. Written as
+/// <c>node-1#3f2a9c1b</c>; node names cannot contain <c>#</c>.
 /// </summary>
 /// <param name="Node">The node.</param>
 /// <param name="Life">Identifies the disk of the node; 0 if the node always has the same one.</param>

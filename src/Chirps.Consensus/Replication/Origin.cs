@@ -29,7 +29,7 @@ internal readonly record struct Origin(ulong Rank, ulong Number) : IComparable<O
             && ulong.TryParse(rank, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var first)
             && ulong.TryParse(number, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var second) ? new Origin(first, second) : default;
 
-    public int CompareTo(Origin other) => Rank.CompareTo(other.Rank) is not 0 and var order ? order : Number.CompareTo(other.Number);
+    public int CompareTo(Origin other) => (Rank, Number).CompareTo((other.Rank, other.Number));
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Rank:x}-{Number:x}");
 }

@@ -11,7 +11,8 @@ public sealed partial class RaftNode<TState>
     [LoggerMessage(6012, LogLevel.Warning, "Removed {Bytes} bytes of an incomplete write from the end of the log in {Directory}. No confirmed entry is lost")]
     private partial void LogTorn(long bytes, string directory);
 
-    [LoggerMessage(6013, LogLevel.Error, "Group {Group}: a message of {Bytes} bytes exceeds the limit of the mesh, so {Peer} falls behind. Set Chirps:Limits:ControlBytes at least as high as when the entry was created")]
+    [LoggerMessage(6013, LogLevel.Error,
+        "Group {Group}: a message of {Bytes} bytes exceeds the limit of the mesh, so {Peer} falls behind. Set Chirps:Limits:ControlBytes at least as high as when the entry was created")]
     private partial void LogTooLarge(ulong group, VoterId peer, int bytes);
 
     [LoggerMessage(6014, LogLevel.Critical, "Group {Group}: {Member} of the replicated state threw at entry {Index}. This replica has stopped; other groups continue")]

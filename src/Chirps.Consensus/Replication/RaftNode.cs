@@ -260,7 +260,10 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
             _replicas[group] = replica;
             try
             {
-                replica.State = log.Snapshot.Index == 0 ? replica.State : files.Read(log.Snapshot.Index);
+                if (log.Snapshot.Index > 0)
+                {
+                    replica.State = files.Read(log.Snapshot.Index);
+                }
             }
             catch (StateException failure)
             {

@@ -37,7 +37,10 @@ internal sealed class LeaderFinder(ConsensusNode node)
         {
             route = _hasFailed ? null : _route;
             isProbeDue = route is { Forwards: true } && Stopwatch.GetElapsedTime(_probedDirectlyAt) > _directProbeInterval;
-            _probedDirectlyAt = isProbeDue ? Stopwatch.GetTimestamp() : _probedDirectlyAt;
+            if (isProbeDue)
+            {
+                _probedDirectlyAt = Stopwatch.GetTimestamp();
+            }
         }
 
         if (isProbeDue)

@@ -6,9 +6,10 @@ namespace Chirps.Consensus.Sessions;
 
 /// <summary>The leader's side of sessions: ends a session when its process has been silent for so long that it knows that its leases have expired.</summary>
 /// <remarks>
-/// A process relies on its session for the lease time in its id, counted from when it sent a renewal that the leader has answered. The leader answers only after a majority has confirmed that it leads, and it
-/// ends a session only when slightly more than the lease time has passed since the last renewal. A new leader counts from the last instant at which an earlier one may have been confirmed. So two
-/// processes never hold the same lease, provided that the speed of their clocks differs by at most 2 %. The time of day does not matter. Used only on the loop of the replica.
+/// A process relies on its session for the lease time in its id, counted from when it sent a renewal that the leader has answered. The leader answers only after a majority
+/// has confirmed that it leads, and it ends a session only when slightly more than the lease time has passed since the last renewal. A new leader counts from the last
+/// instant at which an earlier one may have been confirmed. So two processes never hold the same lease, provided that the speed of their clocks differs by at most 2 %. The
+/// time of day does not matter. Used only on the loop of the replica.
 /// </remarks>
 /// <param name="defaultTime">The lease time of sessions whose id contains none.</param>
 internal sealed class SessionExpiry(TimeSpan defaultTime)
@@ -64,7 +65,11 @@ internal sealed class SessionExpiry(TimeSpan defaultTime)
 
         // After a pause of this process, renewals that arrived in the meantime are still in its queue. Process them before any session ends.
         var interval = state.Sessions.Select(session => TimeoutOf(session) / 4).Append(_longestInterval).Min();
-        _graceUntil = now - _checkedAt > interval * 2 ? now + interval : _graceUntil;
+        if (now - _checkedAt > interval * 2)
+        {
+            _graceUntil = now + interval;
+        }
+
         (_checkedAt, _sessions, _checkAt) = (now, state.Sessions.Count, now + interval);
         foreach (var session in state.Sessions)
         {

@@ -72,7 +72,8 @@ internal sealed class SeedElectors(NodeOptions options, NameResolver resolver, T
         }
 
         // Another node on this machine, which advertises the address of a network card.
-        var neighbor = members.Members.FirstOrDefault(member => IPAddress.IsLoopback(seed.Address) && !IPAddress.IsLoopback(own.Address) && member.Address.ToIPEndPoint().Equals(new IPEndPoint(own.Address, seed.Port)));
+        var isLocal = IPAddress.IsLoopback(seed.Address) && !IPAddress.IsLoopback(own.Address);
+        var neighbor = members.Members.FirstOrDefault(member => isLocal && member.Address.ToIPEndPoint().Equals(new IPEndPoint(own.Address, seed.Port)));
         return neighbor?.Id ?? default;
     }
 
