@@ -15,7 +15,7 @@ public sealed class SlowSuccessorTests
         await mesh.VoteAsync("a");
         await mesh.StartAsync("b");
         await mesh.WriteAsync('b', "kept");
-        await MeshFixture.Eventually("a knows that b can vote", () => mesh.Get<MeshNode>('a').ClusterState.Count(static state => state.Find(MeshNode.VoterKey)?.Value.Length > 10) == 2);
+        await MeshFixture.Eventually("a knows that b can vote", () => mesh.Get<MeshNode>('a').ClusterState.Count(static state => state.Find(ReservedKeys.Voter)?.Value.Length > 10) == 2);
 
         // While b cannot write this file, it does not answer the request to join.
         var obstacle = Directory.CreateDirectory(Path.Combine(mesh.DiskOf('b'), "group"));

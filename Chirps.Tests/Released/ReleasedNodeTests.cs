@@ -198,7 +198,7 @@ public sealed class ReleasedNodeTests : IDisposable
         var first = await StartAsync("new", MeshFixture.ReservedAddress(), null);
         var old = await StartAsync("old", MeshFixture.ReservedAddress(), first.Mesh, ReleasedVersion.Of(version).Program);
         var fences = new List<long> { await FenceAsync(old) };
-        await first.AwaitAsync("/state", static state => KeysOf(state, "old").Contains(MeshNode.VoterKey));
+        await first.AwaitAsync("/state", static state => KeysOf(state, "old").Contains(ReservedKeys.Voter));
 
         await first.StopAsync();
         fences.Add(await FenceAsync(old));

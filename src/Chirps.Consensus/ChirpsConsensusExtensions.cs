@@ -54,10 +54,10 @@ public static class ChirpsConsensusExtensions
     }
 
     private static void AddVoter(IServiceCollection services) => services
-        .AddSingleton(new InitialKeyValue(MeshNode.VoterKey, Encoding.UTF8.GetBytes(VoterView.Starting)))
+        .AddSingleton(new InitialKeyValue(ReservedKeys.Voter, Encoding.UTF8.GetBytes(VoterView.Starting)))
         .AddSingleton(static provider => new ConsensusLog(provider.GetRequiredService<RepeatedWarnings>().CreateLogger("Chirps.Consensus").Guarded()))
-        .AddSingleton(static provider => new RequestQuotas(provider.GetRequiredService<MeshNode>().Options.Raft.Requests))
-        .AddSingleton(static provider => new VoterDisk(DirectoryOf(provider.GetRequiredService<ConsensusOptions>(), provider.GetRequiredService<MeshNode>())))
+        .AddSingleton(static provider => new RequestQuotas(provider.GetRequiredService<INodeContext>().Options.Raft.Requests))
+        .AddSingleton(static provider => new VoterDisk(DirectoryOf(provider.GetRequiredService<ConsensusOptions>(), provider.GetRequiredService<INodeContext>())))
         .AddSingleton<LocalReplica>()
         .AddSingleton<MeshObserver>()
         .AddSingleton<KnownGroup>()
@@ -68,12 +68,12 @@ public static class ChirpsConsensusExtensions
 
     private static ConsensusMetrics CreateMetrics(IServiceProvider provider)
     {
-        var (mesh, group, replica) = (provider.GetRequiredService<MeshNode>(), provider.GetRequiredService<KnownGroup>(), provider.GetRequiredService<LocalReplica>());
+        var (mesh, group, replica) = (provider.GetRequiredService<INodeContext>(), provider.GetRequiredService<KnownGroup>(), provider.GetRequiredService<LocalReplica>());
         return new ConsensusMetrics(mesh.Metrics, () => group.IsVoter && group.HasLeader, provider.GetRequiredService<RequestQuotas>(), () => replica.Running?.Hook.Usage ?? default);
     }
 
-    private static string DirectoryOf(ConsensusOptions options, MeshNode mesh)
-        => options.DataDirectory.Length > 0 ? options.DataDirectory : DataDirectory.FolderOf(mesh.Options.Mesh.DataDirectory, "consensus", mesh.Membership.Self.Id);
+    private static string DirectoryOf(ConsensusOptions options, INodeContext mesh)
+        => options.DataDirectory.Length > 0 ? options.DataDirectory : DataDirectory.FolderOf(mesh.Options.Mesh.DataDirectory, "consensus", mesh.Self);
 
     private static ConsensusOptions ReadOptions(IConfiguration? configuration, Action<ConsensusOptions>? configure)
     {

@@ -6,7 +6,7 @@ using Chirps.Node.Raft;
 namespace Chirps.Consensus.Sessions;
 
 /// <summary>Carries requests to the voters and their replies. It knows nothing of replicas or groups. Thread-safe.</summary>
-internal sealed class VoterChannel(MeshNode mesh, IRaftTransport transport, ConsensusMetrics metrics, ConsensusLog log)
+internal sealed class VoterChannel(INodeContext mesh, IRaftTransport transport, ConsensusMetrics metrics, ConsensusLog log)
 {
     /// <summary>The transport number for requests. The group uses the next one.</summary>
     public const ulong Number = 0xC0_05_E5_00_00_00_00_00;

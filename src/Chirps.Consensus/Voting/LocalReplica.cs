@@ -8,7 +8,7 @@ using Chirps.Node.Raft;
 namespace Chirps.Consensus.Voting;
 
 /// <summary>Starts and stops the replica on this node's disk. Any thread may read it; changes run one at a time, in <see cref="StepRunner"/>.</summary>
-internal sealed class LocalReplica(MeshNode mesh, IRaftTransport transport, VoterDisk disk, ConsensusOptions options, TimeProvider time, ConsensusLog log)
+internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, VoterDisk disk, ConsensusOptions options, TimeProvider time, ConsensusLog log)
 {
     public static readonly RaftSettings Settings = new() { Heartbeat = TimeSpan.FromMilliseconds(200), Election = TimeSpan.FromMilliseconds(600), InFlight = 8 };
 

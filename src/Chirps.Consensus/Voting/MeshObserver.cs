@@ -9,7 +9,7 @@ using Chirps.Node;
 namespace Chirps.Consensus.Voting;
 
 /// <summary>Collects what the members say about voters, in their key-values and in notices of their stop, and publishes the view of this node. Thread-safe.</summary>
-internal sealed class MeshObserver(MeshNode mesh, TimeProvider time)
+internal sealed class MeshObserver(INodeContext mesh, TimeProvider time)
 {
     private readonly long _startedAt = time.GetTimestamp();
     private readonly Lock _stopsGate = new(); // for changes
@@ -24,12 +24,12 @@ internal sealed class MeshObserver(MeshNode mesh, TimeProvider time)
     public MeshInstant Now => MeshInstant.Zero + time.GetElapsedTime(_startedAt);
 
     /// <summary>This process, and how far its stop has come.</summary>
-    public LeaveRequest OwnNotice => new(mesh.Membership.Self.Id, mesh.Membership.Self.Generation, _stop);
+    public LeaveRequest OwnNotice => new(mesh.Self, mesh.Membership.Self.Generation, _stop);
 
     /// <summary>Raises <see cref="Changed"/> for each view that a member publishes, until the result is disposed.</summary>
     public IDisposable Watch(CancellationToken cancellationToken)
     {
-        var views = mesh.WatchState(MeshNode.VoterKey);
+        var views = mesh.WatchState(ReservedKeys.Voter);
         _ = Changed.FollowAsync(views.Changes, cancellationToken);
         return views;
     }
@@ -39,7 +39,7 @@ internal sealed class MeshObserver(MeshNode mesh, TimeProvider time)
     {
         if (view != _published)
         {
-            await mesh.SetReservedAsync(MeshNode.VoterKey, Encoding.UTF8.GetBytes(view.Encode()), cancellationToken).ConfigureAwait(false);
+            await mesh.SetReservedAsync(ReservedKeys.Voter, Encoding.UTF8.GetBytes(view.Encode()), cancellationToken).ConfigureAwait(false);
             _published = view;
         }
     }
@@ -119,7 +119,7 @@ internal sealed class MeshObserver(MeshNode mesh, TimeProvider time)
         var views = new Dictionary<(MemberId, Generation), VoterView?>();
         foreach (var state in states)
         {
-            if (state.Find(MeshNode.VoterKey) is { } entry)
+            if (state.Find(ReservedKeys.Voter) is { } entry)
             {
                 var view = VoterView.Decode(Encoding.UTF8.GetString(entry.Value.Span));
                 views[(state.Owner, state.Generation)] = view?.Self.Node == state.Owner ? view : null;

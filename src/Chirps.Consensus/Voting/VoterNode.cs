@@ -24,7 +24,7 @@ internal sealed class VoterNode : IAsyncDisposable
 
     /// <exception cref="IOException">The directory cannot be written.</exception>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
-    public VoterNode(MeshNode mesh, ConsensusNode node, LocalReplica replica, MeshObserver observer, TimeProvider time)
+    public VoterNode(INodeContext mesh, ConsensusNode node, LocalReplica replica, MeshObserver observer, TimeProvider time)
     {
         (_node, _replica, _observer) = (node, replica, observer);
         var named = node.Options.Voters.Select(MemberId.Parse).ToArray();
@@ -38,7 +38,7 @@ internal sealed class VoterNode : IAsyncDisposable
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
         node.Channel.Open(AnswerAsync);
         mesh.AddCheck(Health.Check);
-        mesh.BeforeLeave = HandOverAsync;
+        mesh.OnLeaving(HandOverAsync);
         _steering = Task.Run(SteerAsync);
     }
 
