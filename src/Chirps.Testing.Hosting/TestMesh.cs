@@ -81,7 +81,8 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
     /// <param name="options">Changes the options of each node before it starts.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <inheritdoc cref="StartAsync" />
-    public static Task<TestMesh> StartWebAsync(int nodes, Action<WebApplicationBuilder, int>? configure, Action<WebApplication, int> map, Action<MeshOptions>? options = null, CancellationToken cancellationToken = default)
+    public static Task<TestMesh> StartWebAsync(
+        int nodes, Action<WebApplicationBuilder, int>? configure, Action<WebApplication, int> map, Action<MeshOptions>? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(map);
         return StartHostsAsync(nodes, BuildApplication, options, cancellationToken);

@@ -49,7 +49,11 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<IggyBackend?> 
 
         try
         {
-            onError?.Invoke(new MeshMessage(message.From.ToNodeId(), topic, message.Profile.ToContract(), message.MessageId, payload.ToArray()) { IsBroadcast = message.IsBroadcast, Headers = message.Headers.ToHeaders() }, exception);
+            onError?.Invoke(new MeshMessage(message.From.ToNodeId(), topic, message.Profile.ToContract(), message.MessageId, payload.ToArray())
+            {
+                IsBroadcast = message.IsBroadcast,
+                Headers = message.Headers.ToHeaders(),
+            }, exception);
         }
         catch (Exception error)
         {
@@ -107,7 +111,8 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<IggyBackend?> 
     [LoggerMessage(2702, LogLevel.Error, "A message of topic {Topic} from {Sender} cannot be deserialized as the type that its subscriber expects")]
     private static partial void LogUnreadable(ILogger logger, string topic, string sender, Exception exception);
 
-    [LoggerMessage(2704, LogLevel.Warning, "A request of topic {Topic} waited {Milliseconds} ms for its handler, which answers {Concurrency} at a time. To allow more, set SubscribeOptions.Concurrency")]
+    [LoggerMessage(2704, LogLevel.Warning,
+        "A request of topic {Topic} waited {Milliseconds} ms for its handler, which answers {Concurrency} at a time. To allow more, set SubscribeOptions.Concurrency")]
     private static partial void LogQueued(ILogger logger, string topic, long milliseconds, int concurrency);
 
     [LoggerMessage(2707, LogLevel.Error, "OnMissed of a subscription to {Topic} failed with the report of {Sender}")]

@@ -55,7 +55,8 @@ internal sealed partial class Mesh
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout ?? TimeSpan.MaxValue, TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.HandoverTimeout, TimeSpan.Zero, nameof(options));
-        var settings = new ConsumerSettings(channel, group, options.Concurrency, options.Retry.ToRule(), HandleAsync, options.OnError is { } onError ? (message, exception) => onError(Raw(message), exception) : null)
+        Action<ConsumedMessage, Exception>? givenUp = options.OnError is { } onError ? (message, exception) => onError(Raw(message), exception) : null;
+        var settings = new ConsumerSettings(channel, group, options.Concurrency, options.Retry.ToRule(), HandleAsync, givenUp)
         {
             Timeout = options.Timeout,
             HandoverTimeout = options.HandoverTimeout,
@@ -207,7 +208,8 @@ internal sealed partial class Mesh
         await ending.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    [LoggerMessage(2705, LogLevel.Warning, "A replay continues at offset {First} instead of {Wanted} in partition {Partition} of channel {Channel}, because the messages in between were removed or damaged")]
+    [LoggerMessage(2705, LogLevel.Warning,
+        "A replay continues at offset {First} instead of {Wanted} in partition {Partition} of channel {Channel}, because the messages in between were removed or damaged")]
     private static partial void LogReplayGap(ILogger logger, ulong wanted, ulong first, int partition, string channel);
 
     [LoggerMessage(2706, LogLevel.Error, "A replay skipped a message that cannot be deserialized as the type that its reader expects: partition {Partition}, offset {Offset} of channel {Channel}")]

@@ -14,14 +14,16 @@ internal sealed partial class Mesh
         using var members = _node.WatchMembership();
         using var labels = _node.WatchState(MemberLabels.Key);
         using var readiness = _node.WatchState(readyKey.Length > 0 ? readyKey : MemberLabels.Key);
-        var following = Task.WhenAny(changed.FollowAsync(members.Changes, cancellationToken), changed.FollowAsync(labels.Changes, cancellationToken), changed.FollowAsync(readiness.Changes, cancellationToken));
+        var following = Task.WhenAny(
+            changed.FollowAsync(members.Changes, cancellationToken), changed.FollowAsync(labels.Changes, cancellationToken), changed.FollowAsync(readiness.Changes, cancellationToken));
         IReadOnlyList<MemberInfo>? known = null;
         while (!following.IsCompleted)
         {
             var (next, current) = (changed.Next, ReadyMembers(role));
             if (known is null || !known.SequenceEqual(current))
             {
-                yield return known = current;
+                known = current;
+                yield return current;
             }
 
             await Waits.ForEitherAsync(next, following, cancellationToken).ConfigureAwait(false);

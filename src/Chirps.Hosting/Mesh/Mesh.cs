@@ -88,7 +88,8 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
         if (withCurrent)
         {
             var now = _node.WallClock.GetUtcNow();
-            foreach (var (owner, item) in _node.ClusterState.SelectMany(static state => state.ToItems().Select(item => (state.Owner, item))).Where(one => one.item.Key.StartsWith(prefix, StringComparison.Ordinal)))
+            var items = _node.ClusterState.SelectMany(static state => state.ToItems().Select(item => (state.Owner, item)));
+            foreach (var (owner, item) in items.Where(one => one.item.Key.StartsWith(prefix, StringComparison.Ordinal)))
             {
                 yield return new StateEvent(0, StateEventKind.Set, owner.ToNodeId(), item.Key, item.Value, item.Version, now, MissedBefore: false) { Observer = _node.Membership.Self.Id.ToNodeId() };
             }
