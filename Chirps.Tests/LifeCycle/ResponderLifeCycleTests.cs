@@ -121,6 +121,45 @@ public sealed class ResponderLifeCycleTests : LifeCycleSuite
     }
 
     [Fact]
+    public async Task A_large_answer_arrives_before_its_node_leaves()
+    {
+        var caller = await StartAsync("a");
+        var app = await StartAsync("b", WithDelegate(static (mesh, script) => mesh.Respond<string, string>("stock", async (_, _, canceled) =>
+        {
+            await script.Gate.PassAsync(canceled);
+            return new string('x', 1_000_000);
+        })));
+        await SyncAsync(caller, app);
+        var asking = AskAsync(caller, app, "all");
+        await app.Script.Gate.ReachedAsync();
+
+        var stopping = app.StopAsync();
+        app.Script.Gate.Open();
+
+        Assert.Equal(1_000_000, (await asking).Length);
+        await stopping;
+    }
+
+    [Fact]
+    public async Task Direct_requests_that_keep_coming_do_not_hold_up_the_stop()
+    {
+        var (caller, app, asking) = await StartRequestAsync(Form.Class);
+        var callers = Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Assert.ThrowsAsync<MeshRequestException>(async () =>
+        {
+            while (true)
+            {
+                await AskAsync(caller, app, "more");
+            }
+        })));
+        app.Script.Gate.Open();
+
+        await app.StopAsync().WaitAsync(MeshFixture.WaitTimeout);
+
+        Assert.Equal("b", await asking);
+        Assert.DoesNotContain(await callers, static failure => failure.Failure == MeshRequestFailure.HandlerFailed);
+    }
+
+    [Fact]
     public async Task An_idempotent_request_goes_to_another_member_when_its_responder_is_disposed_of()
     {
         var (caller, other) = (await StartAsync("a"), await StartAsync("b"));

@@ -119,6 +119,25 @@ public sealed class SubscriberLifeCycleTests : LifeCycleSuite
     }
 
     [Fact]
+    public async Task A_Durable_message_that_is_finished_during_the_stop_does_not_come_again()
+    {
+        await StartAsync("a");
+        var app = await StartAsync("b", Subscriber(Form.Class));
+        (await SendAsync(app, app, "wait", MessageProfile.Durable)).EnsureAccepted();
+        await app.Script.Gate.ReachedAsync();
+
+        await app.BeginStopAsync();
+        app.Script.Gate.Open();
+        await app.StopAsync();
+        var restarted = await StartAsync("b", Subscriber(Form.Class));
+        restarted.Script.Gate.Open();
+        (await SendAsync(restarted, restarted, "next", MessageProfile.Durable)).EnsureAccepted();
+
+        await restarted.Script.FinishedAsync("next");
+        Assert.Equal(["next"], restarted.Script.Finished);
+    }
+
+    [Fact]
     public async Task A_class_that_keeps_emitting_to_itself_does_not_hold_up_the_stop()
     {
         var app = await StartAsync("a", Subscriber(Form.Class));
