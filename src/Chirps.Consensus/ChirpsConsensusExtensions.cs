@@ -1,4 +1,5 @@
 using System.Text;
+using Chirps.Consensus.Classes;
 using Chirps.Consensus.Http;
 using Chirps.Consensus.Leases;
 using Chirps.Consensus.Owners;
@@ -46,6 +47,8 @@ public static class ChirpsConsensusExtensions
         services.AddSingleton<RunStore>();
         services.GuardLogger<Scheduler>();
         services.AddSingleton<Scheduler>();
+        services.GuardLogger<ClassRunner>();
+        services.AddSingleton<ClassRunner>();
         services.AddSingleton<HeldLeases>();
         services.AddSingleton<IMeshEndpoints, LeaseEndpoints>();
         services.AddHostedService<ConsensusHostedService>();

@@ -18,18 +18,29 @@ public interface ILeases
     Task<Lease?> TryAcquireAsync(string name, TimeSpan patience = default, CancellationToken cancellationToken = default);
 
     /// <summary>Runs work on one node at a time. Call it on every node that can do the work.</summary>
+    /// <remarks>
+    /// If the work throws, the lease is released and this method throws the same exception. In a <c>BackgroundService</c>, that stops the host, and then that of each next leader.
+    /// A class that is added with <c>AddLeader</c> is started again instead.
+    /// </remarks>
     /// <param name="name">The name of the lease.</param>
     /// <param name="work">
-    /// Runs while this node holds the lease. Its token is canceled when the lease is lost; this node then waits in line again. When the work returns without that, the lease is released to the next one in line.
+    /// Runs while this node holds the lease. Its token is canceled when the lease is lost; this node then waits in line again.
+    /// When the work returns without that, the lease is released to the next one in line.
     /// </param>
     /// <param name="cancellationToken">Cancels the work, or the wait for the lease.</param>
     /// <returns>A task that completes when the work has returned while the lease was held.</returns>
     Task LeadAsync(string name, Func<Lease, CancellationToken, Task> work, CancellationToken cancellationToken);
 
     /// <summary>Distributes numbered shards of work over the nodes that call this method. Each shard runs on one node at a time, and moves only when nodes join or leave.</summary>
+    /// <remarks>
+    /// If the work of a shard throws, all shards of this node are canceled and this method throws the same exception. In a <c>BackgroundService</c>, that stops the host.
+    /// With a class that is added with <c>AddShards</c>, only that shard is started again.
+    /// </remarks>
     /// <param name="name">The name of the work. Must be the same on all nodes.</param>
     /// <param name="shards">The number of shards. Must be the same on all nodes.</param>
-    /// <param name="work">Runs for each shard assigned to this node. Its token is canceled when the shard moves or its lease is lost. The next node starts the shard when the work has returned.</param>
+    /// <param name="work">
+    /// Runs for each shard assigned to this node. Its token is canceled when the shard moves or its lease is lost. The next node starts the shard when the work has returned.
+    /// </param>
     /// <param name="cancellationToken">Stops taking part. The shards move to the other nodes.</param>
     Task ShareAsync(string name, int shards, Func<int, Lease, CancellationToken, Task> work, CancellationToken cancellationToken);
 
@@ -43,7 +54,8 @@ public interface ILeases
     /// <param name="name">The name of the schedule, and of the lease that is held during each run.</param>
     /// <param name="schedule">A cron expression, such as <c>0 3 * * *</c>. With six fields, the first one is the second.</param>
     /// <param name="work">
-    /// Runs for each occurrence. If its token is canceled before it returns, or its node dies, the occurrence is repeated. An exception is logged, and the schedule continues with the next occurrence.
+    /// Runs for each occurrence. If its token is canceled before it returns, or its node dies, the occurrence is repeated, until it has crashed four times.
+    /// An exception is logged, and the schedule continues with the next occurrence.
     /// </param>
     /// <param name="options">The time zone and the clock.</param>
     /// <param name="cancellationToken">Cancels the work, and stops taking part.</param>

@@ -10,8 +10,15 @@ namespace Chirps.Consensus.Leases;
 internal sealed class LeaseService(ConsensusClient client, SessionHolder holder, IMesh mesh, Scheduler scheduler) : ILeases
 {
     private readonly KeyedLock _sharing = new();
-    private readonly SharedWatches<HolderReply> _watches = new(client, static name => new ReadHolderRequest(name), static (name, known) => new WatchLeaseRequest(name, known), static reply => reply.Fence);
+    private readonly SharedWatches<HolderReply> _watches = new(
+        client, static name => new ReadHolderRequest(name), static (name, known) => new WatchLeaseRequest(name, known), static reply => reply.Fence);
     private SessionKind _kind = new(client.Node.Options.LeaseTime);
+
+    public static void CheckLeaseTime(TimeSpan leaseTime)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(leaseTime, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(leaseTime, ConsensusLimits.LeaseTimeMax);
+    }
 
     public ILeases WithLeaseTime(TimeSpan leaseTime) => With(leaseTime, _kind.IsRemote);
 
@@ -66,12 +73,14 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     public async Task ShareAsync(string name, int shards, Func<int, Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         client.CheckName(name);
-        ArgumentOutOfRangeException.ThrowIfLessThan(shards, 1);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(shards, ConsensusLimits.LeasesMax);
+        SharedWork.Check(name, shards);
         ArgumentNullException.ThrowIfNull(work);
-        // One call at a time: a former one withdraws this node when it ends, which may take as long as its work.
-        await _sharing.RunAsync(name, () => new SharedWork(this, mesh, name, shards, work).RunAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
+        await DistributeAsync(name, shards, (shard, leaseName, moved) => LeadAsync(leaseName, (lease, lost) => work(shard, lease, lost), moved), cancellationToken).ConfigureAwait(false);
     }
+
+    /// <summary>Takes part in <see cref="SharedWork"/>, one call at a time: a former one withdraws this node when it ends, which may take as long as its work.</summary>
+    public Task DistributeAsync(string name, int shards, ShardRunner runShard, CancellationToken cancellationToken)
+        => _sharing.RunAsync(name, () => new SharedWork(mesh, name, shards, runShard).RunAsync(cancellationToken), cancellationToken);
 
     public async Task ScheduleAsync(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options, CancellationToken cancellationToken)
     {
@@ -133,8 +142,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
 
     private LeaseService With(TimeSpan leaseTime, bool isRemote)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(leaseTime, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(leaseTime, ConsensusLimits.LeaseTimeMax);
+        CheckLeaseTime(leaseTime);
         var configured = client.Node.Options.LeaseTime;
         var leases = (LeaseService)MemberwiseClone(); // shares the watches and the turns of ShareAsync
         leases._kind = new SessionKind(leaseTime > configured ? leaseTime : configured, isRemote);

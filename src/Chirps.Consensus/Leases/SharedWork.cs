@@ -3,8 +3,11 @@ using Chirps.Engine.State;
 
 namespace Chirps.Consensus.Leases;
 
+/// <summary>Runs a shard under its lease, until the token says that the shard has moved or the node stops taking part.</summary>
+internal delegate Task ShardRunner(int shard, string leaseName, CancellationToken moved);
+
 /// <summary>Distributes numbered shards of work over the participating nodes. A lease for each shard prevents two nodes from running it while they see different members.</summary>
-internal sealed class SharedWork(ILeases leases, IMesh mesh, string name, int shards, Func<int, Lease, CancellationToken, Task> work)
+internal sealed class SharedWork(IMesh mesh, string name, int shards, ShardRunner runShard)
 {
     private const string KeyPrefix = "share/";
 
@@ -15,13 +18,19 @@ internal sealed class SharedWork(ILeases leases, IMesh mesh, string name, int sh
 
     private string Key => KeyPrefix + name;
 
+    /// <exception cref="ArgumentException">The name is too long for a key-value, or the number is out of range.</exception>
+    public static void Check(string name, int shards)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(shards, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(shards, ConsensusLimits.LeasesMax);
+        if (Encoding.UTF8.GetByteCount(KeyPrefix + name) > StateSettings.KeyBytesMax)
+        {
+            throw new ArgumentException($"The name of shared work can have at most {StateSettings.KeyBytesMax - KeyPrefix.Length} bytes of UTF-8.", nameof(name));
+        }
+    }
+
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        if (Encoding.UTF8.GetByteCount(Key) > StateSettings.KeyBytesMax)
-        {
-            throw new ArgumentException($"The name of shared work can have at most {StateSettings.KeyBytesMax - KeyPrefix.Length} bytes of UTF-8.");
-        }
-
         try
         {
             // A canceled write may still happen. If the key stayed, the other nodes would leave shards to this one for ever.
@@ -63,7 +72,7 @@ internal sealed class SharedWork(ILeases leases, IMesh mesh, string name, int sh
             if (isHere && !_running.ContainsKey(shard))
             {
                 var (number, stop) = (shard, CancellationTokenSource.CreateLinkedTokenSource(cancellationToken));
-                _running[shard] = (stop, Task.Run(() => leases.LeadAsync($"{name}/{number}", (lease, lost) => work(number, lease, lost), stop.Token), CancellationToken.None));
+                _running[shard] = (stop, Task.Run(() => runShard(number, $"{name}/{number}", stop.Token), CancellationToken.None));
             }
             else if (!isHere && _running.Remove(shard, out var former))
             {

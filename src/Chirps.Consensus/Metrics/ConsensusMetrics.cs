@@ -7,6 +7,7 @@ internal sealed class ConsensusMetrics
 {
     private readonly CounterFamily _granted;
     private readonly CounterFamily _lost;
+    private readonly CounterFamily _failedClasses;
     private readonly CounterFamily _runs;
     private readonly CounterFamily _failedRuns;
     private readonly CounterFamily _givenUpRuns;
@@ -24,6 +25,7 @@ internal sealed class ConsensusMetrics
     {
         _granted = table.Counter("chirps.leases.granted", "{lease}", "Leases granted to this node.");
         _lost = table.Counter("chirps.leases.lost", "{lease}", "Leases that this node lost before it released them.");
+        _failedClasses = table.Counter("chirps.leases.failures", "{failure}", "Exceptions of leader and shard classes on this node, and failures of any class to ask for its lease.");
         _runs = table.Counter("chirps.schedules.runs", "{run}", "Runs of scheduled work that this node has started.");
         _failedRuns = table.Counter("chirps.schedules.failures", "{run}", "Runs of scheduled work on this node that ended with an exception.");
         _givenUpRuns = table.Counter("chirps.schedules.given_up", "{occurrence}", "Occurrences of schedules that this node gave up, because four runs had crashed.");
@@ -56,6 +58,8 @@ internal sealed class ConsensusMetrics
     public void RunFailed() => _failedRuns.Add();
 
     public void RunGivenUp() => _givenUpRuns.Add();
+
+    public void ClassFailed() => _failedClasses.Add();
 
     public void Granted()
     {

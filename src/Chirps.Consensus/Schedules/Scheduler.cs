@@ -35,7 +35,7 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Time
     /// <summary>Runs the occurrences of a schedule until canceled.</summary>
     /// <param name="leases">Grants the lease of each run.</param>
     /// <param name="schedule">The schedule.</param>
-    /// <param name="draining">Ends the schedule, but lets a run finish. Must be canceled no later than <paramref name="cancellationToken"/>.</param>
+    /// <param name="draining">Ends the schedule, but lets a run finish. Cancel it with or before <paramref name="cancellationToken"/>.</param>
     /// <param name="cancellationToken">Cancels a run.</param>
     public async Task RunAsync(ILeases leases, ScheduledWork schedule, CancellationToken draining, CancellationToken cancellationToken)
     {

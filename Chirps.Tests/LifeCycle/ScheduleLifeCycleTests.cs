@@ -1,0 +1,77 @@
+using Chirps.Consensus;
+using Chirps.Tests.Fakes;
+using Chirps.Tests.Hosting;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Chirps.Tests.LifeCycle;
+
+public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
+{
+    private static readonly TimeSpan _day = TimeSpan.FromDays(1);
+
+    private readonly FakeTimeProvider _clock = new();
+
+    private ScheduleOptions Options => new() { TimeProvider = _clock };
+
+    [Theory]
+    [MemberData(nameof(Forms))]
+    [Expects(6101)]
+    public async Task After_an_exception_the_next_occurrence_follows(Form form)
+    {
+        var app = await StartWorkAsync("a", form);
+        var first = await Runs(app).NextAsync();
+
+        first.End.SetException(new IOException());
+        _clock.Advance(_day);
+
+        await Runs(app).NextAsync();
+        Assert.Equal(form == Form.Class, first.Instance.IsDisposed);
+        Assert.Contains("chirps_schedules_failures_total 1", Metrics(app));
+    }
+
+    [Theory]
+    [InlineData(HostKind.Plain)]
+    [InlineData(HostKind.Web)]
+    [InlineData(HostKind.Silo)]
+    public async Task At_the_stop_a_class_finishes_its_run_and_begins_no_other(HostKind kind)
+    {
+        var app = await StartWorkAsync("a", Form.Class, kind);
+        var run = await Runs(app).NextAsync();
+
+        await app.BeginStopAsync();
+        var stopping = app.StopAsync();
+        _clock.Advance(_day);
+        Assert.Single(await Leases(app).ListAsync());
+        run.End.SetResult();
+        await stopping.WaitAsync(MeshFixture.WaitTimeout);
+
+        Assert.Equal((false, 0), (run.Token.IsCancellationRequested, Runs(app).Unread));
+    }
+
+    [Fact]
+    [Expects(6106)]
+    public async Task An_expression_with_both_day_fields_causes_one_warning()
+    {
+        var log = new RecordingLogger();
+
+        await StartAsync("a", services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log)).AddChirpsConsensus()
+            .AddSchedule<LeasedWork>("unlucky", "0 3 13 * FRI", Options).AddSchedule<LeasedWork>("weekly", "0 3 * * FRI", Options));
+
+        Assert.Contains("unlucky", Assert.Single(log.At(LogLevel.Warning), static line => line.Contains("crontab", StringComparison.Ordinal)), StringComparison.Ordinal);
+    }
+
+    protected override void AddClass(IServiceCollection services) => services.AddSchedule<LeasedWork>(Name, "0 3 * * *", Options, LeaseTime);
+
+    protected override Task PassDelegateAsync(ILeases leases, LeasedWork work, CancellationToken cancellationToken)
+        => leases.ScheduleAsync(Name, "0 3 * * *", work.RunAsync, Options, cancellationToken);
+
+    protected override async Task<App> StartWorkAsync(string name, Form form, HostKind kind = HostKind.Plain)
+    {
+        var app = await base.StartWorkAsync(name, form, kind);
+        _clock.Advance(_day);
+        return app;
+    }
+}
