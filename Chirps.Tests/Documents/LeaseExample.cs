@@ -4,50 +4,57 @@ using Microsoft.Extensions.Hosting;
 
 namespace Chirps.Tests.Documents;
 
-/// <summary>The examples of docs/reference/leases.md.</summary>
+/// <summary>The examples of docs/reference/leases.md and schedules.md.</summary>
 internal static class LeaseExample
 {
     public static void Configure(HostApplicationBuilder builder)
     {
         // <sample>
         builder.Services.AddChirps(builder.Configuration).AddChirpsConsensus();
+        builder.Services.AddLeader<Reports>("reports");
+        // </sample>
+
+        // <sample>
+        builder.Services.AddShards<Shipping>("orders", 64);
+        // </sample>
+    }
+
+    public static void LeadLonger(HostApplicationBuilder builder)
+    {
+        // <sample>
+        builder.Services.AddLeader<Reports>("reports", leaseTime: TimeSpan.FromSeconds(30));
+        // </sample>
+    }
+
+    public static void Schedule(HostApplicationBuilder builder)
+    {
+        // <sample>
+        builder.Services.AddChirps(builder.Configuration).AddChirpsConsensus();
+        builder.Services.AddSchedule<Backup>("nightly", "0 3 * * *");      // every night at 03:00 UTC
+        // </sample>
+
+        // <sample>
+        var zone = OperatingSystem.IsWindows() ? "W. Europe Standard Time" : "Europe/Berlin";
+        var berlin = new ScheduleOptions { TimeZone = TimeZoneInfo.FindSystemTimeZoneById(zone) };
+        builder.Services.AddSchedule<Backup>("morning", "30 7 * * MON-FRI", berlin);
         // </sample>
     }
 
     public static async Task UseAsync(ILeases leases, Store store, string row, CancellationToken stop)
     {
         // <sample>
-        // One holder in the mesh. The call waits in line while others hold the lease.
         await using (var lease = await leases.AcquireAsync("tenant/42", stop))
         {
             await store.WriteAsync(row, lease.Fence, lease.Lost);      // the store refuses older fences
         }
+        // </sample>
 
-        // One node at a time does the work. All nodes that can do it call this.
+        // <sample>
         await leases.LeadAsync("reports", (lease, lost) => MakeReportsAsync(lost), stop);
-
-        // 64 shards, each on one node. They move only when nodes come or go.
-        await leases.ShareAsync("orders", 64, (shard, lease, lost) => ConsumeAsync(shard, lost), stop);
         // </sample>
-    }
 
-    public static async Task LeadLongerAsync(ILeases leases, CancellationToken stop)
-    {
         // <sample>
-        await leases.WithLeaseTime(TimeSpan.FromSeconds(30)).LeadAsync("reports", (lease, lost) => MakeReportsAsync(lost), stop);
-        // </sample>
-    }
-
-    public static async Task ScheduleAsync(ILeases leases, CancellationToken stop)
-    {
-        // <sample>
-        // Every night at 03:00 UTC, on one of the nodes that call this.
         await leases.ScheduleAsync("nightly", "0 3 * * *", (run, lost) => BackUpAsync(run.DueAt, lost), stop);
-
-        // On working days at 07:30 in Berlin.
-        var zone = OperatingSystem.IsWindows() ? "W. Europe Standard Time" : "Europe/Berlin";
-        var berlin = new ScheduleOptions { TimeZone = TimeZoneInfo.FindSystemTimeZoneById(zone) };
-        await leases.ScheduleAsync("reports", "30 7 * * MON-FRI", (run, lost) => MakeReportsAsync(lost), berlin, stop);
         // </sample>
     }
 
@@ -81,6 +88,36 @@ internal static class LeaseExample
     private static Task ConsumeAsync(int shard, CancellationToken lost) => Console.Out.WriteLineAsync($"orders of shard {shard}".AsMemory(), lost);
 
     private static Task MoveAsync(OwnerView before, OwnerView after) => Console.Out.WriteLineAsync($"{before}, then {after}");
+
+    // <sample>
+    public sealed class Reports : IMeshLeader
+    {
+        public async Task RunAsync(Lease lease, CancellationToken cancellationToken)
+        {
+            while (true)
+            {
+                await MakeReportsAsync(cancellationToken);
+                await Task.Delay(TimeSpan.FromMinutes(1), cancellationToken);
+            }
+        }
+    }
+    // </sample>
+
+    // <sample>
+    public sealed class Shipping : IMeshShard
+    {
+        public Task RunAsync(int shard, Lease lease, CancellationToken cancellationToken)
+            => ConsumeAsync(shard, cancellationToken);      // the orders with id % 64 == shard, until canceled
+    }
+    // </sample>
+
+    // <sample>
+    public sealed class Backup : IMeshJob
+    {
+        public Task RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+            => BackUpAsync(run.DueAt, cancellationToken);
+    }
+    // </sample>
 
     internal sealed class Store
     {

@@ -1,27 +1,26 @@
 using Chirps;
 using Chirps.Consensus;
 using Chirps.Hosting;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 var builder = Host.CreateApplicationBuilder(args);
 builder.Services.AddChirps(builder.Configuration).AddChirpsConsensus();
-builder.Services.AddHostedService<Counter>();
+builder.Services.AddLeader<Counter>("counter");
 builder.Build().Run();
 
-/// <summary>Increments a counter in a file. Every process runs this service, but only the one that holds the lease counts.</summary>
-sealed class Counter(ILeases leases, IMesh mesh) : BackgroundService
+/// <summary>Increments a counter in a file. Every process adds this class, but only the one that holds the lease counts.</summary>
+sealed class Counter(IMesh mesh) : IMeshLeader
 {
-    protected override Task ExecuteAsync(CancellationToken stop) => leases.LeadAsync("counter", async (lease, lost) =>
+    public async Task RunAsync(Lease lease, CancellationToken cancellationToken)
     {
         Console.WriteLine($"{mesh.Self.Id} counts, with fence {lease.Fence}");
         while (true)
         {
-            await Task.Delay(1000, lost);
+            await Task.Delay(1000, cancellationToken);
             Store.Write(lease.Fence, Store.Read().Value + 1);
             Console.WriteLine($"{mesh.Self.Id}: {Store.Read().Value}");
         }
-    }, stop);
+    }
 }
 
 /// <summary>Simulates a database. Rejects writes of a former lease holder that was paused while another process took over.</summary>

@@ -1,4 +1,5 @@
 using Chirps.Clustering;
+using Chirps.Consensus;
 using Chirps.Grains;
 using Chirps.Hosting;
 using TeaShop;
@@ -12,7 +13,7 @@ builder.UseOrleans(silo => silo
     .UseChirpsNetworking(options => options.CloseSiloPort = true));
 builder.Services.AddPrices();
 builder.Services.AddOrders();
-builder.Services.AddHostedService<PriceFeed>();
+builder.Services.AddLeader<PriceFeed>("price-feed");
 
 var app = builder.Build();
 app.MapChirps();
