@@ -31,7 +31,8 @@ internal sealed class DemoCluster : IAsyncDisposable
         (_directory, _settings) = (directory, settings);
         Directory.CreateDirectory(directory);
         _authority = AuthorityStore.At(Path.Combine(directory, "certs"));
-        _others = [.. Enumerable.Range(2, Silos - 1).Select(number => new DemoProcess($"silo-{number}", Path.Combine(directory, $"silo-{number}.log"), typeof(DemoCluster).Assembly.Location, DemoSilo.ReadyMark))];
+        _others = [.. Enumerable.Range(2, Silos - 1)
+            .Select(number => new DemoProcess($"silo-{number}", Path.Combine(directory, $"silo-{number}.log"), typeof(DemoCluster).Assembly.Location, DemoSilo.ReadyMark))];
     }
 
     /// <summary>The services of the first silo.</summary>

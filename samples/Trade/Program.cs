@@ -68,7 +68,10 @@ sealed class Trader(IClusters clusters) : BackgroundService
             catch (ClusterCallException exception)
             {
                 Console.WriteLine(exception.Message);
-                order = exception.MayHaveBeenExecuted ? Guid.NewGuid() : order; // the order may have been executed, so do not repeat it on another market
+                if (exception.MayHaveBeenExecuted)
+                {
+                    order = Guid.NewGuid(); // do not repeat the order on another market
+                }
             }
         }
     }

@@ -35,7 +35,12 @@ internal sealed class LockCommand
         RefusesCapitalM = true,
     };
 
-    private readonly DurationOption _grace = new("--grace", "Time between SIGTERM and SIGKILL (default: 1m, and at least 1s when the lease is lost)") { Most = HoldRequest.GraceMax, Expected = "a time from 0s to 5m" };
+    private readonly DurationOption _grace = new("--grace", "Time between SIGTERM and SIGKILL (default: 1m, and at least 1s when the lease is lost)")
+    {
+        Most = HoldRequest.GraceMax,
+        Expected = "a time from 0s to 5m",
+    };
+
     private readonly Option<int?> _takenCode = new("--taken-code") { Description = "Exit code if the lease is taken (default: 1) or the program is skipped (default: 0)", HelpName = "n" };
 
     private LockCommand() => _takenCode.Validators.Add(static result =>
@@ -105,7 +110,8 @@ internal sealed class LockCommand
             var times = await lease.ConfirmAsync(stop.Token) ?? throw Lost(name, $"{program} was not started", reason: null);
             if (lease.Grace < call.Get(_grace))
             {
-                call.Error.Warn($"if the lease is lost, {program} may have only {DisplayFormat.Milliseconds(lease.Grace.TotalMilliseconds)} to stop. --grace needs version 0.4.0 or later on all nodes");
+                call.Error.Warn(
+                    $"if the lease is lost, {program} may have only {DisplayFormat.Milliseconds(lease.Grace.TotalMilliseconds)} to stop. --grace needs version 0.4.0 or later on all nodes");
             }
 
             process.Set(times);

@@ -49,7 +49,11 @@ internal sealed class RaftDemoRun(IReadOnlyList<RaftProcess> processes, RaftDemo
         var behind = late.Groups.ToDictionary(group => group.Group, group => group.Last);
         await late.KillAsync(cancellationToken);
         await ChangesAsync($"{late.Name} is killed; the others continue", cancellationToken);
-        await Until($"snapshots have passed {late.Name} in every group", () => processes.Where(process => process.IsRunning).All(process => process.Groups.All(group => group.Snapshot > behind[group.Group])) && Leaders().Exists(found => found is not null), cancellationToken);
+        await Until(
+            $"snapshots have passed {late.Name} in every group",
+            () => processes.Where(process => process.IsRunning).All(process => process.Groups.All(group => group.Snapshot > behind[group.Group]))
+                && Leaders().Exists(found => found is not null),
+            cancellationToken);
 
         leader = Leaders().OfType<RaftProcess>().GroupBy(process => process).MaxBy(group => group.Count())!.Key;
         if (processes.Count < 5)

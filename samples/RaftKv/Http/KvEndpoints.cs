@@ -109,7 +109,8 @@ internal static class KvEndpoints
     private static IResult Answer(Answer answer, string? problem = null, ReadOnlyMemory<byte> value = default)
     {
         var (text, bytes) = Value(value);
-        return Results.Json(new KvReply(answer.Kind, (KvResult)answer.Result.Code, text, answer.Leader.ToString(), bytes, answer.Kind == AnswerKind.Refused ? problem : null), statusCode: answer.Kind switch
+        var reply = new KvReply(answer.Kind, (KvResult)answer.Result.Code, text, answer.Leader.ToString(), bytes, answer.Kind == AnswerKind.Refused ? problem : null);
+        return Results.Json(reply, statusCode: answer.Kind switch
         {
             AnswerKind.Applied or AnswerKind.Value => StatusCodes.Status200OK,
             AnswerKind.NotLeader when !answer.Leader.IsDefault => StatusCodes.Status421MisdirectedRequest,

@@ -54,5 +54,9 @@ internal sealed record KvCommand(Guid Client, ulong Sequence, KvOperation Operat
 
     /// <summary>Reads a length and that many bytes. The length is checked first, so that a damaged one allocates no memory.</summary>
     public static byte[] ReadBytes(BinaryReader reader)
-        => reader.ReadInt32() is var length && length >= 0 && length <= reader.BaseStream.Length - reader.BaseStream.Position ? reader.ReadBytes(length) : throw new EndOfStreamException();
+    {
+        var length = reader.ReadInt32();
+        var left = reader.BaseStream.Length - reader.BaseStream.Position;
+        return length >= 0 && length <= left ? reader.ReadBytes(length) : throw new EndOfStreamException();
+    }
 }

@@ -5,7 +5,8 @@ using System.Runtime.Versioning;
 
 namespace Chirps.Silo.Commands.Leases.Guard;
 
-/// <summary>The processes of a program on Windows. The guard joins a job object before it starts the program, so every process is in it from its start, and Windows kills them if the guard dies.</summary>
+/// <summary>The processes of a program on Windows.</summary>
+/// <remarks>The guard joins a job object before it starts the program, so every process is in it from its start, and Windows kills them if the guard dies.</remarks>
 [SupportedOSPlatform("windows")]
 internal sealed partial class WindowsJob : IProcessGroup
 {
