@@ -1,4 +1,5 @@
 using Chirps.Consensus;
+using Chirps.Hosting;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Node;
@@ -49,6 +50,21 @@ public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
         await stopping.WaitAsync(MeshFixture.WaitTimeout);
 
         Assert.Equal((false, 0), (run.Token.IsCancellationRequested, Runs(app).Unread));
+    }
+
+    [Fact]
+    public async Task A_run_that_outlasts_the_stop_is_canceled_and_repeated_as_the_same_attempt()
+    {
+        var (other, migration) = await StartUntilWorkAsync(Form.Class);
+        var app = await StartWorkAsync("b", Form.Class);
+        var run = await Runs(app).NextAsync();
+
+        // Only the classes run out of time. The node stays, as it does for the rest of the shutdown time.
+        await app.Host.Services.GetRequiredService<HandlerLifeCycle>().DrainClassesAsync(new CancellationToken(canceled: true));
+        await run.EndWhenCanceledAsync();
+        migration.Open();
+
+        Assert.Equal(1, (await Runs(other).NextAsync()).Attempt);
     }
 
     [Fact]

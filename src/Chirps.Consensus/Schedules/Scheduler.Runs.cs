@@ -5,8 +5,8 @@ internal sealed partial class Scheduler
 {
     private const int CrashesMax = 4;
 
-    /// <summary>How long the beginning or the end of a run can take to be stored after the caller has canceled.</summary>
-    private static readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(2);
+    /// <summary>How long the beginning or the end of a run can take to be stored after the caller has canceled: the lease time, within these bounds.</summary>
+    private static readonly (TimeSpan Min, TimeSpan Max) _storeTimeout = (TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10));
 
     private async Task RunIfDueAsync(ScheduledWork schedule, Lease lease, CancellationToken cancellationToken)
     {
@@ -30,8 +30,9 @@ internal sealed partial class Scheduler
             return;
         }
 
+        var timeout = TimeSpan.FromTicks(Math.Clamp(lease.Time.Ticks, _storeTimeout.Min.Ticks, _storeTimeout.Max.Ticks));
         using var storing = new CancellationTokenSource();
-        using var stopping = cancellationToken.Register(() => storing.CancelAfter(_storeTimeout));
+        using var stopping = cancellationToken.Register(() => storing.CancelAfter(timeout));
         var mayRun = await TryOpenAsync(lease.Name, stored.WithRun(due.DueAt, lease.Fence), version, storing.Token).ConfigureAwait(false);
         if (!mayRun || IsInterrupted(lease, cancellationToken))
         {
