@@ -31,7 +31,7 @@ public sealed class FoundingPlanTests
         => Assert.StartsWith(expected, Decide(members, isNamed: false), StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("a#1 b#2", "waiting for c: a group of voters is founded when all named voters have answered that they know of none. If there is no group, run chirps leases found")]
+    [InlineData("a#1 b#2", "waiting for c: a group of voters is founded when all named voters have answered that they know of none. If there is no group, run chirps leases bootstrap")]
     [InlineData("a#1 b#2 c#3", "founds")]
     [InlineData("b#2 a c#3", "founds")]
     [InlineData("d#4 a b c", "no group of voters exists, and none of the named voters can found it")]

@@ -38,7 +38,7 @@ public sealed class RecoveryPlanTests
 
     [Theory]
     [InlineData($"a#1,{Three} b#9", "Waiting for b, c. If their disks are lost, run chirps leases recover on a")]
-    [InlineData("d#4", "Waiting for a, b, c. If their disks are lost, run chirps leases found, which starts without the stored values")]
+    [InlineData("d#4", "Waiting for a, b, c. If their disks are lost, run chirps leases bootstrap, which starts without the stored values")]
     [InlineData($"a#1,{Three} b#2,{Three}", "although they are running. If this lasts, see their logs")]
     public void The_advice_names_the_missing_voters_and_the_command_that_fits(string members, string advice)
         => Assert.EndsWith(advice, RecoveryPlan.Explain(MeshNotation.Voters("a#1 b#2 c#3"), MeshNotation.Parse(members)), StringComparison.Ordinal);

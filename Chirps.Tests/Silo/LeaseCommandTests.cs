@@ -14,16 +14,18 @@ public sealed class LeaseCommandTests : IAsyncLifetime
 
     public Task DisposeAsync() => _silo.DisposeAsync().AsTask();
 
-    [Fact]
+    [Theory]
+    [InlineData("bootstrap")]
+    [InlineData("found")]
     [Expects(6022)]
-    public async Task A_node_names_the_voters_that_it_waits_for_and_an_operator_can_override_that()
+    public async Task A_node_names_the_voters_that_it_waits_for_and_an_operator_can_override_that(string command)
     {
         await using var silo = new RunningSilo();
         await silo.StartAsync("--Chirps:Consensus:Voters:0=solo", "--Chirps:Consensus:Voters:1=other", "--Chirps:Consensus:LeaseTime=500ms");
         await silo.RunAsync("leases", "revoke", "any"); // the first use
         await MeshFixture.Eventually("the node waits", async () => (await silo.RunAsync("leases")).Output.StartsWith("Leases are not available: waiting for other:", StringComparison.Ordinal));
 
-        var (founded, again) = (await silo.RunAsync("leases", "found"), await silo.RunAsync("leases", "found"));
+        var (founded, again) = (await silo.RunAsync("leases", command), await silo.RunAsync("leases", command));
 
         Assert.Equal((ExitCode.Ok, ExitCode.Failed), (founded.Code, again.Code));
         await MeshFixture.Eventually("the node votes", async () => (await silo.RunAsync("leases")).Output.StartsWith("No lease is held. Voters: solo", StringComparison.Ordinal));

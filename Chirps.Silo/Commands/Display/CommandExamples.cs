@@ -43,6 +43,7 @@ internal static class CommandExamples
         ["chirps leases"] = ["chirps leases", "chirps leases --json | jq '.leases[].holder'"],
         ["chirps leases revoke"] = ["chirps leases revoke nightly"],
         ["chirps leases rewind"] = ["chirps leases rewind nightly"],
+        ["chirps leases bootstrap"] = ["chirps leases bootstrap --node http://10.0.0.7:8080"],
         ["chirps leases found"] = ["chirps leases found --node http://10.0.0.7:8080"],
         ["chirps leases recover"] = ["chirps leases recover --node http://10.0.0.7:8080"],
         ["chirps config"] = ["chirps config check --config chirps.toml", "chirps config show --changed"],

@@ -29,12 +29,6 @@ internal static class LeasesCommand
             Confirm(call, new { recovered = true }, "The node is the only voter now. Other members are added to the voters as they connect.");
             return ExitCode.Ok;
         });
-        var found = access.Serve(new Command("found", "Begin with no leases and values, without waiting for nodes that do not answer"), async (call, cancellationToken) =>
-        {
-            await call.Node.PostAsync<JsonElement>("/api/leases/found", null, cancellationToken);
-            Confirm(call, new { founded = true }, "The node has founded a new group of voters. Other members are added to it as they connect.");
-            return ExitCode.Ok;
-        });
         var list = access.Serve(new Command("leases", "Show the leases, their holders and waiters"), async (call, cancellationToken) =>
         {
             var json = await call.Node.GetAsync<JsonElement>("/api/leases", cancellationToken);
@@ -52,7 +46,8 @@ internal static class LeasesCommand
         list.Subcommands.Add(revoke);
         list.Subcommands.Add(MakeRewind(access));
         list.Subcommands.Add(recover);
-        list.Subcommands.Add(found);
+        list.Subcommands.Add(MakeBootstrap(access, "bootstrap", "Begin with no leases and values, without waiting for nodes that do not answer"));
+        list.Subcommands.Add(MakeBootstrap(access, "found", "Another name for bootstrap"));
         return list;
     }
 
@@ -66,6 +61,13 @@ internal static class LeasesCommand
             return ExitCode.Ok;
         });
     }
+
+    private static Command MakeBootstrap(NodeAccess access, string name, string description) => access.Serve(new Command(name, description), async (call, cancellationToken) =>
+    {
+        await call.Node.PostAsync<JsonElement>("/api/leases/found", null, cancellationToken);
+        Confirm(call, new { founded = true }, "The node has founded a new group of voters. Other members are added to it as they connect.");
+        return ExitCode.Ok;
+    });
 
     private static void Confirm<T>(NodeCall call, T json, string text)
     {

@@ -13,7 +13,7 @@ internal static class FoundingPlan
     /// <summary>How long a member must be alive without publishing anything about voters until it counts as a node without the service.</summary>
     public static readonly TimeSpan ServiceTimeout = TimeSpan.FromSeconds(5);
 
-    private const string Override = "If there is no group, run chirps leases found";
+    private const string Override = "If there is no group, run chirps leases bootstrap";
 
     /// <summary>Whether the mesh has no group that exists or can return, as far as this node knows.</summary>
     public static bool HasNoGroup(MeshSnapshot mesh)

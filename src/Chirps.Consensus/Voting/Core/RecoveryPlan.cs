@@ -19,7 +19,7 @@ internal static class RecoveryPlan
         }
 
         var missing = string.Join(", ", voters.Where(voter => !mesh.IsRunning(voter)).Select(static voter => voter.Node));
-        var command = mesh.Replicas.Any() ? $"chirps leases recover on {MeshSnapshot.Names(mesh.Replicas)}" : "chirps leases found, which starts without the stored values";
+        var command = mesh.Replicas.Any() ? $"chirps leases recover on {MeshSnapshot.Names(mesh.Replicas)}" : "chirps leases bootstrap, which starts without the stored values";
         return $"{problem}. Waiting for {missing}. If their disks are lost, run {command}";
     }
 
@@ -38,7 +38,7 @@ internal static class RecoveryPlan
         if (!logs.TryGetValue(mesh.Self.Node, out var own) || mesh.MustRetire)
         {
             var others = mesh.Replicas.Where(member => member != mesh.Self).ToArray();
-            var advice = others.Length > 0 ? $"Run the command on {MeshSnapshot.Names(others)}" : "Start a node that still has its disk. If all disks are lost, run chirps leases found";
+            var advice = others.Length > 0 ? $"Run the command on {MeshSnapshot.Names(others)}" : "Start a node that still has its disk. If all disks are lost, run chirps leases bootstrap";
             return $"{mesh.Self.Node} does not store the leases and values. {advice}";
         }
 
