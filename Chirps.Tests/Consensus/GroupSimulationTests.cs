@@ -40,7 +40,7 @@ public sealed class GroupSimulationTests
     });
 
     [Fact]
-    public void Named_voters_never_serve_in_two_groups_whichever_disks_are_lost() => Each(100, areNamed: true, static world =>
+    public void Named_voters_never_serve_in_two_groups_whichever_disks_are_lost() => Each(300, areNamed: true, static world =>
     {
         world.RunWithFaults(TimeSpan.FromSeconds(20), losesDisks: true);
         if (!world.TrySettle())
@@ -48,7 +48,7 @@ public sealed class GroupSimulationTests
             world.TryCommands();
         }
 
-        world.RunFor(TimeSpan.FromSeconds(5));
+        world.Settle();
         Assert.False(world.HasGrantedTwice);
     });
 

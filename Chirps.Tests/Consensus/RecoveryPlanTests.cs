@@ -21,9 +21,10 @@ public sealed class RecoveryPlanTests
     [InlineData($"a#1,{Three} b#2,dead=5,stores=8@9:b#2", false, "a=5", "a does not store")] // b has recovered the group already
     public void Recovery_is_accepted_only_on_the_best_replica_of_a_group_that_cannot_work(string members, bool hasLeader, string logs, string? refusal)
     {
+        var mesh = MeshNotation.Parse(members);
         var ends = logs.Split(' ').ToDictionary(static log => MemberId.Parse(log[..1]), static log => (1UL, ulong.Parse(log[2..], null)));
 
-        var reason = RecoveryPlan.RefuseRecovery(MeshNotation.Parse(members), hasLeader, ends);
+        var reason = RecoveryPlan.RefuseRecovery(mesh, mesh.CurrentVoters([], null), hasLeader, ends);
 
         Assert.Equal(refusal, reason?[..(refusal ?? reason).Length]);
     }

@@ -44,7 +44,7 @@ internal sealed class Recovery(TimeSpan sessionTimeout)
             var logs = nodes.Zip(replies, static (node, reply) => (Node: node, End: reply as LogEndReply))
                 .Where(static one => one.End is not null)
                 .ToDictionary(static one => one.Node, static one => (one.End!.Term, one.End.Index));
-            var refusal = RecoveryPlan.RefuseRecovery(later.Mesh, hasLeader: replies.OfType<ValueReply>().Any(), logs);
+            var refusal = RecoveryPlan.RefuseRecovery(later.Mesh, later.Voters, hasLeader: replies.OfType<ValueReply>().Any(), logs);
             return Replace(later, refusal, new Effect.Recover(stored.Recover(later.Chance)), Recover);
         }
     }

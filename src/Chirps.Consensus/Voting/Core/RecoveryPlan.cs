@@ -25,10 +25,11 @@ internal static class RecoveryPlan
 
     /// <summary>Returns why this node must not continue the group as its only voter.</summary>
     /// <param name="mesh">The mesh.</param>
+    /// <param name="voters">The current voters. A replica obeys a change before it is committed, so the committed ones can be a majority of a group that has stopped.</param>
     /// <param name="hasLeader">Whether a member has just proved that it leads a group.</param>
     /// <param name="logs">The last entry of this node's log, and of each other replica of its group that has reported it.</param>
     /// <returns>The reason; <see langword="null"/> if it may.</returns>
-    public static string? RefuseRecovery(MeshSnapshot mesh, bool hasLeader, IReadOnlyDictionary<MemberId, (ulong Term, ulong Index)> logs)
+    public static string? RefuseRecovery(MeshSnapshot mesh, IReadOnlyList<VoterId> voters, bool hasLeader, IReadOnlyDictionary<MemberId, (ulong Term, ulong Index)> logs)
     {
         if (hasLeader)
         {
@@ -42,7 +43,7 @@ internal static class RecoveryPlan
             return $"{mesh.Self.Node} does not store the leases and values. {advice}";
         }
 
-        if (mesh.Group is { } group && mesh.HasMajority(group.Voters))
+        if (mesh.Group is { } group && mesh.HasMajority(group.Voters) && mesh.HasMajority(voters))
         {
             return $"a majority of the voters ({group.Names}) is running with their disks, so there is nothing to recover. If one of them does not work, stop it first";
         }
