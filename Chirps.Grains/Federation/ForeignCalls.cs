@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Chirps.Engine.Membership;
 using Chirps.Node;
+using Chirps.Node.Requests;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.CodeGeneration;
 using Orleans.Metadata;
@@ -13,13 +14,14 @@ namespace Chirps.Grains.Federation;
 /// <summary>Calls grains of other clusters. If a node fails, the call is sent to another one, provided that it certainly was not executed or its method is <c>[ReadOnly]</c>.</summary>
 internal sealed class ForeignCalls : IDisposable
 {
+    /// <summary>The maximum number of waiting calls.</summary>
+    public const int CallsMax = 1 << 17;
+
     /// <summary>How long after the start calls wait for a cluster that is not known yet. The key-values that announce it arrive after the members.</summary>
     private static readonly TimeSpan _startTime = TimeSpan.FromSeconds(2);
 
     /// <summary>The pause before a call is sent again to a cluster that was not ready.</summary>
     private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(100);
-
-    private static readonly TimeSpan _sweepPeriod = TimeSpan.FromMilliseconds(100);
 
     private readonly IServiceProvider _services;
     private readonly ClusterDirectory _directory;
@@ -29,21 +31,19 @@ internal sealed class ForeignCalls : IDisposable
     private readonly TypeConverter _types;
     private readonly IOutgoingGrainCallFilter[] _filters;
     private readonly ConcurrentDictionary<Type, OutgoingMethod> _methods = new();
-    private readonly CallTable _table = new();
+    private readonly RequestTable<PendingCall> _table;
     private readonly GrainLocationCache _locations = new();
     private readonly MembershipFeed _changes;
-    private readonly GuardedTimer _sweeper;
     private readonly long _started = Environment.TickCount64;
 
     public ForeignCalls(IServiceProvider services, ClusterDirectory directory, CallLinks links, CallSerializer serializer, CallMetrics metrics, DeepCopier copier, TypeConverter types)
     {
         (_services, _directory, _links, Serializer, _metrics, _copier, _types) = (services, directory, links, serializer, metrics, copier, types);
         _filters = [.. services.GetServices<IOutgoingGrainCallFilter>()];
+        _table = new RequestTable<PendingCall>(CallsMax, EndLate, EndStopped, links.Node.Log);
         metrics.Observe(() => _table.Count, () => links.Running);
         links.Caller = this;
         _changes = links.Node.WatchMembership();
-        _sweeper = new GuardedTimer(EndLateCalls, links.Node.Log);
-        _sweeper.Change(_sweepPeriod, _sweepPeriod);
         _ = Task.Run(WatchNodesAsync);
     }
 
@@ -106,7 +106,7 @@ internal sealed class ForeignCalls : IDisposable
         {
             _locations.Take(cluster, frame.Body);
         }
-        else if (frame.Kind is CallFrameKind.Result or CallFrameKind.Error or CallFrameKind.Refused && _table.TryTake(frame.Number, from, out var call))
+        else if (frame.Kind is CallFrameKind.Result or CallFrameKind.Error or CallFrameKind.Refused && _table.Take(frame.Number, from) is { } call)
         {
             if (frame.Kind == CallFrameKind.Result)
             {
@@ -124,7 +124,7 @@ internal sealed class ForeignCalls : IDisposable
     public void NotDelivered(MemberId node, in CallFrame frame, in SendResult sent)
     {
         // If only the acknowledgment is late, the result may still arrive. The call then ends with its result, with the loss of the node, or at its timeout.
-        if (!(sent.Outcome == Outcome.Unknown && sent.Reason == FailureReason.DeadlinePassed) && _table.TryTake(frame.Number, node, out var call))
+        if (!(sent.Outcome == Outcome.Unknown && sent.Reason == FailureReason.DeadlinePassed) && _table.Take(frame.Number, node) is { } call)
         {
             Repeat(call, node, sent.Outcome == Outcome.Rejected, sent.Reason, frame.Body);
         }
@@ -133,14 +133,7 @@ internal sealed class ForeignCalls : IDisposable
     public void Dispose()
     {
         _changes.Dispose();
-        _sweeper.Dispose();
-        foreach (var number in _table.Where(static (_, _, _) => true))
-        {
-            if (_table.TryTake(number, out var call))
-            {
-                End(call, new ClusterCallException($"This program stopped before {call.Name} returned. The call may have been executed.", ClusterCallFailure.Lost, call.Grains.Cluster, mayHaveBeenExecuted: true));
-            }
-        }
+        _table.Dispose();
     }
 
     private OutgoingMethod MethodOf(IInvokable request)
@@ -184,7 +177,8 @@ internal sealed class ForeignCalls : IDisposable
     {
         if (_directory.IsRefused)
         {
-            End(call, new ClusterCallException($"{call.Name} was not executed: this cluster cannot use its name '{_directory.Self}', because other nodes used it first. See log events 4130 and 4133.", ClusterCallFailure.AmbiguousName, call.Grains.Cluster, mayHaveBeenExecuted: false));
+            var text = $"{call.Name} was not executed: this cluster cannot use its name '{_directory.Self}', because other nodes used it first. See log events 4130 and 4133.";
+            End(call, call.Error(text, ClusterCallFailure.AmbiguousName, mayHaveBeenExecuted: false));
             return;
         }
 
@@ -217,14 +211,16 @@ internal sealed class ForeignCalls : IDisposable
 
         // Read the token first: as soon as the call is in the table, it can end, and its pooled object can be reused.
         var stop = call.Request.GetCancellationToken();
-        var number = _table.Add(call, chosen, GenerationOf(chosen));
+        call.Node = chosen;
+        var number = _table.Add(call, chosen, call.EndsAt, GenerationOf(chosen));
         if (number == 0)
         {
-            End(call, new ClusterCallException($"{call.Name} was not sent to cluster '{call.Grains.Cluster}': {CallTable.CallsMax} calls are already waiting for results.", ClusterCallFailure.Unreachable, call.Grains.Cluster, mayHaveBeenExecuted: false));
+            var reason = _table.IsDisposed ? "this program is stopping" : $"{CallsMax} calls are already waiting for results";
+            End(call, call.Error($"{call.Name} was not sent to cluster '{call.Grains.Cluster}': {reason}.", ClusterCallFailure.Unreachable, call.Failure?.MayHaveBeenExecuted == true));
         }
         else if (!_links.TrySendCall(chosen, CallFrameKind.Call, number, body, isAlone: _table.Count == 1))
         {
-            if (_table.TryTake(number, out call))
+            if (_table.Take(number) is not null)
             {
                 Repeat(call, chosen, isCertain: true, FailureReason.QueueFull, body);
             }
@@ -260,12 +256,12 @@ internal sealed class ForeignCalls : IDisposable
         var mayHaveBeenExecuted = !isCertain || call.Failure?.MayHaveBeenExecuted == true;
         if (reason == FailureReason.TooLarge)
         {
-            End(call, new ClusterCallException($"{call.Name} was not executed: its arguments exceed Orleans' MaxMessageBodySize.", ClusterCallFailure.TooLarge, cluster, mayHaveBeenExecuted));
+            End(call, call.Error($"{call.Name} was not executed: its arguments exceed Orleans' MaxMessageBodySize.", ClusterCallFailure.TooLarge, mayHaveBeenExecuted));
             return;
         }
 
         var (failure, effect) = mayHaveBeenExecuted ? (ClusterCallFailure.Lost, "may have been") : (ClusterCallFailure.Unreachable, "was not");
-        call.Failure = new ClusterCallException($"{call.Name} failed at node {node} of cluster '{cluster}': {TextOf(reason)}. The call {effect} executed.", failure, cluster, mayHaveBeenExecuted);
+        call.Failure = call.Error($"{call.Name} failed at node {node} of cluster '{cluster}': {TextOf(reason)}. The call {effect} executed.", failure, mayHaveBeenExecuted);
         if (!isCertain && !call.IsRepeatable)
         {
             End(call, call.Failure);
@@ -283,7 +279,7 @@ internal sealed class ForeignCalls : IDisposable
         var failure = Enum.IsDefined(refusal.Failure) ? refusal.Failure : ClusterCallFailure.NotUnderstood;
         if (call.Failure is not { MayHaveBeenExecuted: true })
         {
-            call.Failure = new ClusterCallException($"{call.Name} was not executed. {refusal.Text}", failure, call.Grains.Cluster, mayHaveBeenExecuted: false);
+            call.Failure = call.Error($"{call.Name} was not executed. {refusal.Text}", failure, mayHaveBeenExecuted: false);
         }
 
         var tried = call.Tried ??= [];
@@ -336,7 +332,8 @@ internal sealed class ForeignCalls : IDisposable
             // This program does not have the type of the exception.
         }
 
-        call.SetException(exception ?? new ClusterCallException($"{call.Name} threw {error.Type}, which this cluster cannot deserialize: {error.Text}", ClusterCallFailure.ResultNotUnderstood, cluster, mayHaveBeenExecuted: true));
+        var text = $"{call.Name} threw {error.Type}, which this cluster cannot deserialize: {error.Text}";
+        call.SetException(exception ?? call.Error(text, ClusterCallFailure.ResultNotUnderstood, mayHaveBeenExecuted: true));
     }
 
     private void End(PendingCall call, Exception exception)
@@ -347,40 +344,32 @@ internal sealed class ForeignCalls : IDisposable
 
     private void Cancel(ulong number, CancellationToken token)
     {
-        if (_table.TryTake(number, out var call))
+        if (_table.Take(number) is { } call)
         {
             _metrics.Ended(CallOutcome.Canceled);
-            SendCancel(call, number);
+            SendCancel(call);
             call.SetException(new OperationCanceledException(token));
         }
     }
 
     /// <summary>Cancels the call at the called node, if the method takes a cancellation token.</summary>
-    private void SendCancel(PendingCall call, ulong number)
+    private void SendCancel(PendingCall call)
     {
         if (call.Request.IsCancellable)
         {
-            _ = _links.TrySendCall(call.Node, CallFrameKind.Cancel, number, default, isAlone: true);
+            _ = _links.TrySendCall(call.Node, CallFrameKind.Cancel, call.Number, default, isAlone: true);
         }
     }
 
-    private void EndLateCalls()
+    private void EndLate(PendingCall call)
     {
-        if (_table.Count == 0)
-        {
-            return;
-        }
-
-        var now = Environment.TickCount64;
-        foreach (var number in _table.Where((_, _, endsAt) => endsAt < now))
-        {
-            if (_table.TryTake(number, out var call))
-            {
-                SendCancel(call, number);
-                End(call, new TimeoutException($"{call.Name} did not return from cluster '{call.Grains.Cluster}' within {TimeSpan.FromMilliseconds(call.EndsAt - call.BeganAt)}. The call may have been executed."));
-            }
-        }
+        SendCancel(call);
+        var timeout = TimeSpan.FromMilliseconds(call.EndsAt - call.BeganAt);
+        End(call, new TimeoutException($"{call.Name} did not return from cluster '{call.Grains.Cluster}' within {timeout}. The call may have been executed."));
     }
+
+    private void EndStopped(PendingCall call)
+        => End(call, call.Error($"This program stopped before {call.Name} returned. The call may have been executed.", ClusterCallFailure.Lost, mayHaveBeenExecuted: true));
 
     /// <summary>Ends or repeats the calls to nodes that were lost.</summary>
     private async Task WatchNodesAsync()
@@ -392,15 +381,8 @@ internal sealed class ForeignCalls : IDisposable
                 // Only the current membership matters, not each change.
             }
 
-            var view = _links.Node.Membership;
-            foreach (var number in _table.Where((node, generation, _) => !view.TryGet(node, out var member) || member.Status is MemberStatus.Dead or MemberStatus.Left || member.Generation.Value != generation))
-            {
-                if (_table.TryTake(number, out var call))
-                {
-                    // Copied, because the repeated call may end and return its buffer to the pool while the bytes are still in use.
-                    Repeat(call, call.Node, isCertain: false, FailureReason.NodeDead, call.Copy.ToArray());
-                }
-            }
+            // Copied, because the repeated call may end and return its buffer to the pool while the bytes are still in use.
+            _table.TakeLost(_links.Node, call => Repeat(call, call.Node, isCertain: false, FailureReason.NodeDead, call.Copy.ToArray()));
         }
     }
 
@@ -412,14 +394,16 @@ internal sealed class ForeignCalls : IDisposable
         var effect = mayHaveBeenExecuted ? "may have been executed at the first attempt, and was not repeated" : "was not executed";
         if (cluster is { IsAmbiguous: true })
         {
-            return new($"{call.Name} {effect}: two Orleans clusters are named '{name}', with nodes {string.Join(", ", cluster.Nodes)}. Give one of them another name.", ClusterCallFailure.AmbiguousName, name, mayHaveBeenExecuted);
+            var text = $"{call.Name} {effect}: two Orleans clusters are named '{name}', with nodes {string.Join(", ", cluster.Nodes)}. Give one of them another name.";
+            return call.Error(text, ClusterCallFailure.AmbiguousName, mayHaveBeenExecuted);
         }
 
         if (cluster is null && !_directory.HasSeen(name))
         {
-            return new($"{call.Name} {effect}: the mesh has no cluster named '{name}'. Known clusters: {string.Join(", ", _directory.Known.Select(static one => one.Name).DefaultIfEmpty("none"))}.", ClusterCallFailure.UnknownCluster, name, mayHaveBeenExecuted);
+            var text = $"{call.Name} {effect}: the mesh has no cluster named '{name}'. Known clusters: {string.Join(", ", _directory.Known.Select(static one => one.Name).DefaultIfEmpty("none"))}.";
+            return call.Error(text, ClusterCallFailure.UnknownCluster, mayHaveBeenExecuted);
         }
 
-        return call.Failure ?? new($"{call.Name} was not executed: no silo of cluster '{name}' is alive.", ClusterCallFailure.Unreachable, name, mayHaveBeenExecuted: false);
+        return call.Failure ?? call.Error($"{call.Name} was not executed: no silo of cluster '{name}' is alive.", ClusterCallFailure.Unreachable, mayHaveBeenExecuted: false);
     }
 }

@@ -1,14 +1,15 @@
 using System.Buffers;
 using System.Threading.Tasks.Sources;
 using Chirps.Engine.Membership;
+using Chirps.Node.Requests;
 using Microsoft.Extensions.ObjectPool;
 using Orleans.Serialization.Invocation;
 
 namespace Chirps.Grains.Federation;
 
 /// <summary>A call to a grain of another cluster, until the caller has received the result.</summary>
-/// <remarks>Pooled. Once the call is in the <see cref="CallTable"/>, only the thread that removes it may access it.</remarks>
-internal abstract class PendingCall
+/// <remarks>Pooled. Once the call is in the <see cref="RequestTable{T}"/>, only the thread that removes it may access it.</remarks>
+internal abstract class PendingCall : INumberedRequest
 {
     private byte[] _copy = [];
     private int _copied;
@@ -28,7 +29,7 @@ internal abstract class PendingCall
     /// <summary>The time at which the call was made, on the same clock.</summary>
     public long BeganAt { get; private set; }
 
-    /// <summary>The current number in the <see cref="CallTable"/>. Each attempt has another one.</summary>
+    /// <summary>The current number in the <see cref="RequestTable{T}"/>. Each attempt has another one.</summary>
     public ulong Number { get; set; }
 
     /// <summary>The node to which the call was sent. Before the first attempt, the node that hosts the grain, if known.</summary>
@@ -54,6 +55,8 @@ internal abstract class PendingCall
         BeganAt = Environment.TickCount64;
         EndsAt = BeganAt + (long)timeout.TotalMilliseconds;
     }
+
+    public ClusterCallException Error(string text, ClusterCallFailure failure, bool mayHaveBeenExecuted) => new(text, failure, Grains.Cluster, mayHaveBeenExecuted);
 
     /// <summary>Copies the body for further attempts.</summary>
     public void Keep(ReadOnlySpan<byte> body)

@@ -34,7 +34,7 @@ public sealed class LimitTableTests
         { "names of held leases", $"{ConsensusLimits.LeaseNameCharactersMax / 1_000_000} million" },
         { "sessions", $"{ConsensusLimits.SessionsMax:N0} |" },
         { "lease times on a node", $"{ConsensusLimits.LeaseTimesMax} |" },
-        { "concurrent calls of a silo", $"{CallTable.CallsMax:N0} to other clusters" },
+        { "concurrent calls of a silo", $"{ForeignCalls.CallsMax:N0} to other clusters" },
         { "revoked nodes", $"{RevocationList.Max:N0}, " },
         { "an invitation", $"{Invitation.NamesMax} names of {NodeId.LengthMax} characters; `--count` {Invitation.CountMax:N0};" },
     };

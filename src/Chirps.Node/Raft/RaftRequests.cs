@@ -1,19 +1,19 @@
-using System.Collections.Concurrent;
 using Chirps.Engine.Membership;
+using Chirps.Node.Requests;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Raft;
 
-/// <summary>The pending requests of all groups. Accepts an answer only from the peer that got the request.</summary>
-internal sealed class RaftRequests(int max)
+/// <summary>Turns the ways in which a request of a group can end into its <see cref="RaftAnswer"/>.</summary>
+internal sealed class RaftRequests(int max, ILogger log) : IDisposable
 {
     private static readonly TimeSpan _deadlineMax = TimeSpan.FromMilliseconds(int.MaxValue);
 
-    private readonly ConcurrentDictionary<ulong, Pending> _pending = new();
-
-    // Starts at a random number: a late answer to this node's previous process must not match a new request.
-    private long _last = Random.Shared.NextInt64();
-    private int _count;
-    private volatile bool _closed;
+    private readonly RequestTable<Pending> _table = new(
+        max,
+        expired: static pending => pending.TrySetResult(new RaftAnswer(RaftOutcome.DeadlinePassed)),
+        stopped: static pending => pending.TrySetResult(new RaftAnswer(RaftOutcome.Closed)),
+        log);
 
     /// <summary>Sends a request with a new correlation number, and waits for the answer.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The deadline is negative, or longer than a timer supports.</exception>
@@ -22,41 +22,23 @@ internal sealed class RaftRequests(int max)
         ArgumentOutOfRangeException.ThrowIfLessThan(deadline, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(deadline, _deadlineMax);
         cancellationToken.ThrowIfCancellationRequested();
-        if (Interlocked.Increment(ref _count) > max)
-        {
-            Interlocked.Decrement(ref _count);
-            return new RaftAnswer(RaftOutcome.NotSent);
-        }
-
-        var correlation = (ulong)Interlocked.Increment(ref _last);
-        var pending = new Pending(peer, group);
-        _pending[correlation] = pending;
+        var pending = new Pending(group);
+        var correlation = _table.Add(pending, peer, DeadlineTimer.After(deadline));
         try
         {
-            if (_closed)
-            {
-                return new RaftAnswer(RaftOutcome.NotSent);
-            }
-
-            return send(correlation) == RaftSend.Taken
-                ? await pending.Task.WaitAsync(deadline, cancellationToken).ConfigureAwait(false)
-                : new RaftAnswer(RaftOutcome.NotSent);
-        }
-        catch (TimeoutException)
-        {
-            return new RaftAnswer(RaftOutcome.DeadlinePassed);
+            var isSent = correlation != 0 && send(correlation) == RaftSend.Taken;
+            return isSent ? await pending.Task.WaitAsync(cancellationToken).ConfigureAwait(false) : new RaftAnswer(RaftOutcome.NotSent);
         }
         finally
         {
-            _pending.TryRemove(correlation, out _);
-            Interlocked.Decrement(ref _count);
+            _table.Take(correlation);
         }
     }
 
     /// <summary>Handles an answer. Ignores late answers and those from other peers or groups.</summary>
     public void Answered(MemberId from, in RaftFrame frame)
     {
-        if (_pending.TryGetValue(frame.Correlation, out var pending) && pending.Peer == from && pending.Group == frame.Group)
+        if (_table.Find(frame.Correlation, from) is { } pending && pending.Group == frame.Group)
         {
             pending.TrySetResult(frame.Kind == RaftFrameKind.Answer ? new RaftAnswer(RaftOutcome.Answered, frame.Message) : new RaftAnswer(RaftOutcome.NoGroup));
         }
@@ -67,7 +49,7 @@ internal sealed class RaftRequests(int max)
     {
         while (RaftFrame.TryRead(ref frames, out var frame))
         {
-            if (frame.Kind is RaftFrameKind.Request or RaftFrameKind.Snapshot && _pending.TryGetValue(frame.Correlation, out var pending))
+            if (frame.Kind is RaftFrameKind.Request or RaftFrameKind.Snapshot && _table.Take(frame.Correlation) is { } pending)
             {
                 pending.TrySetResult(new RaftAnswer(RaftOutcome.NotSent));
             }
@@ -75,18 +57,11 @@ internal sealed class RaftRequests(int max)
     }
 
     /// <summary>Completes all requests, and rejects new ones.</summary>
-    public void Close()
-    {
-        _closed = true;
-        foreach (var (_, pending) in _pending)
-        {
-            pending.TrySetResult(new RaftAnswer(RaftOutcome.Closed));
-        }
-    }
+    public void Dispose() => _table.Dispose();
 
-    private sealed class Pending(MemberId peer, ulong group) : TaskCompletionSource<RaftAnswer>(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Pending(ulong group) : TaskCompletionSource<RaftAnswer>(TaskCreationOptions.RunContinuationsAsynchronously), INumberedRequest
     {
-        public MemberId Peer => peer;
+        public ulong Number { get; set; }
 
         public ulong Group => group;
     }

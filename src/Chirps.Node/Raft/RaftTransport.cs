@@ -38,7 +38,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         Log = logger?.Guarded() ?? NullLogger.Instance;
         Options = options ?? new RaftOptions();
         Metrics = new RaftMetrics((node as MeshNode)?.Metrics);
-        Requests = new RaftRequests(Options.Requests);
+        Requests = new RaftRequests(Options.Requests, Log);
         SnapshotRate = new ByteRate(Options.SnapshotBytesPerSecond);
         _messageBytesMax = (limits ?? new LimitOptions()).ControlBytes;
         // In the order of RaftMessageClass, because the index is the class.
@@ -81,7 +81,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _closed = true;
-        Requests.Close();
+        Requests.Dispose();
         Array.ForEach(_subscriptions, subscription => subscription.Dispose());
         await Task.WhenAll(_pumps).ConfigureAwait(false);
         foreach (var group in _groups.Values)

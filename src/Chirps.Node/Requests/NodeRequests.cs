@@ -11,7 +11,7 @@ namespace Chirps.Node.Requests;
 /// <summary>
 /// Requests and answers between nodes, as Control messages on two internal topics. The acknowledgement of a request's message tells whether the request was accepted, so only answers need another message.
 /// </summary>
-/// <remarks>Create one per node.</remarks>
+/// <remarks>A node has one: <see cref="INodeContext.Requests"/>.</remarks>
 internal sealed class NodeRequests : IAsyncDisposable
 {
     /// <summary>Prefix of the keys that announce which topics a node answers. The key without a topic announces that the node supports requests, with the <see cref="MemberVersion"/> as its value.</summary>
@@ -27,7 +27,7 @@ internal sealed class NodeRequests : IAsyncDisposable
     private static readonly TimeSpan _deadlineMax = TimeSpan.FromMilliseconds(int.MaxValue);
 
     private readonly MeshNode _node;
-    private readonly PendingRequests _pending;
+    private readonly RequestTable<PendingRequest> _pending;
     private readonly OpenRequests _open;
     private readonly ConcurrentDictionary<string, Func<InboundRequest, bool>> _responders = new(StringComparer.Ordinal);
 
@@ -42,12 +42,17 @@ internal sealed class NodeRequests : IAsyncDisposable
     private readonly MembershipFeed _changes;
     private readonly Task _watching;
 
-    // Starts at a random number: an answer to a request of this node's former process must not match a new one.
-    private long _last = Random.Shared.NextInt64();
-
     public NodeRequests(MeshNode node)
     {
-        (_node, _pending, _open) = (node, new PendingRequests(node.Log), new OpenRequests(node.Log));
+        (_node, _open) = (node, new OpenRequests(node.Log));
+        _pending = new(
+            RequestTable<PendingRequest>.CapacityMax,
+            expired: static request => request.Complete(new RequestAnswer(RequestOutcome.DeadlinePassed, true)),
+            stopped: static request => request.Complete(new RequestAnswer(RequestOutcome.NotSent, true, FailureReason.Stopping)),
+            node.Log)
+        {
+            SendResultMilliseconds = 200,
+        };
         _asks = node.Subscribers.Take(RequestFrame.AskTopic, TakeAsk);
         _answers = node.Subscribers.Take(RequestFrame.AnswerTopic, TakeAnswer);
         _changes = node.WatchMembership();
@@ -133,22 +138,20 @@ internal sealed class NodeRequests : IAsyncDisposable
     {
         CheckDeadline(deadline);
         cancellationToken.ThrowIfCancellationRequested();
-        var request = PendingRequest.Rent((ulong)Interlocked.Increment(ref _last), target, topic);
+        var request = PendingRequest.Rent(target, topic);
         if (body.Length + FrameCodec.BytesOfHeaders(headers) > _node.Options.Limits.PayloadBytesMax(Profile.Control))
         {
             request.Complete(new RequestAnswer(RequestOutcome.NotSent, false, FailureReason.TooLarge));
             return request;
         }
 
-        _pending.Add(request);
-        var frame = new RequestFrame(RequestKind.Ask, request.Number, deadline, topic, body);
         if (SupportsRequests(target))
         {
-            SendAsk(target, frame, headers, cancellationToken);
+            SendAsk(request, body, headers, deadline, cancellationToken);
         }
         else
         {
-            _ = SendWhenSupportedAsync(target, frame with { Body = body.ToArray() }, headers, cancellationToken);
+            _ = SendWhenSupportedAsync(request, body.ToArray(), headers, deadline, cancellationToken);
         }
 
         request.CancelWith(this, cancellationToken);
@@ -166,12 +169,25 @@ internal sealed class NodeRequests : IAsyncDisposable
     }
 
     /// <summary>Ends a request that its requester has canceled, and notifies the handler.</summary>
-    internal void Cancel(PendingRequest request)
+    internal void Cancel(ulong number)
     {
-        if (_pending.TryComplete(request.Number, answer: null) && SupportsRequests(request.Target))
+        if (_pending.Take(number) is { } request)
         {
-            var frame = new RequestFrame(RequestKind.Cancel, request.Number, default, "", default);
-            OutgoingFrame.Send(_node, request.Target, frame, SettingsFor(request.Topic), pending: null, CancellationToken.None);
+            OutgoingFrame.Send(_node, request.Target, new RequestFrame(RequestKind.Cancel, number, default, "", default), SettingsFor(request.Topic), requester: null, CancellationToken.None);
+            request.Complete(answer: null);
+        }
+    }
+
+    /// <summary>Processes the result of a request's message. The answer may have arrived before it.</summary>
+    internal void EndSend(ulong number, in SendResult result)
+    {
+        if (RequestAnswer.OfFailedSend(result) is { } failure)
+        {
+            _pending.Take(number)?.Complete(failure);
+        }
+        else
+        {
+            _pending.MarkDelivered(number);
         }
     }
 
@@ -185,7 +201,7 @@ internal sealed class NodeRequests : IAsyncDisposable
         }
 
         var frame = new RequestFrame(kind, request.Key.Correlation, default, detail, body);
-        OutgoingFrame.Send(_node, request.Message.From, frame, SettingsFor(request.Topic) with { IsAnswer = true }, pending: null, CancellationToken.None, Answers);
+        OutgoingFrame.Send(_node, request.Message.From, frame, SettingsFor(request.Topic) with { IsAnswer = true }, requester: null, CancellationToken.None, Answers);
         request.Dispose();
     }
 
@@ -242,32 +258,46 @@ internal sealed class NodeRequests : IAsyncDisposable
         return target == _node.Membership.Self.Id;
     }
 
-    private void SendAsk(MemberId target, in RequestFrame frame, byte[]? headers, CancellationToken cancellationToken)
+    /// <returns>The number of the request; 0 if it was not sent.</returns>
+    private ulong SendAsk(PendingRequest request, ReadOnlyMemory<byte> body, byte[]? headers, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        // The generation is read before the send: once another process has replaced the target's, no answer will come, see WatchAsync.
-        if (_pending.TryBeginSend(frame.Correlation, GenerationOf(target), frame.Timeout))
+        // Read first: a request that is in the table can end, and its pooled object can be reused.
+        var (target, topic) = (request.Target, request.Topic);
+        var number = _pending.Add(request, target, DeadlineTimer.After(timeout), GenerationOf(target));
+        if (number == 0)
         {
-            OutgoingFrame.Send(_node, target, frame, SettingsFor(frame.Topic) with { Deadline = frame.Timeout, Headers = headers }, _pending, cancellationToken);
+            request.Complete(new RequestAnswer(RequestOutcome.NotSent, false, _pending.IsDisposed ? FailureReason.Stopping : FailureReason.QueueFull));
+            return 0;
         }
+
+        var frame = new RequestFrame(RequestKind.Ask, number, timeout, topic, body);
+        OutgoingFrame.Send(_node, target, frame, SettingsFor(topic) with { Deadline = timeout, Headers = headers }, this, cancellationToken);
+        return number;
     }
 
     /// <summary>Sends a request to a member that is not known to support requests, if its key-values show in time that it does.</summary>
-    private async Task SendWhenSupportedAsync(MemberId target, RequestFrame frame, byte[]? headers, CancellationToken cancellationToken)
+    private async Task SendWhenSupportedAsync(PendingRequest request, byte[] body, byte[]? headers, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var start = Stopwatch.GetTimestamp();
+        var (start, target) = (Stopwatch.GetTimestamp(), request.Target);
         try
         {
-            await WaitForAnnouncementAsync(() => SupportsRequests(target), _node.Membership.Members.Where(member => member.Id == target), frame.Timeout, cancellationToken).ConfigureAwait(false);
+            await WaitForAnnouncementAsync(() => SupportsRequests(target), _node.Membership.Members.Where(member => member.Id == target), timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
-            return; // Cancel ends the request
+            request.Complete(answer: null);
+            return;
         }
 
-        if (SupportsRequests(target))
+        if (SupportsRequests(target) || _pending.IsDisposed)
         {
-            var waited = TimeSpan.FromTicks(Math.Min(Stopwatch.GetElapsedTime(start).Ticks, frame.Timeout.Ticks / 2));
-            SendAsk(target, frame with { Timeout = frame.Timeout - waited }, headers, cancellationToken);
+            var waited = TimeSpan.FromTicks(Math.Min(Stopwatch.GetElapsedTime(start).Ticks, timeout.Ticks / 2));
+            var number = SendAsk(request, body, headers, timeout - waited, cancellationToken);
+            if (cancellationToken.IsCancellationRequested)
+            {
+                Cancel(number); // the token's callback may have run before the request had a number
+            }
+
             return;
         }
 
@@ -277,7 +307,7 @@ internal sealed class NodeRequests : IAsyncDisposable
             reason = member.IsPresent ? FailureReason.NoSubscriber : FailureReason.NodeDead;
         }
 
-        _pending.EndSend(frame.Correlation, SendResult.Rejected(reason));
+        request.Complete(RequestAnswer.OfFailedSend(SendResult.Rejected(reason)));
     }
 
     /// <summary>Frames use the lane of the user's topic, so that requests of one topic do not wait for those of another.</summary>
@@ -364,7 +394,11 @@ internal sealed class NodeRequests : IAsyncDisposable
     private RefusalReason? TakeAnswer(InboundMessage message)
     {
         var answer = RequestFrame.TryRead(message.Payload, out var frame) ? RequestAnswer.Of(message, frame) : null;
-        if (answer is null || !_pending.TryAnswer(frame.Correlation, message.From, answer.Value))
+        if (answer is not null && _pending.Take(frame.Correlation, message.From) is { } request)
+        {
+            request.Complete(answer);
+        }
+        else
         {
             message.Dispose(); // too late, not for this node, or of a kind that only newer nodes know
         }
@@ -381,7 +415,7 @@ internal sealed class NodeRequests : IAsyncDisposable
             {
             }
 
-            _pending.FailGone(_node);
+            _pending.TakeLost(_node, static request => request.Complete(new RequestAnswer(RequestOutcome.NodeDead, true, FailureReason.NodeDead)));
             foreach (var (member, generation) in _supporting)
             {
                 if (generation.Value != GenerationOf(member))

@@ -56,11 +56,11 @@ internal sealed class OpenRequests : IDisposable
         _timer.Dispose();
     }
 
-    private void Expire()
+    private long Expire(long now)
     {
         lock (_gate)
         {
-            var (now, earliest) = (Environment.TickCount64, DeadlineTimer.Never);
+            var earliest = DeadlineTimer.Never;
             foreach (var request in _requests.Values)
             {
                 if (request.Deadline <= now)
@@ -73,7 +73,7 @@ internal sealed class OpenRequests : IDisposable
                 }
             }
 
-            _timer.Restart(earliest);
+            return earliest;
         }
     }
 }

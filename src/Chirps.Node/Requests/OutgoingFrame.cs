@@ -12,7 +12,7 @@ internal sealed class OutgoingFrame : ISendListener
     private const int KeptBytesMax = 1024;
 
     private byte[] _buffer = [];
-    private PendingRequests? _pending;
+    private NodeRequests? _requester;
     private UnsettledAnswers? _answers;
     private ulong _number;
 
@@ -25,15 +25,15 @@ internal sealed class OutgoingFrame : ISendListener
     /// <param name="target">The receiver.</param>
     /// <param name="frame">The frame.</param>
     /// <param name="settings">The settings of its message.</param>
-    /// <param name="pending">Gets the result of the send; <see langword="null"/> if that is of no interest.</param>
+    /// <param name="requester">Gets the result of the send; <see langword="null"/> if that is of no interest.</param>
     /// <param name="cancellationToken">Gives up the send, without a result.</param>
     /// <param name="answers">Counts the frame until it is settled, if it is an answer.</param>
     public static void Send(
-        MeshNode node, MemberId target, in RequestFrame frame, in SendSettings settings, PendingRequests? pending, CancellationToken cancellationToken, UnsettledAnswers? answers = null)
+        MeshNode node, MemberId target, in RequestFrame frame, in SendSettings settings, NodeRequests? requester, CancellationToken cancellationToken, UnsettledAnswers? answers = null)
     {
         var outgoing = Pool<OutgoingFrame>.Rent() ?? new OutgoingFrame();
         var bytes = outgoing.Write(frame);
-        (outgoing._pending, outgoing._number) = (pending, frame.Correlation);
+        (outgoing._requester, outgoing._number) = (requester, frame.Correlation);
         outgoing._answers = answers;
         answers?.Add();
         try
@@ -48,7 +48,7 @@ internal sealed class OutgoingFrame : ISendListener
 
     void ISendListener.Settled(int index, in SendResult result, bool isLaneLocked)
     {
-        _pending?.EndSend(_number, result);
+        _requester?.EndSend(_number, result);
         Return();
     }
 
@@ -64,7 +64,7 @@ internal sealed class OutgoingFrame : ISendListener
         }
 
         _answers?.Remove();
-        (_pending, _answers) = (null, null);
+        (_requester, _answers) = (null, null);
         Pool<OutgoingFrame>.Return(this);
     }
 

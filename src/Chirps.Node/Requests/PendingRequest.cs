@@ -5,9 +5,9 @@ namespace Chirps.Node.Requests;
 
 /// <summary>
 /// A request of this node, as its requester sees it: await <see cref="Completion"/> once, then call <see cref="TakeAnswer"/>. Pooled, so all other code refers to a request
-/// by its number in <see cref="PendingRequests"/>.
+/// by its number in the <see cref="RequestTable{T}"/>.
 /// </summary>
-internal sealed class PendingRequest : IValueTaskSource
+internal sealed class PendingRequest : INumberedRequest, IValueTaskSource
 {
     // Results are set on the transport's thread and under a lock, where the requester's code must not run.
     private ManualResetValueTaskSourceCore<bool> _core = new() { RunContinuationsAsynchronously = true };
@@ -16,7 +16,8 @@ internal sealed class PendingRequest : IValueTaskSource
     private CancellationToken _cancellation;
     private CancellationTokenRegistration _registration;
 
-    public ulong Number { get; private set; }
+    /// <summary>0 until the request is sent.</summary>
+    public ulong Number { get; set; }
 
     public MemberId Target { get; private set; }
 
@@ -25,10 +26,10 @@ internal sealed class PendingRequest : IValueTaskSource
     /// <summary>Completes when the request has ended, in whichever way.</summary>
     public ValueTask Completion => new(this, _core.Version);
 
-    public static PendingRequest Rent(ulong number, MemberId target, string topic)
+    public static PendingRequest Rent(MemberId target, string topic)
     {
         var request = Pool<PendingRequest>.Rent() ?? new PendingRequest();
-        (request.Number, request.Target, request.Topic) = (number, target, topic);
+        (request.Number, request.Target, request.Topic) = (0, target, topic);
         return request;
     }
 
@@ -36,7 +37,7 @@ internal sealed class PendingRequest : IValueTaskSource
     public void CancelWith(NodeRequests requests, CancellationToken cancellationToken)
     {
         (_requests, _cancellation) = (requests, cancellationToken);
-        _registration = cancellationToken.UnsafeRegister(static state => ((PendingRequest)state!)._requests!.Cancel((PendingRequest)state), this);
+        _registration = cancellationToken.UnsafeRegister(static state => ((PendingRequest)state!)._requests!.Cancel(((PendingRequest)state).Number), this);
     }
 
     /// <summary>Ends the request. Called once.</summary>
