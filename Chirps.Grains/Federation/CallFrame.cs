@@ -48,16 +48,8 @@ internal readonly ref struct CallFrame
 
     public ReadOnlySpan<byte> Body { get; }
 
-    /// <summary>Writes the header of a message.</summary>
-    /// <param name="output">The message.</param>
-    /// <param name="cluster">The name of the sender's cluster.</param>
-    public static void Begin(PooledBytes output, ReadOnlySpan<byte> cluster)
-    {
-        var span = output.GetSpan(2 + cluster.Length);
-        (span[0], span[1]) = (Version, (byte)cluster.Length);
-        cluster.CopyTo(span[2..]);
-        output.Advance(2 + cluster.Length);
-    }
+    /// <summary>Returns the header of the messages that a cluster sends.</summary>
+    public static byte[] Prefix(ReadOnlySpan<byte> cluster) => [Version, (byte)cluster.Length, .. cluster];
 
     /// <summary>Reads the header of a message.</summary>
     /// <param name="rest">The message. Afterwards, only its frames.</param>
@@ -78,11 +70,16 @@ internal readonly ref struct CallFrame
     public static void Write(PooledBytes output, CallFrameKind kind, ulong number, ReadOnlySpan<byte> body)
     {
         var span = output.GetSpan(HeaderBytes + body.Length);
-        BinaryPrimitives.WriteInt32BigEndian(span, HeaderBytes - 4 + body.Length);
-        span[4] = (byte)kind;
-        BinaryPrimitives.WriteUInt64BigEndian(span[5..], number);
+        WriteHeader(span, kind, number, body.Length);
         body.CopyTo(span[HeaderBytes..]);
         output.Advance(HeaderBytes + body.Length);
+    }
+
+    public static void WriteHeader(Span<byte> buffer, CallFrameKind kind, ulong number, int bodyBytes)
+    {
+        BinaryPrimitives.WriteInt32BigEndian(buffer, HeaderBytes - 4 + bodyBytes);
+        buffer[4] = (byte)kind;
+        BinaryPrimitives.WriteUInt64BigEndian(buffer[5..], number);
     }
 
     /// <summary>Returns whether a message has exactly one frame.</summary>
@@ -93,7 +90,7 @@ internal readonly ref struct CallFrame
     public static bool TryRead(ref ReadOnlySpan<byte> rest, out CallFrame frame)
     {
         frame = default;
-        if (rest.Length < HeaderBytes || BinaryPrimitives.ReadInt32BigEndian(rest) is var length && (length < HeaderBytes - 4 || length > rest.Length - 4))
+        if (!BinaryPrimitives.TryReadInt32BigEndian(rest, out var length) || length < HeaderBytes - 4 || length > rest.Length - 4)
         {
             return false;
         }

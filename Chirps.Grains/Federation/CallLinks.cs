@@ -1,8 +1,9 @@
-using System.Collections.Concurrent;
+using System.Buffers;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Node;
+using Chirps.Node.Batching;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -15,12 +16,17 @@ internal sealed class CallLinks : IDisposable
     /// <summary>The limit for concurrent calls from other clusters. Above it, messages are refused unread, so that callers can safely try another silo.</summary>
     private const int RunningMax = 100_000;
 
+    private const int BatchBytes = 64 * 1024;
+    private const int QueueBytes = 16 << 20;
+
     private static readonly long _runningBytesMax = MemoryShare.AtMost(256 << 20);
 
     private readonly CallMetrics _metrics;
     private readonly LargeFrames _large;
     private readonly Utf8Map<string> _names = new(static name => name);
-    private readonly ConcurrentDictionary<MemberId, (CallOutbox Calls, CallOutbox Results)> _peers = new();
+    private readonly byte[] _prefix;
+    private readonly BatchSender _calls;
+    private readonly BatchSender _results; // another topic, because a node that refuses calls still accepts results
     private readonly IDisposable[] _subscriptions;
     private readonly int _messageBytesMax;
     private volatile ForeignCalls? _caller;
@@ -31,19 +37,20 @@ internal sealed class CallLinks : IDisposable
 
     public CallLinks(MeshNode node, ClusterDirectory directory, CallMetrics metrics, IServiceProvider services)
     {
-        (Node, _metrics, Self) = (node, metrics, Encoding.UTF8.GetBytes(directory.Self));
+        (Node, _metrics, _prefix) = (node, metrics, CallFrame.Prefix(Encoding.UTF8.GetBytes(directory.Self)));
         var orleans = services.GetService<IOptions<SiloMessagingOptions>>()?.Value as MessagingOptions ?? services.GetRequiredService<IOptions<ClientMessagingOptions>>().Value;
         ResponseTimeout = orleans.ResponseTimeout;
-        FrameBytesMax = orleans.MaxMessageBodySize - CallFrame.HeaderBytes - 2 - Self.Length;
-        _messageBytesMax = node.Options.Limits.ControlBytes - CallFrame.HeaderBytes - 2 - Self.Length;
+        FrameBytesMax = orleans.MaxMessageBodySize - CallFrame.HeaderBytes - _prefix.Length;
+        _messageBytesMax = node.Options.Limits.ControlBytes - CallFrame.HeaderBytes - _prefix.Length;
+        _calls = CreateSender(Topics.Calls, deadline: null);
+
+        // A result cannot be sent to another node, so its delivery is retried until the caller has timed out.
+        _results = CreateSender(Topics.CallResults, ResponseTimeout);
         _large = new LargeFrames(node, orleans.MaxMessageBodySize, ResponseTimeout, Take);
         _subscriptions = [node.Subscribers.Take(Topics.Calls, ReceiveCalls), node.Subscribers.Take(Topics.CallResults, ReceiveResults)];
     }
 
     public MeshNode Node { get; }
-
-    /// <summary>The name of this cluster in UTF-8.</summary>
-    public byte[] Self { get; }
 
     /// <summary>Orleans' timeout for calls.</summary>
     public TimeSpan ResponseTimeout { get; }
@@ -61,12 +68,12 @@ internal sealed class CallLinks : IDisposable
     public int Running => Volatile.Read(ref _unread) + Volatile.Read(ref _running);
 
     /// <summary>Sends a call or its cancellation.</summary>
-    /// <returns><see langword="false"/> if the outbox is full.</returns>
+    /// <returns><see langword="false"/> if the queue is full.</returns>
     public bool TrySendCall(MemberId node, CallFrameKind kind, ulong number, ReadOnlySpan<byte> body, bool isAlone)
     {
         if (body.Length <= _messageBytesMax)
         {
-            return Of(node).Calls.TryAdd(kind, number, body, isAlone);
+            return TryQueue(_calls.To(node), kind, number, body, isAlone);
         }
 
         SendLarge(node, Topics.Calls, kind, number, body);
@@ -87,18 +94,46 @@ internal sealed class CallLinks : IDisposable
         {
             SendLarge(node, Topics.CallResults, kind, number, body);
         }
-        else if (!Of(node).Results.TryAdd(kind, number, body, isAlone))
+        else if (!TryQueue(_results.To(node), kind, number, body, isAlone))
         {
             _metrics.Served(ServedCallResult.ResultLost);
         }
     }
 
     /// <summary>Tells a caller which node hosts a grain.</summary>
-    public void SendLocation(MemberId node, ReadOnlySpan<byte> place) => _ = Of(node).Results.TryAdd(CallFrameKind.Location, 0, place, isAlone: false);
+    public void SendLocation(MemberId node, ReadOnlySpan<byte> place) => _ = TryQueue(_results.To(node), CallFrameKind.Location, 0, place, isAlone: false);
 
-    /// <summary>Handles a message that was not delivered, or whose delivery is uncertain.</summary>
-    public void NotDelivered(MemberId node, string topic, ReadOnlySpan<byte> message, in SendResult sent)
+    public void Dispose()
     {
+        Array.ForEach(_subscriptions, static taker => taker.Dispose());
+        _large.Dispose();
+    }
+
+    private static bool TryQueue(BatchQueue queue, CallFrameKind kind, ulong number, ReadOnlySpan<byte> body, bool isAlone)
+    {
+        Span<byte> header = stackalloc byte[CallFrame.HeaderBytes];
+        CallFrame.WriteHeader(header, kind, number, body.Length);
+        return queue.TryAdd(header, body, isAlone);
+    }
+
+    private BatchSender CreateSender(string topic, TimeSpan? deadline) => new(Node, Node.Log)
+    {
+        Topic = topic,
+        Settings = new SendSettings(deadline) { ContinuesInline = true, IsAnswer = topic == Topics.CallResults },
+        Prefix = _prefix,
+        BatchBytes = Math.Min(BatchBytes, Node.Options.Limits.ControlBytes),
+        QueueBytes = Math.Max(QueueBytes, Node.Options.Limits.ControlBytes),
+        Settled = (peer, batch, sent) => Settled(peer, topic, batch.Written.Span, sent),
+    };
+
+    /// <summary>Reports the frames of a message that was not delivered, or whose delivery is uncertain.</summary>
+    private void Settled(MemberId node, string topic, ReadOnlySpan<byte> message, in SendResult sent)
+    {
+        if (sent.Outcome == Outcome.Delivered)
+        {
+            return;
+        }
+
         if (topic == Topics.CallResults)
         {
             _metrics.Served(ServedCallResult.ResultLost);
@@ -115,36 +150,10 @@ internal sealed class CallLinks : IDisposable
         }
     }
 
-    public void Dispose()
-    {
-        Array.ForEach(_subscriptions, static taker => taker.Dispose());
-        foreach (var (calls, results) in _peers.Values)
-        {
-            calls.Dispose();
-            results.Dispose();
-        }
-
-        _large.Dispose();
-    }
-
-    private (CallOutbox Calls, CallOutbox Results) Of(MemberId node)
-    {
-        if (_peers.TryGetValue(node, out var peer))
-        {
-            return peer;
-        }
-
-        _peers.RemoveForgotten(Node.Membership);
-        return _peers.GetOrAdd(node, static (id, self) => (
-            new CallOutbox(self, id, Topics.Calls, self.Node.Options.Limits.ControlDeadline),
-            // A result cannot be sent to another node, so its delivery is retried until the caller has timed out.
-            new CallOutbox(self, id, Topics.CallResults, self.ResponseTimeout)), this);
-    }
-
     private void SendLarge(MemberId node, string topic, CallFrameKind kind, ulong number, ReadOnlySpan<byte> body)
     {
         var message = new PooledBytes();
-        CallFrame.Begin(message, Self);
+        message.Write(_prefix);
         CallFrame.Write(message, kind, number, body);
         _ = SendLargeAsync(node, topic, message);
     }
@@ -152,11 +161,7 @@ internal sealed class CallLinks : IDisposable
     private async Task SendLargeAsync(MemberId node, string topic, PooledBytes message)
     {
         var sent = await _large.SendAsync(node, topic, message.Written).ConfigureAwait(false);
-        if (sent.Outcome != Outcome.Delivered)
-        {
-            NotDelivered(node, topic, message.Written.Span, sent);
-        }
-
+        Settled(node, topic, message.Written.Span, sent);
         message.Dispose();
     }
 

@@ -15,7 +15,7 @@ public sealed class CallFrameTests
         CallBody.Begin(body, wantsLocation: true, "method"u8, "all"u8, "order"u8, "42"u8);
         CallBody.WriteContext(body, "context"u8);
         body.Write("arguments"u8);
-        CallFrame.Begin(message, "us"u8);
+        message.Write(CallFrame.Prefix("us"u8));
         CallFrame.Write(message, CallFrameKind.Call, 7, body.Written.Span);
         CallFrame.Write(message, CallFrameKind.Cancel, 8, default);
 
@@ -37,7 +37,7 @@ public sealed class CallFrameTests
         using var body = new PooledBytes();
         CallBody.Begin(body, wantsLocation: false, "method"u8, default, "order"u8, "42"u8);
         CallBody.WriteContext(body, default);
-        CallFrame.Begin(message, "us"u8);
+        message.Write(CallFrame.Prefix("us"u8));
         CallFrame.Write(message, CallFrameKind.Call, 7, body.Written.Span);
         var whole = message.Written.ToArray();
 

@@ -1,12 +1,14 @@
 using System.Collections.Concurrent;
 using Chirps.Engine.Membership;
+using Chirps.Node.Batching;
+using Chirps.Node.Links;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Node.Raft;
 
 /// <summary>
-/// The transport of consensus groups over a node. It has one topic on the urgent lane and one on the bulk lane, an outbox for each peer and lane, and a
+/// The transport of consensus groups over a node. It has one topic on the urgent lane and one on the bulk lane, a send queue for each peer and lane, and a
 /// bounded queue for each group.
 /// </summary>
 /// <remarks>Create one per node. Messages that arrive before their group is opened are dropped.</remarks>
@@ -20,7 +22,8 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 
     private readonly IMeshNode _node;
     private readonly ConcurrentDictionary<ulong, RaftGroup> _groups = new();
-    private readonly ConcurrentDictionary<(MemberId Peer, RaftMessageClass Class), RaftOutbox> _outboxes = new();
+    private readonly BatchSender _urgent;
+    private readonly BatchSender _bulk;
     private readonly MeshSubscription[] _subscriptions;
     private readonly Task[] _pumps;
     private readonly int _messageBytesMax;
@@ -41,6 +44,9 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         Requests = new RaftRequests(Options.Requests, Log);
         SnapshotRate = new ByteRate(Options.SnapshotBytesPerSecond);
         _messageBytesMax = (limits ?? new LimitOptions()).ControlBytes;
+        _urgent = CreateSender(RaftMessageClass.Consensus, Topic, MessageLanes.Urgent);
+        _bulk = CreateSender(RaftMessageClass.Bulk, BulkTopic, MessageLanes.Bulk);
+
         // In the order of RaftMessageClass, because the index is the class.
         _subscriptions = [node.Subscribe(Topic), node.Subscribe(BulkTopic)];
         _pumps = [.. _subscriptions.Select((subscription, index) => Task.Run(() => PumpAsync(subscription, (RaftMessageClass)index)))];
@@ -93,25 +99,66 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     /// <summary>Returns whether a topic belongs to the transport of consensus groups.</summary>
     internal static bool IsTopic(string topic) => topic is Topic or BulkTopic;
 
-    /// <summary>Adds a frame to the outbox of a peer.</summary>
+    /// <summary>Adds a frame to the send queue of a peer.</summary>
     internal RaftSend Send(MemberId to, RaftMessageClass messageClass, RaftFrameKind kind, ulong group, ulong correlation, ReadOnlySpan<byte> message)
-        => _closed ? RaftSend.Closed : OutboxOf(to, messageClass).Add(kind, group, correlation, message);
+    {
+        if (_closed)
+        {
+            return RaftSend.Closed;
+        }
 
-    /// <summary>Returns the bytes in the outbox of a peer.</summary>
-    internal int QueuedBytes(MemberId peer, RaftMessageClass messageClass) => _outboxes.TryGetValue((peer, messageClass), out var outbox) ? outbox.QueuedBytes : 0;
+        // A write starts with one byte for the version.
+        if (1 + RaftFrame.HeaderBytes + message.Length > _messageBytesMax)
+        {
+            return RaftSend.TooLarge;
+        }
+
+        Span<byte> header = stackalloc byte[RaftFrame.HeaderBytes];
+        RaftFrame.WriteHeader(header, kind, group, correlation, message.Length);
+        var queue = SenderOf(messageClass).To(to);
+        if (queue.TryAdd(header, message, isAlone: queue.InFlight == 0))
+        {
+            return RaftSend.Taken;
+        }
+
+        Metrics.Drop(RaftDrop.PeerFull);
+        return RaftSend.QueueFull;
+    }
+
+    /// <summary>Returns the bytes in the send queue of a peer.</summary>
+    internal int QueuedBytes(MemberId peer, RaftMessageClass messageClass) => SenderOf(messageClass).QueuedBytes(peer);
 
     /// <summary>Removes a closed group.</summary>
     internal void Remove(RaftGroup group) => _groups.TryRemove(new KeyValuePair<ulong, RaftGroup>(group.Id, group));
 
-    private RaftOutbox OutboxOf(MemberId peer, RaftMessageClass messageClass)
+    private BatchSender SenderOf(RaftMessageClass messageClass) => messageClass == RaftMessageClass.Consensus ? _urgent : _bulk;
+
+    private BatchSender CreateSender(RaftMessageClass messageClass, string topic, int lane) => new(_node, Log)
     {
-        if (_outboxes.TryGetValue((peer, messageClass), out var known))
+        Topic = topic,
+        Settings = new SendSettings(Options.SendDeadline, Lane: lane),
+        Prefix = [RaftFrame.Version],
+        BatchBytes = Math.Min(Options.BatchBytes, _messageBytesMax),
+        QueueBytes = Options.PeerQueueBytes,
+        InFlightMax = Options.WritesUnderWay,
+        Settled = (_, batch, result) => Settled(messageClass, batch, result.Outcome),
+    };
+
+    private void Settled(RaftMessageClass messageClass, Batch batch, Outcome outcome)
+    {
+        if (outcome == Outcome.Delivered)
         {
-            return known;
+            Metrics.Written(messageClass, batch.Count);
+            return;
         }
 
-        _outboxes.RemoveForgotten(_node.Membership, static key => key.Peer);
-        return _outboxes.GetOrAdd((peer, messageClass), new RaftOutbox(_node, peer, messageClass, Options, _messageBytesMax, Metrics, Requests, Log));
+        Metrics.Drop(RaftDrop.NotDelivered, batch.Count);
+
+        // Only Rejected means that nothing was sent. Requests that may have arrived are answered or time out.
+        if (outcome == Outcome.Rejected)
+        {
+            Requests.NotSent(batch.Written[1..]);
+        }
     }
 
     private async Task PumpAsync(MeshSubscription subscription, RaftMessageClass messageClass)
