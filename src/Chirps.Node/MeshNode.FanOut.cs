@@ -112,7 +112,7 @@ public sealed partial class MeshNode
         SendToOthers(copies, others, InterestKey.Of(topic), payload, profile, topic, options, cancellationToken);
         if (_subscribers.HasSubscriber(topic))
         {
-            SendCopy(copies, selfIndex, self, payload, profile, topic, options, cancellationToken);
+            copies.Add(selfIndex, SendChecked(self, payload, profile, topic, options with { BroadcastId = copies.Id }, cancellationToken));
         }
 
         _metrics.Emitted(hasRecipient: copies.Count > 0);
@@ -123,7 +123,6 @@ public sealed partial class MeshNode
     private void SendToOthers(
         FanOut copies, Recipients others, InterestKey? interest, ReadOnlyMemory<byte> payload, Profile profile, string topic, in SendSettings options, CancellationToken cancellationToken)
     {
-        var usesLanes = profile == Profile.Control && !MeshTracing.Source.HasListeners();
         var message = new ControlMessage(payload, topic, stackalloc byte[FrameCodec.TopicBytesMax], options, _connections.Settings, IsTraced(topic, options), copies.Id);
         for (var index = 0; index < others.Present.Length; index++)
         {
@@ -133,22 +132,10 @@ public sealed partial class MeshNode
                 continue;
             }
 
-            if (usesLanes && RefusalOf(member.Id, payload.Length, profile, topic, options) == FailureReason.None)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                copies.CountSent();
-                link.Send(message, copies, index, cancellationToken);
-            }
-            else
-            {
-                SendCopy(copies, index, member.Id, payload, profile, topic, options, cancellationToken);
-            }
+            SendToListener(member.Id, link, profile, message, copies, index, cancellationToken);
+            copies.CountSent();
         }
     }
-
-    /// <summary>Sends a copy in the way that works for every case, and takes longer.</summary>
-    private void SendCopy(FanOut copies, int index, MemberId target, ReadOnlyMemory<byte> payload, Profile profile, string topic, in SendSettings options, CancellationToken cancellationToken)
-        => copies.Add(index, SendChecked(target, payload, profile, topic, options with { BroadcastId = copies.Id }, cancellationToken));
 
     /// <summary>Returns the other members. The link of a member is not removed while the membership has it.</summary>
     private Recipients OtherMembers()

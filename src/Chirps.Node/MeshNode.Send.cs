@@ -23,16 +23,32 @@ public sealed partial class MeshNode
     internal void Send(MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings options, ISendListener listener, CancellationToken cancellationToken)
     {
         CheckArguments(target, topic, options);
-        if (MeshTracing.Source.HasListeners() || target == _claim.Self || RefusalOf(target, payload.Length, Profile.Control, topic, options) != FailureReason.None)
-        {
-            listener.Follow(index: 0, SendChecked(target, payload, Profile.Control, topic, options, cancellationToken));
-            return;
-        }
-
-        cancellationToken.ThrowIfCancellationRequested();
         var message = new ControlMessage(payload, topic, stackalloc byte[FrameCodec.TopicBytesMax], options, _connections.Settings, IsTraced(topic, options));
-        _connections.Link(target).Send(message, listener, index: 0, cancellationToken);
+        SendToListener(target, link: null, Profile.Control, message, listener, index: 0, cancellationToken);
     }
+
+    /// <summary>Puts a message directly on its lane if it can. Otherwise it takes the general path, which handles every case and is slower.</summary>
+    private void SendToListener(MemberId target, PeerLink? link, Profile profile, in ControlMessage message, ISendListener listener, int index, CancellationToken cancellationToken)
+    {
+        var usesLane = profile == Profile.Control
+            && !MeshTracing.Source.HasListeners()
+            && target != _claim.Self
+            && RefusalOf(target, message.Payload.Length, profile, message.Topic, message.Settings) == FailureReason.None;
+        if (usesLane)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            (link ?? _connections.Link(target)).Send(message, listener, index, cancellationToken);
+        }
+        else
+        {
+            SendOnGeneralPath(target, profile, message, listener, index, cancellationToken);
+        }
+    }
+
+    /// <summary>A separate method, so that a send on a lane does not pay for clearing the large structs of this one.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void SendOnGeneralPath(MemberId target, Profile profile, in ControlMessage message, ISendListener listener, int index, CancellationToken cancellationToken)
+        => listener.Follow(index, SendChecked(target, message.Payload, profile, message.Topic, message.Settings with { BroadcastId = message.BroadcastId }, cancellationToken));
 
     /// <summary>Whether a message continues a trace or starts one. Messages between the nodes do only if they carry a call of the user.</summary>
     private static bool IsTraced(string topic, in SendSettings options)
@@ -91,7 +107,7 @@ public sealed partial class MeshNode
 
         // A Control message to another node counts as finished once it settles, see SendLane.
         return profile == Profile.Control
-            ? _sending.SendAsync(target, payload, topic, options, cancellationToken)
+            ? _connections.Link(target).Send(payload, topic, options, cancellationToken)
             : Finished(profile, _sending.SendBestEffort(target, payload.Span, topic, options));
     }
 

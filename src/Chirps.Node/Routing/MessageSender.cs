@@ -5,16 +5,12 @@ using Chirps.Quic;
 
 namespace Chirps.Node;
 
-/// <summary>Sends Control messages on acknowledged streams and Ephemeral messages as datagrams, over the connections of the node.</summary>
+/// <summary>Sends Ephemeral messages as datagrams, over the connections of the node.</summary>
 /// <remarks>The node has checked the length of the payload, and that the target is a member that is neither dead nor this node.</remarks>
 internal sealed class MessageSender(PeerConnections connections, MeshMetrics metrics)
 {
     /// <summary>The name of this backend in the routes.</summary>
     public const string BackendName = "quic";
-
-    /// <summary>Sends a message, and completes when the target has acknowledged it.</summary>
-    public ValueTask<SendResult> SendAsync(MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
-        => connections.Link(target).Send(payload, topic, settings, cancellationToken);
 
     /// <summary>Sends a message without an acknowledgement.</summary>
     public SendResult SendBestEffort(MemberId target, ReadOnlySpan<byte> payload, string topic, in SendSettings settings)
