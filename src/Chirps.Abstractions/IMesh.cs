@@ -126,7 +126,8 @@ public interface IMesh
         => RequestAsync<TRequest, TReply>(target, request, topic, MeshRequestOptions.DeadlineOnly(options), cancellationToken);
 
     /// <summary>
-    /// Sends a request to one of the live members that answer the topic, preferring ready ones, then those of this node's zone, then near ones. If it is certain that the request was not handled, it is sent to the next member.
+    /// Sends a request to one of the live members that answer the topic, preferring ready ones, then those of this node's zone, then those with fewer open requests
+    /// of this node, then near ones. If it is certain that the request was not handled, it is sent to the next member.
     /// </summary>
     /// <inheritdoc cref="RequestAsync{TRequest, TReply}(NodeId, TRequest, string, TimeSpan?, CancellationToken)" />
     Task<TReply> RequestAnyAsync<TRequest, TReply>(string topic, TRequest request, TimeSpan? deadline = null, CancellationToken cancellationToken = default);

@@ -10,9 +10,6 @@ internal sealed partial class Mesh
 {
     private static readonly TimeSpan _requestDeadline = TimeSpan.FromSeconds(10);
 
-    /// <summary>Members whose round-trip time differs from the shortest one by at most this are used in turn.</summary>
-    private static readonly TimeSpan _equallyNear = TimeSpan.FromMilliseconds(1);
-
     public IMeshSubscription Respond<TRequest, TReply>(string topic, Func<TRequest, MeshMessage<TRequest>, CancellationToken, ValueTask<TReply>> handler, SubscribeOptions? options)
         => _handlers.StartDelegate(CreateResponder(topic, handler, reply => _values.WriteReply(topic, reply), options));
 
@@ -54,7 +51,8 @@ internal sealed partial class Mesh
             throw new MeshRequestException($"No live member answers requests for topic '{topic}'.", MeshRequestFailure.NoHandler, mayHaveBeenHandled: false, default, topic);
         }
 
-        return await RequestFailover.AskAsync<ReadOnlyMemory<byte>, TReply>(this, BestFirst(responders), encoded.Bytes, topic, options with { Deadline = left }, cancellationToken).ConfigureAwait(false);
+        var members = new ResponderChoice(_node, _requests, _members).InTurn(topic, responders);
+        return await RequestFailover.AskAsync<ReadOnlyMemory<byte>, TReply>(this, members, encoded.Bytes, topic, options with { Deadline = left }, cancellationToken).ConfigureAwait(false);
     }
 
     public IAsyncEnumerable<MeshAnswer<TReply>> RequestAllAsync<TRequest, TReply>(string topic, TRequest request, TimeSpan? deadline, CancellationToken cancellationToken)
@@ -136,23 +134,5 @@ internal sealed partial class Mesh
         {
             throw new MeshRequestException($"The answer of {target} to a request for topic '{topic}' cannot be deserialized as {typeof(TReply).Name}: {exception.Message}", MeshRequestFailure.Unreadable, mayHaveBeenHandled: true, target.ToNodeId(), topic);
         }
-    }
-
-    /// <summary>Orders members: ready ones first, then those of this zone, then by round-trip time. Members with about the same time are in random order.</summary>
-    private NodeId[] BestFirst(List<MemberId> members)
-    {
-        var ordered = new NodeId[members.Count];
-        var ranks = new (bool IsNotReady, bool IsInOtherZone, long Distance, int Random)[members.Count];
-        var ownZone = _node.Options.Mesh.Zone;
-        for (var index = 0; index < members.Count; index++)
-        {
-            var ready = _members.FindReady(members[index]);
-            var roundTrip = _node.RoundTripTo(members[index]) ?? TimeSpan.MaxValue;
-            ordered[index] = members[index].ToNodeId();
-            ranks[index] = (ready is null, ownZone.Length > 0 && ready?.Zone != ownZone, roundTrip.Ticks / _equallyNear.Ticks, Random.Shared.Next());
-        }
-
-        Array.Sort(ranks, ordered);
-        return ordered;
     }
 }

@@ -34,9 +34,7 @@ internal sealed class NodeRequests : IAsyncDisposable
     /// <summary>Whether a topic is announced, or its announcement was withdrawn. One that was never announced has no entry.</summary>
     private readonly ConcurrentDictionary<string, bool> _offers = new(StringComparer.Ordinal);
 
-    /// <summary>For each member, the last generation that was found to support requests. Saves each request a search of the key-values.</summary>
-    private readonly ConcurrentDictionary<MemberId, Generation> _supporting = new();
-
+    private readonly ConcurrentDictionary<MemberId, AskedMember> _asked = new();
     private readonly IDisposable _asks;
     private readonly IDisposable _answers;
     private readonly MembershipFeed _changes;
@@ -110,7 +108,31 @@ internal sealed class NodeRequests : IAsyncDisposable
     /// <summary>Whether a member is known to answer a topic; with an empty topic, to support requests.</summary>
     public bool Announces(MemberId member, string topic) => Announces(member, topic, KeyPrefix + topic);
 
-    /// <summary>Returns the alive members that answer a topic. Waits for a moment if members are new, because their key-values may still be on the way.</summary>
+    /// <summary>Returns the number of this node's requests, of all topics, that wait for the answer of a member.</summary>
+    public int OpenAt(MemberId member) => _asked.TryGetValue(member, out var asked) ? asked.Open : 0;
+
+    /// <summary>Returns the alive and suspect members that answer a topic.</summary>
+    public List<MemberId> Responders(string topic)
+    {
+        var (key, responders) = (KeyPrefix + topic, new List<MemberId>());
+        foreach (var member in _node.Membership.Members)
+        {
+            if (member.IsPresent && Announces(member.Id, topic, key))
+            {
+                responders.Add(member.Id);
+            }
+        }
+
+        // The work that a stopping node finishes may need its own responder.
+        if (responders.Count == 0 && _offers.ContainsKey(topic))
+        {
+            responders.Add(_node.Membership.Self.Id);
+        }
+
+        return responders;
+    }
+
+    /// <summary>The same, but waits for a moment if there are none and members are new, because their key-values may still be on the way.</summary>
     public async ValueTask<List<MemberId>> RespondersAsync(string topic, TimeSpan deadline, CancellationToken cancellationToken)
     {
         var known = Responders(topic);
@@ -145,8 +167,9 @@ internal sealed class NodeRequests : IAsyncDisposable
             return request;
         }
 
-        if (SupportsRequests(target))
+        if (FindSupporting(target) is { } asked)
         {
+            request.CountAt(asked);
             SendAsk(request, body, headers, deadline, cancellationToken);
         }
         else
@@ -218,44 +241,26 @@ internal sealed class NodeRequests : IAsyncDisposable
         return _node.ClusterState.Of(member)?.Find(key) is not null;
     }
 
-    private List<MemberId> Responders(string topic)
-    {
-        var (key, responders) = (KeyPrefix + topic, new List<MemberId>());
-        foreach (var member in _node.Membership.Members)
-        {
-            if (member.Status is MemberStatus.Alive && Announces(member.Id, topic, key))
-            {
-                responders.Add(member.Id);
-            }
-        }
-
-        // The work that a stopping node finishes may need its own responder.
-        if (responders.Count == 0 && _offers.ContainsKey(topic))
-        {
-            responders.Add(_node.Membership.Self.Id);
-        }
-
-        return responders;
-    }
-
     private Task WaitForResponderAsync(string topic, TimeSpan deadline, CancellationToken cancellationToken)
         => WaitForAnnouncementAsync(() => Responders(topic).Count > 0, _node.Membership.Members, deadline, cancellationToken);
 
-    /// <summary>A node of an older version would deliver a request to the subscribers of all topics, and never answer.</summary>
-    private bool SupportsRequests(MemberId target)
+    /// <summary>Returns a member if it supports requests. A node of an older version would deliver a request to the subscribers of all topics, and never answer.</summary>
+    private AskedMember? FindSupporting(MemberId target)
     {
-        if (_supporting.TryGetValue(target, out var generation) && generation.Value == GenerationOf(target))
+        if (_asked.TryGetValue(target, out var asked) && asked.Generation == GenerationOf(target))
         {
-            return true;
+            return asked;
         }
 
-        if (_node.ClusterState.Of(target) is { } state && state.Find(KeyPrefix) is not null)
+        var state = _node.ClusterState.Of(target);
+        if (state?.Find(KeyPrefix) is null && target != _node.Membership.Self.Id)
         {
-            _supporting[target] = state.Generation;
-            return true;
+            return null;
         }
 
-        return target == _node.Membership.Self.Id;
+        asked = _asked.GetOrAdd(target, static _ => new AskedMember());
+        asked.Generation = state?.Generation.Value ?? 0;
+        return asked;
     }
 
     /// <returns>The number of the request; 0 if it was not sent.</returns>
@@ -281,7 +286,8 @@ internal sealed class NodeRequests : IAsyncDisposable
         var (start, target) = (Stopwatch.GetTimestamp(), request.Target);
         try
         {
-            await WaitForAnnouncementAsync(() => SupportsRequests(target), _node.Membership.Members.Where(member => member.Id == target), timeout, cancellationToken).ConfigureAwait(false);
+            var members = _node.Membership.Members.Where(member => member.Id == target);
+            await WaitForAnnouncementAsync(() => FindSupporting(target) is not null, members, timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
@@ -289,8 +295,9 @@ internal sealed class NodeRequests : IAsyncDisposable
             return;
         }
 
-        if (SupportsRequests(target) || _pending.IsDisposed)
+        if (FindSupporting(target) is { } asked)
         {
+            request.CountAt(asked);
             var waited = TimeSpan.FromTicks(Math.Min(Stopwatch.GetElapsedTime(start).Ticks, timeout.Ticks / 2));
             var number = SendAsk(request, body, headers, timeout - waited, cancellationToken);
             if (cancellationToken.IsCancellationRequested)
@@ -307,7 +314,7 @@ internal sealed class NodeRequests : IAsyncDisposable
             reason = member.IsPresent ? FailureReason.NoSubscriber : FailureReason.NodeDead;
         }
 
-        request.Complete(RequestAnswer.OfFailedSend(SendResult.Rejected(reason)));
+        request.Complete(RequestAnswer.OfFailedSend(SendResult.Rejected(_pending.IsDisposed ? FailureReason.Stopping : reason)));
     }
 
     /// <summary>Frames use the lane of the user's topic, so that requests of one topic do not wait for those of another.</summary>
@@ -416,13 +423,7 @@ internal sealed class NodeRequests : IAsyncDisposable
             }
 
             _pending.TakeLost(_node, static request => request.Complete(new RequestAnswer(RequestOutcome.NodeDead, true, FailureReason.NodeDead)));
-            foreach (var (member, generation) in _supporting)
-            {
-                if (generation.Value != GenerationOf(member))
-                {
-                    _supporting.TryRemove(member, out _);
-                }
-            }
+            _asked.RemoveForgotten(_node.Membership);
         }
     }
 }

@@ -13,6 +13,7 @@ internal sealed class PendingRequest : INumberedRequest, IValueTaskSource
     private ManualResetValueTaskSourceCore<bool> _core = new() { RunContinuationsAsynchronously = true };
     private RequestAnswer? _answer;
     private NodeRequests? _requests;
+    private AskedMember? _asked;
     private CancellationToken _cancellation;
     private CancellationTokenRegistration _registration;
 
@@ -33,6 +34,13 @@ internal sealed class PendingRequest : INumberedRequest, IValueTaskSource
         return request;
     }
 
+    /// <summary>Counts the request as open at a member until it ends.</summary>
+    public void CountAt(AskedMember asked)
+    {
+        _asked = asked;
+        asked.RequestSent();
+    }
+
     /// <summary>Lets a token cancel the request. Called before the requester gets this object.</summary>
     public void CancelWith(NodeRequests requests, CancellationToken cancellationToken)
     {
@@ -44,7 +52,8 @@ internal sealed class PendingRequest : INumberedRequest, IValueTaskSource
     /// <param name="answer">The result; <see langword="null"/> if the request was canceled.</param>
     public void Complete(RequestAnswer? answer)
     {
-        _answer = answer;
+        _asked?.RequestEnded();
+        (_answer, _asked) = (answer, null);
         _core.SetResult(true);
     }
 
