@@ -35,7 +35,7 @@ internal sealed class CallLinks : IDisposable
     private int _running;
     private long _runningBytes;
 
-    public CallLinks(MeshNode node, ClusterDirectory directory, CallMetrics metrics, IServiceProvider services)
+    public CallLinks(INodeContext node, ClusterDirectory directory, CallMetrics metrics, IServiceProvider services)
     {
         (Node, _metrics, _prefix) = (node, metrics, CallFrame.Prefix(Encoding.UTF8.GetBytes(directory.Self)));
         var orleans = services.GetService<IOptions<SiloMessagingOptions>>()?.Value as MessagingOptions ?? services.GetRequiredService<IOptions<ClientMessagingOptions>>().Value;
@@ -47,10 +47,10 @@ internal sealed class CallLinks : IDisposable
         // A result cannot be sent to another node, so its delivery is retried until the caller has timed out.
         _results = CreateSender(Topics.CallResults, ResponseTimeout);
         _large = new LargeFrames(node, orleans.MaxMessageBodySize, ResponseTimeout, Take);
-        _subscriptions = [node.Subscribers.Take(Topics.Calls, ReceiveCalls), node.Subscribers.Take(Topics.CallResults, ReceiveResults)];
+        _subscriptions = [node.Receive(Topics.Calls, ReceiveCalls), node.Receive(Topics.CallResults, ReceiveResults)];
     }
 
-    public MeshNode Node { get; }
+    public INodeContext Node { get; }
 
     /// <summary>Orleans' timeout for calls.</summary>
     public TimeSpan ResponseTimeout { get; }

@@ -47,7 +47,7 @@ internal sealed class CallMetrics
     private Func<long> _waiting = static () => 0;
     private Func<long> _running = static () => 0;
 
-    public CallMetrics(MeshNode node)
+    public CallMetrics(INodeContext node)
     {
         _calls = node.Metrics.Counter("chirps.cluster.calls", "{call}", "Calls to grains of other Orleans clusters, by outcome.", MetricLabels.Of<CallOutcome>("outcome"));
         _served = node.Metrics.Counter("chirps.cluster.calls.served", "{call}", "Calls from other Orleans clusters to grains of this one, by result.", MetricLabels.Of<ServedCallResult>("result"));

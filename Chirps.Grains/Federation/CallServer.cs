@@ -176,7 +176,7 @@ internal sealed class CallServer(IServiceProvider services) : ILifecycleParticip
             // A grain without a single activation, such as a stateless worker, can just as well be called on this node.
             var silo = await _grains.GetGrain<IManagementGrain>(0).GetActivationAddress(target);
             using var place = new PooledBytes();
-            GrainLocationCache.Write(place, (silo is null ? null : _directory.NodeOf(silo)) ?? _links.Node.Membership.Self.Id, grainType, target.GrainId.Key.AsSpan());
+            GrainLocationCache.Write(place, (silo is null ? null : _directory.NodeOf(silo)) ?? _links.Node.Self, grainType, target.GrainId.Key.AsSpan());
             _links.SendLocation(caller, place.Written.Span);
         }
         catch (Exception)

@@ -7,7 +7,7 @@ namespace Chirps.Grains.Federation;
 
 /// <summary>Publishes that this silo accepts calls from other clusters, and detects other Orleans clusters with the same name.</summary>
 internal sealed partial class ClusterAnnouncer(
-    MeshNode node, ClusterDirectory directory, OpenInterfaces open, IClusterMembershipService orleans, ILocalSiloDetails silo, ILogger<ClusterAnnouncer> log)
+    INodeContext node, ClusterDirectory directory, OpenInterfaces open, IClusterMembershipService orleans, ILocalSiloDetails silo, ILogger<ClusterAnnouncer> log)
 {
     private const int CardBytesMax = 48 * 1024;
 
@@ -159,7 +159,7 @@ internal sealed partial class ClusterAnnouncer(
     private (List<NameUser> Own, List<NameUser> Others) FindUsersOfName()
     {
         var users = directory.Cards()
-            .Where(one => one.Card.Cluster == directory.Self && one.Node != node.Membership.Self.Id)
+            .Where(one => one.Card.Cluster == directory.Self && one.Node != node.Self)
             .Select(one => new NameUser(one.Node, one.Card, node.Membership.TryGet(one.Node, out var member) && member.IsPresent))
             .OrderBy(static one => one.Node)
             // Not with GetSiloStatus, which also considers other silos with the same IP address and port. These may belong to another cluster.

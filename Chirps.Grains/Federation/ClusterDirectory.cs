@@ -47,7 +47,7 @@ internal sealed class ClusterDirectory(IServiceProvider services, IOptions<Chirp
     public IReadOnlyList<KnownCluster> Known
         => [.. Read().Clusters.OrderBy(static one => one.Key, StringComparer.Ordinal).Select(static one => new KnownCluster(one.Key, [.. one.Value.Nodes.Select(static node => node.ToNodeId())], one.Value.IsAmbiguous))];
 
-    private MeshNode Node => field ??= services.GetService<MeshNode>() ?? throw new InvalidOperationException($"{nameof(ChirpsClustersExtensions.AddChirpsClusters)} needs AddChirps: the program has no mesh node.");
+    private INodeContext Node => field ??= services.GetService<INodeContext>() ?? throw new InvalidOperationException($"{nameof(ChirpsClustersExtensions.AddChirpsClusters)} needs AddChirps: the program has no mesh node.");
 
     private GrainInterfaceTypeToGrainTypeResolver Resolver => field ??= services.GetRequiredService<GrainInterfaceTypeToGrainTypeResolver>();
 

@@ -18,17 +18,17 @@ internal sealed class LargeFrames : IDisposable
     /// <summary>The limit for the bytes that this node receives at the same time.</summary>
     private static readonly long _receivingBytesMax = MemoryShare.AtMost(512 << 20);
 
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly int _bytesMax;
     private readonly TimeSpan _deadline;
     private readonly TakeLargeFrames _take;
     private readonly IDisposable[] _listening;
     private long _receivingBytes;
 
-    public LargeFrames(MeshNode node, int bytesMax, TimeSpan deadline, TakeLargeFrames take)
+    public LargeFrames(INodeContext node, int bytesMax, TimeSpan deadline, TakeLargeFrames take)
     {
         (_node, _bytesMax, _deadline, _take) = (node, bytesMax, deadline, take);
-        _listening = [.. new[] { Topics.Calls, Topics.CallResults }.Select(topic => node.Streams.Listen(topic, stream =>
+        _listening = [.. new[] { Topics.Calls, Topics.CallResults }.Select(topic => node.Listen(topic, stream =>
         {
             _ = Task.Run(() => ReceiveAsync(stream, topic));
             return true;
@@ -48,7 +48,7 @@ internal sealed class LargeFrames : IDisposable
         var isSent = false;
         try
         {
-            using var stream = await _node.Streams.OpenAsync(node, topic, isAnswer: topic == Topics.CallResults, limit.Token).ConfigureAwait(false);
+            using var stream = await _node.OpenStreamAsync(node, topic, isAnswer: topic == Topics.CallResults, limit.Token).ConfigureAwait(false);
             var answer = new byte[4];
             BinaryPrimitives.WriteInt32BigEndian(answer, message.Length);
             await stream.WriteAsync(answer, limit.Token).ConfigureAwait(false);
