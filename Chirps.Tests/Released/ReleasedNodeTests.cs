@@ -117,7 +117,7 @@ public sealed class ReleasedNodeTests : IDisposable
         options.Backends.Iggy.Retention = TimeSpan.FromDays(1);
         var node = await mesh.StartAsync(options);
         await mesh.ReachesServer(node);
-        await MeshFixture.Eventually("the old node is known as one", () => node.KnowsOlderMemberAsync(CancellationToken.None));
+        await MeshFixture.Eventually("the old node is known as one", () => ((INodeContext)node).KnowsOlderMemberAsync(CancellationToken.None));
 
         await mesh.Link(node).PartitionsAsync("chirps.inbox.away");
 

@@ -32,6 +32,8 @@ public sealed partial class MeshNode : INodeContext
 
     TlsMaterial INodeContext.Material => Certificates.Material;
 
+    IDurableSubscribers INodeContext.Subscribers => _subscribers;
+
     NodeRequests INodeContext.Requests => _requests.Value;
 
     IPEndPoint INodeContext.LocalEndPoint => _endpoint.LocalEndPoint;

@@ -43,10 +43,6 @@ public sealed partial class MeshNode
     internal Task<StateWriteResult> SetReservedAsync(string key, byte[] value, CancellationToken cancellationToken)
         => _loop.RunAsync((engine, now) => engine.Set(now, key, value), cancellationToken);
 
-    /// <summary>Deletes a reserved key.</summary>
-    internal Task<StateWriteResult> DeleteReservedAsync(string key, CancellationToken cancellationToken)
-        => _loop.RunAsync((engine, now) => engine.Delete(now, key), cancellationToken);
-
     /// <inheritdoc />
     public Task<bool> RestoreStateAsync(NodeStateView view, CancellationToken cancellationToken = default)
     {
@@ -57,9 +53,6 @@ public sealed partial class MeshNode
     /// <inheritdoc />
     public Task<IReadOnlyList<MemberId>> ReadyMembersAsync(CancellationToken cancellationToken = default)
         => _loop.RunAsync<IReadOnlyList<MemberId>>((engine, _) => [.. engine.Members.Select(member => member.Id).Where(engine.IsReady)], cancellationToken);
-
-    /// <summary>Returns whether a member of version 0.1.0 has been heard since this process started.</summary>
-    internal Task<bool> KnowsOlderMemberAsync(CancellationToken cancellationToken) => _loop.RunAsync((engine, _) => !engine.OlderMember.IsDefault, cancellationToken);
 
     /// <inheritdoc />
     public StateFeed WatchState(string? prefix = null) => _state.Watch(prefix);

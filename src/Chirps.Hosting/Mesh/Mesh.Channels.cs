@@ -154,7 +154,7 @@ internal sealed partial class Mesh
         }
 
         backend.Use();
-        var consumer = new GroupConsumer(_node, backend, _requests, settings, _logger);
+        var consumer = new GroupConsumer(_node, backend, settings, _logger);
         _consumers[consumer] = true;
         ListConsumedChannels();
         return consumer;

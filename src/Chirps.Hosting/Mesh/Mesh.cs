@@ -31,7 +31,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
         _handlerServices = new HandlerServices(node, values, _failures, handlers);
         _usage = new UsageWarnings(node.Subscribers, durable.Channels, logger);
         host.Stopping = stopping => FinishWorkAsync(hostOptions.Value, stopping);
-        _requests = new NodeRequests(node);
+        _requests = ((INodeContext)node).Requests;
         node.Streams.Error = ErrorOf;
         AnswerReach();
         AnswerKeys();

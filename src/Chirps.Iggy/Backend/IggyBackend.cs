@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>The durable messages of one node: publishes them to an Iggy server, and reads them. The mesh hosts the server unless one is configured.</summary>
-internal sealed class IggyBackend(MeshNode node, IggyLink link, OutboxFeeds feeds, ReadServices reading, ReaderNames names, TimeProvider time, ILoggerFactory loggers) : IStoringBackend
+internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds feeds, ReadServices reading, ReaderNames names, TimeProvider time, ILoggerFactory loggers) : IStoringBackend
 {
     private readonly MessageClock _clock = new(time);
     private readonly Lock _opening = new();
@@ -51,7 +51,7 @@ internal sealed class IggyBackend(MeshNode node, IggyLink link, OutboxFeeds feed
 
     internal int PayloadBytesMax => node.Options.Limits.PayloadBytesMax(Profile.Durable);
 
-    internal MemberId Self => node.Membership.Self.Id;
+    internal MemberId Self => node.Self;
 
     /// <summary>Whether the mesh may have a live node of version 0.3 or older.</summary>
     internal bool HasOlderNodes => !node.Joined.IsCompleted
@@ -210,7 +210,7 @@ internal sealed class IggyBackend(MeshNode node, IggyLink link, OutboxFeeds feed
         return _publisher;
     }
 
-    private string OutboxDirectory => DataDirectory.FolderOf(node.Options.Mesh.DataDirectory, "outbox", node.Membership.Self.Id);
+    private string OutboxDirectory => DataDirectory.FolderOf(node.Options.Mesh.DataDirectory, "outbox", node.Self);
 
     private async Task WaitForUseAsync(CancellationToken stopping)
     {

@@ -44,7 +44,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     private static readonly TimeSpan _reconnectMax = TimeSpan.FromSeconds(1);
 
     private readonly Lock _replaced = new();
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopping = new();
@@ -63,7 +63,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     private Task _watching = Task.CompletedTask;
     private Task _warning = Task.CompletedTask;
 
-    internal IggyLink(MeshNode node, TimeProvider time, ILoggerFactory loggers)
+    internal IggyLink(INodeContext node, TimeProvider time, ILoggerFactory loggers)
     {
         _node = node;
         _time = time;
@@ -410,7 +410,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     /// <param name="published">The result of <see cref="PublishNoUse"/>. If it ended later, it would replace the request for a server, and no node would start one.</param>
     private async Task WatchServersAsync(Task published)
     {
-        using var announcements = _node.WatchState(MeshNode.IggyAddressKey);
+        using var announcements = _node.WatchState(ReservedKeys.Iggy);
         using var members = _node.WatchMembership();
         var watching = Task.WhenAll(Announced.FollowAsync(announcements.Changes, _stopping.Token), Announced.FollowAsync(members.Changes, _stopping.Token));
         try
@@ -487,7 +487,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     private Server ServerOf(AnnouncedServer found)
     {
         var endpoint = IPEndPoint.Parse(found.Address);
-        var listening = _node.Transport.LocalEndPoint.Address;
+        var listening = _node.LocalEndPoint.Address;
         var client = new IggyClient(new IggyClientOptions
         {
             Host = endpoint.Address.ToString(),

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Node;
-using Chirps.Node.Requests;
 using Chirps.Node.Tracing;
 using Microsoft.Extensions.Logging;
 
@@ -22,7 +21,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     /// <summary>How long a message that may have ended a process waits for such a message of another group.</summary>
     private static readonly TimeSpan _suspectTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly IggyBackend _backend;
     private readonly ReadServices _services;
     private readonly ConsumerSettings _settings;
@@ -45,13 +44,13 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
     /// <summary>Joins the group.</summary>
     /// <exception cref="InvalidOperationException">This node is already a member of the group.</exception>
-    public GroupConsumer(MeshNode node, IggyBackend backend, NodeRequests requests, ConsumerSettings settings, ILogger log)
+    public GroupConsumer(INodeContext node, IggyBackend backend, ConsumerSettings settings, ILogger log)
     {
         (_node, _backend, _services, _settings, _log) = (node, backend, backend.Reading, settings, log);
-        _older = new OlderConsumers(node, requests, settings.Channel, settings.Group);
+        _older = new OlderConsumers(node, settings.Channel, settings.Group);
         _timer = new GuardedTimer(OnTimer, log, _services.Time);
         _ending = new Lazy<Task>(LeaveAsync);
-        _older.Member = _member = new GroupMember(_services, settings.Channel, settings.Group, node.Membership.Self.Id.ToString(), _older.ExistAsync, ConsumeAsync)
+        _older.Member = _member = new GroupMember(_services, settings.Channel, settings.Group, node.Self.ToString(), _older.ExistAsync, ConsumeAsync)
         {
             OnIdle = (idle, partitions) => LogIdle(log, idle, settings.Group, settings.Channel, partitions),
         };
@@ -306,7 +305,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             return null; // a dead letter that was resent to another group
         }
 
-        using var span = MeshTracing.StartHandling(_node.Membership.Self.Id.ToString(), _settings.Channel, header?.Trace ?? default);
+        using var span = MeshTracing.StartHandling(_node.Self.ToString(), _settings.Channel, header?.Trace ?? default);
         span.Activity?.SetTag("chirps.source", header?.Sender.ToString()).SetTag("messaging.message.id", header?.MessageId.ToString())
             .SetTag("messaging.consumer.group.name", _settings.Group).SetTag("chirps.attempt", RetryRule.Next(item.Attempts));
         try
@@ -324,7 +323,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     /// <returns>The pause before the next attempt; <see langword="null"/> if the message was given up.</returns>
     private async Task<TimeSpan?> FailAsync(Attempt attempt, Exception failure)
     {
-        _node.Counters.HandlerFailed(failure is UnreadableMessageException ? HandlerFailure.Unreadable : HandlerFailure.Threw);
+        _node.CountHandlerFailure(failure is UnreadableMessageException ? HandlerFailure.Unreadable : HandlerFailure.Threw);
         var item = attempt.Item;
         RetryRule? rule = failure is UnreadableMessageException ? null : _settings.Retry;
 
@@ -343,7 +342,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     /// <returns>Whether the message is processed.</returns>
     private async Task<bool> GiveUpAsync(Attempt attempt, Exception failure)
     {
-        var (message, self) = (attempt.Item.Message, _node.Membership.Self.Id);
+        var (message, self) = (attempt.Item.Message, _node.Self);
         var (reason, cause) = failure switch
         {
             UnreadableMessageException => (DeadLetterHeaders.Unreadable, failure.InnerException!),

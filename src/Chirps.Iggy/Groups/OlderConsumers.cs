@@ -20,19 +20,18 @@ internal sealed class OlderConsumers : IDisposable
     /// <summary>How long to wait until the node has joined the mesh. Before that, it does not know the other members.</summary>
     private static readonly TimeSpan _joinTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly MeshNode _node;
-    private readonly NodeRequests _requests;
+    private readonly INodeContext _node;
     private readonly string _topic;
     private readonly Task _joined;
     private volatile bool _areAbsent;
     private volatile bool _isAsking;
 
     /// <exception cref="InvalidOperationException">This node is already a member of the group.</exception>
-    public OlderConsumers(MeshNode node, NodeRequests requests, string channel, string group)
+    public OlderConsumers(INodeContext node, string channel, string group)
     {
-        (_node, _requests) = (node, requests);
+        _node = node;
         _topic = TopicPrefix + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{channel}\0{group}")).AsSpan(0, 16));
-        requests.Respond(_topic, Answer, isAnnounced: false);
+        node.Requests.Respond(_topic, Answer, isAnnounced: false);
         _joined = Task.WhenAny(node.Joined, Task.Delay(_joinTimeout));
     }
 
@@ -43,8 +42,8 @@ internal sealed class OlderConsumers : IDisposable
     public async Task<bool> ExistAsync(CancellationToken cancellationToken)
     {
         await _joined.WaitAsync(cancellationToken).ConfigureAwait(false);
-        var others = _node.Membership.Members.Where(member => member.IsPresent && member.Id != _node.Membership.Self.Id).Select(static member => member.Id).ToArray();
-        if (Array.Exists(others, member => _requests.Announces(member, _topic)))
+        var others = _node.Membership.Members.Where(member => member.IsPresent && member.Id != _node.Self).Select(static member => member.Id).ToArray();
+        if (Array.Exists(others, member => _node.Requests.Announces(member, _topic)))
         {
             _areAbsent = false;
         }
@@ -59,11 +58,11 @@ internal sealed class OlderConsumers : IDisposable
         return !_areAbsent;
     }
 
-    public void Dispose() => _requests.Unrespond(_topic);
+    public void Dispose() => _node.Requests.Unrespond(_topic);
 
     private async Task<bool> IsOlderAsync(MemberId member, CancellationToken cancellationToken)
     {
-        using var answer = await _requests.AskAsync(member, _topic, default, _askTimeout, cancellationToken).ConfigureAwait(false);
+        using var answer = await _node.Requests.AskAsync(member, _topic, default, _askTimeout, cancellationToken).ConfigureAwait(false);
         return answer.Outcome == RequestOutcome.Answered && answer.Body.Length % sizeof(int) == 0;
     }
 

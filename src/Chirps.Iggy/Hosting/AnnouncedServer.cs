@@ -26,7 +26,7 @@ internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Sin
     public bool IsOffered { get; init; }
 
     /// <summary>Returns the servers that live members announce.</summary>
-    public static IReadOnlyList<AnnouncedServer> In(MeshNode node) => [.. MeshHosting.StatesOf(node).Select(Read).OfType<AnnouncedServer>().Where(static server => server.IsAnnounced)];
+    public static IReadOnlyList<AnnouncedServer> In(INodeContext node) => [.. MeshHosting.StatesOf(node).Select(Read).OfType<AnnouncedServer>().Where(static server => server.IsAnnounced)];
 
     /// <summary>
     /// Returns the server that nodes of version 0.2.0 choose if several are announced: the oldest one. Nodes of version 0.1 do not publish the age of their store and choose the lowest
@@ -40,13 +40,13 @@ internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Sin
     /// <summary>Reads the server of a member from its key-values; <see langword="null"/> if it hosts none.</summary>
     public static AnnouncedServer? Read(NodeStateView state)
     {
-        var announced = TextOf(state, MeshNode.IggyAddressKey) is { } address && IPEndPoint.TryParse(address, out _) ? address : null;
+        var announced = TextOf(state, ReservedKeys.Iggy) is { } address && IPEndPoint.TryParse(address, out _) ? address : null;
         if (TextOf(state, OfferKey)?.Split(' ') is [var offered, var rank, var begun] && TryParse(rank, out var since) && TryParse(begun, out var store) && (offered.Length == 0 || IPEndPoint.TryParse(offered, out _)))
         {
             return new AnnouncedServer(state.Owner, offered, since) { Store = store, IsAnnounced = announced is not null, IsOffered = true };
         }
 
-        ulong? age = TextOf(state, MeshNode.IggyStoreKey) is { } text && TryParse(text, out var created) ? created : null;
+        ulong? age = TextOf(state, ReservedKeys.IggyStore) is { } text && TryParse(text, out var created) ? created : null;
         return announced is null ? null : new AnnouncedServer(state.Owner, announced, age);
     }
 

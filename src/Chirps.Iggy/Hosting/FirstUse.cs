@@ -5,7 +5,7 @@ using Chirps.Node;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>Detects when another member starts to use durable messages. This node must then use them too, because its subscribers may receive some.</summary>
-internal sealed class FirstUse(MeshNode node, TimeProvider time)
+internal sealed class FirstUse(INodeContext node, TimeProvider time)
 {
     /// <summary>The time in which the key-values of a new member arrive.</summary>
     private static readonly TimeSpan _stateTimeout = HostElection.Timeout;

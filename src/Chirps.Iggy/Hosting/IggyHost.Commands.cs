@@ -39,7 +39,7 @@ internal sealed partial class IggyHost
     /// <exception cref="ChannelException">This node is not the host, or the move failed.</exception>
     public Task<string> MoveAsync(MemberId target, CancellationToken cancellationToken)
     {
-        if (target == _node.Membership.Self.Id || StatusOf(target) != MemberStatus.Alive)
+        if (target == _node.Self || StatusOf(target) != MemberStatus.Alive)
         {
             throw Refused($"{target} is not another live member");
         }
@@ -91,7 +91,7 @@ internal sealed partial class IggyHost
 
     private static ChannelException Refused(string why) => new(ChannelFault.Refused, why);
 
-    private ChannelException NotHost() => Refused(_link.Host.IsDefault || _link.Host == _node.Membership.Self.Id
+    private ChannelException NotHost() => Refused(_link.Host.IsDefault || _link.Host == _node.Self
         ? "this node does not serve durable messages to the mesh"
         : $"{_link.Host} hosts the durable messages: select that node with --node");
 
@@ -130,7 +130,7 @@ internal sealed partial class IggyHost
             await WithdrawAsync().ConfigureAwait(false);
             await move.CommitAsync(stopping).ConfigureAwait(false);
             var former = StoreFiles.Retire(directory)!;
-            LogStoreMoved(_log, _node.Membership.Self.Id.ToString(), request.Target.ToString());
+            LogStoreMoved(_log, _node.Self.ToString(), request.Target.ToString());
             _move = null;
             request.Result.TrySetResult(former);
         }
@@ -160,11 +160,11 @@ internal sealed partial class IggyHost
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException)
         {
-            LogMoveFailed(_log, _node.Membership.Self.Id.ToString(), exception.Message);
+            LogMoveFailed(_log, _node.Self.ToString(), exception.Message);
             return;
         }
 
-        LogStoreMoved(_log, host.ToString(), _node.Membership.Self.Id.ToString());
+        LogStoreMoved(_log, host.ToString(), _node.Self.ToString());
         _isDesignated = true;
 
         // Until the withdrawal of the former host arrives, the election would hand the store back to it.

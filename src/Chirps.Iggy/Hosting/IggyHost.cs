@@ -23,7 +23,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
     private static readonly TimeSpan _retryPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _servingPause = TimeSpan.FromSeconds(10);
 
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly IggyLink _link;
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
@@ -46,7 +46,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
     /// <param name="isVacant">Whether it is already known that no other member hosts.</param>
     /// <param name="time">The clock.</param>
     /// <param name="loggers">Creates the loggers.</param>
-    public IggyHost(MeshNode node, IggyLink link, Lazy<HostMetrics> metrics, bool isVacant, TimeProvider time, ILoggerFactory loggers)
+    public IggyHost(INodeContext node, IggyLink link, Lazy<HostMetrics> metrics, bool isVacant, TimeProvider time, ILoggerFactory loggers)
     {
         (_metrics, _isVacant) = (metrics, isVacant);
         _node = node;
@@ -56,7 +56,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         _log = loggers.CreateLogger<IggyHost>();
         _started = time.GetTimestamp();
         _options = Options();
-        node.Certificates.NodeRevoked += revoked => _server?.CutOff(revoked);
+        node.NodeRevoked += revoked => _server?.CutOff(revoked);
         // Hold messages until it is known whether this node serves its own store. If they went to another server, they would overtake the stored ones.
         link.Hold();
         _running = Task.Run(RunAsync);
@@ -75,7 +75,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
     public static bool IsFirstOf(MeshOptions options) => options.Mesh.Seeds.Nodes.Count == 0;
 
     /// <summary>Whether a node has stored messages.</summary>
-    public static bool HasStoreOf(MeshNode node) => StoreFiles.HasStore(DirectoryOf(node));
+    public static bool HasStoreOf(INodeContext node) => StoreFiles.HasStore(DirectoryOf(node));
 
     /// <summary>Whether a node may host: no server is configured, and hosting is not disabled.</summary>
     public static bool IsAllowed(MeshOptions options) => options.Backends.Iggy.Host && options.Backends.Iggy.Url.Length == 0;
@@ -207,13 +207,13 @@ internal sealed partial class IggyHost : IAsyncDisposable
 
     /// <summary>Returns the port of the mesh, unless the configuration sets another one.</summary>
     private MeshPort? OpenPort()
-        => _options.Endpoint.Port == 0 || _options.Endpoint.Port == _node.Transport.LocalEndPoint.Port ? MeshPort.TryOpen(_node.Transport) : null;
+        => _options.Endpoint.Port == 0 || _options.Endpoint.Port == _node.LocalEndPoint.Port ? MeshPort.TryOpen(_node) : null;
 
     /// <summary>Returns the address at which other nodes reach the server. The port of the mesh can have another number outside of a NAT or container.</summary>
     private string AddressOf(EmbeddedIggyServer server)
     {
         var self = _node.Membership.Self.Address.ToIPEndPoint();
-        var isSameSocket = server.LocalEndPoint.Port == _node.Transport.LocalEndPoint.Port && _node.Options.Swim.Carrier == MembershipCarrier.Quic;
+        var isSameSocket = server.LocalEndPoint.Port == _node.LocalEndPoint.Port && _node.Options.Swim.Carrier == MembershipCarrier.Quic;
         return (isSameSocket ? self : new IPEndPoint(self.Address, server.LocalEndPoint.Port)).ToString();
     }
 
@@ -359,8 +359,8 @@ internal sealed partial class IggyHost : IAsyncDisposable
     {
         await OfferAsync(server).ConfigureAwait(false);
         // Publish the rank first: without it, other nodes would take this one for version 0.1.
-        await SetAsync(MeshNode.IggyStoreKey, server.Since!.Value.ToString(CultureInfo.InvariantCulture)).ConfigureAwait(false);
-        await SetAsync(MeshNode.IggyAddressKey, server.Address).ConfigureAwait(false);
+        await SetAsync(ReservedKeys.IggyStore, server.Since!.Value.ToString(CultureInfo.InvariantCulture)).ConfigureAwait(false);
+        await SetAsync(ReservedKeys.Iggy, server.Address).ConfigureAwait(false);
         if (server.Since != server.Store)
         {
             new HostingRecord(server.Since).Write(_options.DataDirectory);
@@ -369,7 +369,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
 
     private async Task WithdrawAsync()
     {
-        await _node.DeleteReservedAsync(MeshNode.IggyAddressKey, _stopping.Token).ConfigureAwait(false);
+        await _node.DeleteReservedAsync(ReservedKeys.Iggy, _stopping.Token).ConfigureAwait(false);
         await _node.DeleteReservedAsync(AnnouncedServer.OfferKey, _stopping.Token).ConfigureAwait(false);
     }
 
@@ -381,8 +381,8 @@ internal sealed partial class IggyHost : IAsyncDisposable
     private MemberStatus? HostStatusOf(MemberId id) => UnusedStore.IsOn(_node, id) ? MemberStatus.Left : StatusOf(id);
 
     /// <summary>Returns the directory of a node's store.</summary>
-    public static string DirectoryOf(MeshNode node)
-        => node.Options.Backends.Iggy.DataDirectory is { Length: > 0 } directory ? directory : DataDirectory.FolderOf(node.Options.Mesh.DataDirectory, "iggy", node.Membership.Self.Id);
+    public static string DirectoryOf(INodeContext node)
+        => node.Options.Backends.Iggy.DataDirectory is { Length: > 0 } directory ? directory : DataDirectory.FolderOf(node.Options.Mesh.DataDirectory, "iggy", node.Self);
 
     private EmbeddedIggyOptions Options()
     {
@@ -395,7 +395,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
             Durability = (Durability)iggy.Durability,
             DeduplicationWindow = iggy.DeduplicationWindow,
             Password = IggyLink.HostedPassword,
-            Ownership = new MeshOwnership(_node.Membership.Self.Id.ToString()),
+            Ownership = new MeshOwnership(_node.Self.ToString()),
             UnwatchedTopic = DurableChannels.GroupLog,
             Tls = () => StreamTls.ForServer(_node.Material),
         };

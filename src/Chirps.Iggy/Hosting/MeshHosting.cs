@@ -12,7 +12,7 @@ namespace Chirps.Iggy.Backend;
 internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IReadOnlyList<ServerUser> Users)
 {
     /// <summary>Returns what a node currently knows about the other members.</summary>
-    public static MeshHosting Of(MeshNode node)
+    public static MeshHosting Of(INodeContext node)
     {
         var view = node.Membership;
         var servers = new List<AnnouncedServer>();
@@ -34,11 +34,11 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
     }
 
     /// <summary>Whether this node does the tasks that one node does for the whole mesh: it is the live member with the lowest name.</summary>
-    public static bool IsCaretaker(MeshNode node)
+    public static bool IsCaretaker(INodeContext node)
         => node.Membership is var view && view.Members.Where(static member => member.Status == MemberStatus.Alive).All(member => member.Id.CompareTo(view.Self.Id) >= 0);
 
     /// <summary>Returns the key-values of live and suspect members. Ignores those of earlier processes, because a server ends with its process.</summary>
-    public static IEnumerable<NodeStateView> StatesOf(MeshNode node)
+    public static IEnumerable<NodeStateView> StatesOf(INodeContext node)
     {
         var view = node.Membership;
         return node.ClusterState.Where(state => view.TryGet(state.Owner, out var member) && member.Generation == state.Generation && member.IsPresent);

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Chirps.Iggy.Embedded;
-using Chirps.Quic;
+using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
 
@@ -15,25 +15,25 @@ internal sealed class MeshPort : IServerPort
     /// <summary>The first byte of a TLS connection.</summary>
     private const byte Tls = 22;
 
-    private readonly ITransportEndpoint _transport;
+    private readonly INodeContext _node;
     private readonly Channel<Socket> _waiting = Channel.CreateBounded<Socket>(new BoundedChannelOptions(Backlog) { SingleReader = true });
 
-    private MeshPort(ITransportEndpoint transport) => _transport = transport;
+    private MeshPort(INodeContext node) => _node = node;
 
-    public IPEndPoint LocalEndPoint => _transport.LocalEndPoint;
+    public IPEndPoint LocalEndPoint => _node.LocalEndPoint;
 
     /// <returns><see langword="null"/> if the mesh has no TCP port.</returns>
-    public static MeshPort? TryOpen(ITransportEndpoint transport)
+    public static MeshPort? TryOpen(INodeContext node)
     {
-        var port = new MeshPort(transport);
-        return transport.TryShareTcpPort(Tls, port.Take) ? port : null;
+        var port = new MeshPort(node);
+        return node.TryShareTcpPort(Tls, port.Take) ? port : null;
     }
 
     public ValueTask<Socket> AcceptAsync(CancellationToken cancellationToken) => _waiting.Reader.ReadAsync(cancellationToken);
 
     public void Dispose()
     {
-        _transport.TryShareTcpPort(Tls, null);
+        _node.TryShareTcpPort(Tls, null);
         _waiting.Writer.Complete();
         while (_waiting.Reader.TryRead(out var socket))
         {

@@ -20,7 +20,7 @@ namespace Chirps.Iggy.Backend;
 /// <param name="target">The connection to the other server.</param>
 /// <param name="winner">The other server.</param>
 /// <param name="log">The logger.</param>
-internal sealed partial class StoreHandover(MeshNode node, IggyLink target, AnnouncedServer winner, ILogger log)
+internal sealed partial class StoreHandover(INodeContext node, IggyLink target, AnnouncedServer winner, ILogger log)
 {
     private const int BatchMessages = 512;
     private const int BatchBytes = 1024 * 1024;

@@ -29,10 +29,10 @@ internal sealed class StoreMove : IAsyncDisposable
 
     /// <summary>On the host: asks a node to take the store, and waits for its stream.</summary>
     /// <exception cref="IOException">It did not answer.</exception>
-    public static async Task<StoreMove> RequestAsync(MeshNode node, MemberId target, string directory, CancellationToken cancellationToken)
+    public static async Task<StoreMove> RequestAsync(INodeContext node, MemberId target, string directory, CancellationToken cancellationToken)
     {
         var opened = new TaskCompletionSource<Stream>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var listener = node.Streams.Listen(Service, stream => stream.Peer == target && opened.TrySetResult(stream));
+        using var listener = node.Listen(Service, stream => stream.Peer == target && opened.TrySetResult(stream));
         await node.SetReservedAsync(Key, Encoding.UTF8.GetBytes($"{target} {Guid.NewGuid():N}"), cancellationToken).ConfigureAwait(false);
         await ((Task)opened.Task).WaitAsync(_answerTimeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var isLate = opened.TrySetCanceled(CancellationToken.None);
@@ -43,19 +43,19 @@ internal sealed class StoreMove : IAsyncDisposable
     }
 
     /// <summary>Returns the request of a host to this node; <see langword="null"/> if there is none.</summary>
-    public static string? FindRequest(MeshNode node, MemberId host)
+    public static string? FindRequest(INodeContext node, MemberId host)
     {
         var entry = MeshHosting.StatesOf(node).FirstOrDefault(state => state.Owner == host)?.Find(Key);
         var request = entry is { } found ? Encoding.UTF8.GetString(found.Value.Span) : "";
-        return request.StartsWith($"{node.Membership.Self.Id} ", StringComparison.Ordinal) ? request : null;
+        return request.StartsWith($"{node.Self} ", StringComparison.Ordinal) ? request : null;
     }
 
     /// <summary>On the target: receives the store and installs it.</summary>
     /// <exception cref="IOException">The transfer failed, or the host has kept its store.</exception>
     /// <exception cref="InvalidDataException">The store is incomplete, or of a newer version.</exception>
-    public static async Task ReceiveAsync(MeshNode node, MemberId host, string directory, CancellationToken cancellationToken)
+    public static async Task ReceiveAsync(INodeContext node, MemberId host, string directory, CancellationToken cancellationToken)
     {
-        var stream = await node.Streams.OpenAsync(host, Service, cancellationToken).ConfigureAwait(false);
+        var stream = await node.OpenStreamAsync(host, Service, isAnswer: false, cancellationToken).ConfigureAwait(false);
         await using var closed = stream.ConfigureAwait(false);
         using var tar = new TarReader(stream, leaveOpen: true);
         try

@@ -14,10 +14,10 @@ internal static partial class UnusedStore
     private const string Key = "chirps/iggy/unused";
 
     /// <summary>Whether a member has such a store.</summary>
-    public static bool IsOn(MeshNode node, MemberId member) => MeshHosting.StatesOf(node).Any(state => state.Owner == member && state.Find(Key) is not null);
+    public static bool IsOn(INodeContext node, MemberId member) => MeshHosting.StatesOf(node).Any(state => state.Owner == member && state.Find(Key) is not null);
 
     /// <summary>Tells the other members about the store, and logs a warning if it has messages that were neither processed nor copied.</summary>
-    public static async Task ReportAsync(MeshNode node, string stream, TimeProvider time, ILogger log, CancellationToken cancellationToken)
+    public static async Task ReportAsync(INodeContext node, string stream, TimeProvider time, ILogger log, CancellationToken cancellationToken)
     {
         var directory = IggyHost.DirectoryOf(node);
         try

@@ -17,14 +17,14 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(15);
 
     private readonly MeshChannels _channels;
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _running;
     private Dictionary<string, (TopicInfo Channel, IReadOnlyList<ConsumerLag> Readers)> _measured = [];
     private volatile ReaderLag[] _lags = [];
 
-    public ReaderLagWatch(MeshChannels channels, MeshNode node, TimeProvider time, ILogger log)
+    public ReaderLagWatch(MeshChannels channels, INodeContext node, TimeProvider time, ILogger log)
     {
         (_channels, _node, _time) = (channels, node, time);
         node.Metrics.Gauge(

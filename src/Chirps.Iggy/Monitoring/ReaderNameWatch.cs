@@ -22,7 +22,7 @@ internal sealed partial class ReaderNameWatch : IAsyncDisposable
     private static readonly TimeSpan _overlapMax = TimeSpan.FromSeconds(3);
 
     private readonly ReaderNames _names;
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopping = new();
@@ -30,7 +30,7 @@ internal sealed partial class ReaderNameWatch : IAsyncDisposable
     private readonly Task _running;
     private byte[] _published = [];
 
-    public ReaderNameWatch(ReaderNames names, MeshNode node, TimeProvider time, ILogger log)
+    public ReaderNameWatch(ReaderNames names, INodeContext node, TimeProvider time, ILogger log)
     {
         (_names, _node, _time, _log) = (names, node, time, log);
         _running = Task.Run(() => LoopGuard.RunAsync("The watch for readers' names", WatchAsync, log, time, _stopping.Token));
@@ -91,7 +91,7 @@ internal sealed partial class ReaderNameWatch : IAsyncDisposable
             {
                 isLogged = true;
                 var reader = mine[one.Name].First();
-                LogTwice(_log, reader.Name, reader.Channel, _node.Membership.Self.Id.ToString(), one.Other.ToString());
+                LogTwice(_log, reader.Name, reader.Channel, _node.Self.ToString(), one.Other.ToString());
             }
 
             _shared[one] = (since, isLogged);

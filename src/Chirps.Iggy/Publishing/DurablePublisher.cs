@@ -24,7 +24,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
     /// <summary>The longest timeout that the platform supports.</summary>
     private static readonly TimeSpan _timeoutMax = TimeSpan.FromMilliseconds(int.MaxValue);
 
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly IggyLink _link;
     private readonly Outbox _outbox;
     private readonly HeldPartitions _held;
@@ -40,7 +40,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
     private int _waitingMessages;
     private bool _isStopped;
 
-    public DurablePublisher(MeshNode node, IggyLink link, Outbox outbox, HeldPartitions held, MessageClock clock, DurableMetrics metrics, Action<string> stored, TimeProvider time, ILogger log)
+    public DurablePublisher(INodeContext node, IggyLink link, Outbox outbox, HeldPartitions held, MessageClock clock, DurableMetrics metrics, Action<string> stored, TimeProvider time, ILogger log)
     {
         (_node, _link, _outbox, _held, _clock, _metrics, _stored, _time, _log) = (node, link, outbox, held, clock, metrics, stored, time, log);
         _timeout = node.Options.Backends.Iggy.SendTimeout;
@@ -63,7 +63,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         }
 
         var chosen = settings.MessageId ?? Guid.Empty;
-        var header = new DurableHeader(chosen == Guid.Empty ? Guid.NewGuid() : chosen, _node.Membership.Self.Id, topic, _clock.Next(), target, settings.OrderingKey, settings.Trace)
+        var header = new DurableHeader(chosen == Guid.Empty ? Guid.NewGuid() : chosen, _node.Self, topic, _clock.Next(), target, settings.OrderingKey, settings.Trace)
         {
             Headers = settings.Headers,
         };

@@ -39,7 +39,7 @@ internal sealed partial class ChannelReader : IAsyncDisposable
     /// <summary>Finds the partitions of both channels. Repeats this after each change of the connection and periodically, because operators can add partitions.</summary>
     private async Task RunAsync()
     {
-        string[] channels = [DurableChannels.Inbox(_context.Node.Membership.Self.Id), DurableChannels.Broadcast];
+        string[] channels = [DurableChannels.Inbox(_context.Node.Self), DurableChannels.Broadcast];
         using var inbox = _context.Reading.Health.Track(ProblemKind.Channel, channels[0]);
         using var broadcast = _context.Reading.Health.Track(ProblemKind.Channel, channels[1]);
         while (!_stopping.IsCancellationRequested)

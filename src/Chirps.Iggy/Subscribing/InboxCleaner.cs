@@ -19,7 +19,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
 
     private static readonly TimeSpan _period = TimeSpan.FromMinutes(5);
 
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly IggyLink _link;
     private readonly Func<int> _ownOffsets;
     private readonly ServerLimits _limits;
@@ -29,7 +29,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     private readonly Dictionary<MemberId, long> _awaySince = [];
     private readonly Task _running;
 
-    public InboxCleaner(MeshNode node, IggyLink link, Func<int> ownOffsets, TimeProvider time, ILogger log)
+    public InboxCleaner(INodeContext node, IggyLink link, Func<int> ownOffsets, TimeProvider time, ILogger log)
     {
         (_node, _link, _ownOffsets, _time, _log) = (node, link, ownOffsets, time, log);
         _limits = new ServerLimits(log);
@@ -81,7 +81,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
             try
             {
                 // For a hosted server, only its host may do this.
-                if (_link.Host.IsDefault ? MeshHosting.IsCaretaker(_node) : _link.Host == _node.Membership.Self.Id)
+                if (_link.Host.IsDefault ? MeshHosting.IsCaretaker(_node) : _link.Host == _node.Self)
                 {
                     await CleanAsync(Absence, stopping).ConfigureAwait(false);
                 }

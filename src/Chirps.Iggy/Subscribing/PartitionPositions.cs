@@ -6,7 +6,7 @@ namespace Chirps.Iggy.Backend;
 /// Tracks the position of each subscription in one partition and the messages that wait for a subscriber. From these it decides where to read next, which subscriptions get a batch, and
 /// what to store. Does no I/O. Thread-safe.
 /// </summary>
-internal sealed partial class PartitionPositions(string channel, int partition, SubscriberTable table, OpenBytes memory, ProgressSignal progress, ChangeSignal room)
+internal sealed partial class PartitionPositions(string channel, int partition, IDurableSubscribers table, OpenBytes memory, ProgressSignal progress, ChangeSignal room)
 {
     /// <summary>The maximum number of topics without a subscriber that are tracked. The messages of other topics are read again when such a topic gets a subscriber.</summary>
     public const int TopicsMax = 10_000;

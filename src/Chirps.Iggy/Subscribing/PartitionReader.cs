@@ -21,7 +21,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     private const int QuietFactor = 10;
 
     private readonly ReaderContext _context;
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly IggyLink _link;
     private readonly int _partition;
     private readonly TimeProvider _time;

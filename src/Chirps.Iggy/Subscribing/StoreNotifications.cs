@@ -12,7 +12,7 @@ internal sealed class StoreNotifications : IAsyncDisposable
     /// <summary>The minimum time between two notifications about one channel.</summary>
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(10);
 
-    private readonly MeshNode _node;
+    private readonly INodeContext _node;
     private readonly TimeProvider _time;
     private readonly MeshSubscription _subscription;
     private readonly ChangeSignal _signal = new();
@@ -21,7 +21,7 @@ internal sealed class StoreNotifications : IAsyncDisposable
 
     /// <param name="node">Sends and receives the notifications.</param>
     /// <param name="time">The clock.</param>
-    public StoreNotifications(MeshNode node, TimeProvider time)
+    public StoreNotifications(INodeContext node, TimeProvider time)
     {
         (_node, _time) = (node, time);
         _subscription = node.Subscribe(Topics.Stored);
@@ -41,7 +41,7 @@ internal sealed class StoreNotifications : IAsyncDisposable
 
         if (!_notices.ContainsKey(channel))
         {
-            _notices.RemoveForgotten(_node.Membership, known => DurableChannels.NodeOf(known) ?? _node.Membership.Self.Id);
+            _notices.RemoveForgotten(_node.Membership, known => DurableChannels.NodeOf(known) ?? _node.Self);
         }
 
         var notice = _notices.GetOrAdd(channel, static _ => new Notice());
@@ -82,7 +82,7 @@ internal sealed class StoreNotifications : IAsyncDisposable
             _signal.Raise();
             await _node.BroadcastAsync(default, Profile.Ephemeral, Topics.Stored).ConfigureAwait(false);
         }
-        else if (DurableChannels.NodeOf(channel) == _node.Membership.Self.Id)
+        else if (DurableChannels.NodeOf(channel) == _node.Self)
         {
             _signal.Raise();
         }

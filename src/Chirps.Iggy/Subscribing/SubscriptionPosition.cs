@@ -122,7 +122,7 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
     public static string NameOf(MeshSubscription subscription) => subscription.Filter is null ? subscription.Topic : "";
 
     /// <summary>Delivers a message if there is space.</summary>
-    public bool Offer(SubscriberTable table, in DurableHeader header, ReadOnlySpan<byte> payload, ulong offset, bool isBroadcast)
+    public bool Offer(IDurableSubscribers table, in DurableHeader header, ReadOnlySpan<byte> payload, ulong offset, bool isBroadcast)
     {
         var bytes = payload.Length + header.HeaderBytes;
 

@@ -46,6 +46,9 @@ internal interface INodeContext : IMeshNode
 
     // Messages, requests and streams
 
+    /// <summary>The subscriptions that receive Durable messages.</summary>
+    IDurableSubscribers Subscribers { get; }
+
     /// <summary>Sends and answers requests.</summary>
     NodeRequests Requests { get; }
 

@@ -8,7 +8,7 @@ internal static class FirstSeed
     private static readonly TimeSpan _retryPause = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns whether this node is the first seed. If the seed's name stands for many nodes, that is the one with the lowest address. Waits until the name can be resolved.</summary>
-    public static async Task<bool> IsSelfAsync(MeshNode node, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<bool> IsSelfAsync(INodeContext node, TimeProvider time, CancellationToken cancellationToken)
     {
         var mesh = node.Options.Mesh;
         var names = new SeedNames([mesh.Seeds.Nodes[0]], Dns.GetHostAddressesAsync, time);

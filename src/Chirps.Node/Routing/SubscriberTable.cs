@@ -8,7 +8,7 @@ using Chirps.Node.Tracing;
 namespace Chirps.Node;
 
 /// <summary>The subscribers of each topic. Delivery never waits: if a queue is full, only its subscriber loses the message.</summary>
-internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, MeshMetrics metrics, string node = "", InterestAnnouncer? interest = null)
+internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, MeshMetrics metrics, string node = "", InterestAnnouncer? interest = null) : IDurableSubscribers
 {
     /// <summary>A larger payload is copied into its array by the subscriber, so that the transport's thread need not.</summary>
     private const int OwnArrayBytesMax = 1024;
@@ -168,14 +168,10 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         return new Registration(this, topic, take);
     }
 
-    /// <summary>The subscriptions that receive Durable messages: all but those to internal topics and patterns.</summary>
     public IEnumerable<MeshSubscription> Readers => All().Where(static one => IsPublic(one) && !Topics.IsInternal(one.Topic) && !one.Shape.IsPattern);
 
-    /// <summary>Raised when a subscription begins or ends, unless it has a pattern.</summary>
     public event Action? Changed;
 
-    /// <summary>Offers a stored message to one subscriber. The subscriber gets its own copy, so that it is known when it has finished the message.</summary>
-    /// <returns>Whether its queue had room.</returns>
     public bool Offer(
         MeshSubscription subscription, MemberId from, Guid id, string topic, ReadOnlySpan<byte> payload, in TraceContext trace, bool isBroadcast, IStoredSource source, ulong offset,
         ReadOnlySpan<byte> headers = default, Guid? resentId = null)
@@ -206,7 +202,6 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
         }
     }
 
-    /// <summary>Counts a stored message that was delivered to its subscribers, or to the first of them.</summary>
     public void CountStored(int bytes) => metrics.MessageReceived(Profile.Durable, bytes);
 
     /// <summary>Counts a repeated message, which was not delivered again.</summary>
