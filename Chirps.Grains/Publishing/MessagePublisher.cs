@@ -36,7 +36,7 @@ internal sealed partial class MessagePublisher(
         }
 
         // Receives nothing itself: it creates the pump of a topic in time for the first message.
-        using var all = node.Subscribe(MeshSubscription.AllTopics, Prepare);
+        using var all = node.Subscribers.Add(MeshSubscription.AllTopics, capacity: 0, Prepare);
         announcements.SetAll(streams.MayWantAnyTopic);
         try
         {

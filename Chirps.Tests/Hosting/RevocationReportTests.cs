@@ -27,7 +27,7 @@ public sealed class RevocationReportTests : IAsyncLifetime
 
         Assert.Equal((true, "b"), (done.IsDone, Assert.Single(done.Confirmed)));
         Assert.Empty(done.Problems);
-        Assert.True(b.Node.Material.Revoked.ContainsKey("c"));
+        Assert.True(b.Node.Certificates.Material.Revoked.ContainsKey("c"));
         await MeshFixture.Eventually("it knows that it was revoked", () => File.Exists(Path.Combine(_hosts.DataDirectory, "revoked-c")));
 
         // The revoked node is not expected to confirm anything, even before it is declared dead.

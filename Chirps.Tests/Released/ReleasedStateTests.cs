@@ -100,7 +100,7 @@ public sealed class ReleasedStateTests : IAsyncLifetime
         using var revoked = new RawPeer(StoredCredentials.Read(StoredCredentials.PathOf(Path.Combine(_mesh.Directory, "c3"), "c3"))!.Material);
         revoked.Dial(signer);
         Assert.Equal(PeerRefusal.Revoked, (await revoked.Closed).Refusal);
-        Assert.True(invited.Material.Revoked.ContainsKey("c3"));
+        Assert.True(invited.Certificates.Material.Revoked.ContainsKey("c3"));
     }
 
     private MeshOptions Options(string name, params string[] seeds)

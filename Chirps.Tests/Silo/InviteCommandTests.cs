@@ -42,7 +42,7 @@ public sealed class InviteCommandTests : IAsyncLifetime
         Assert.Equal(ExitCode.Ok, revoked.Code);
         Assert.StartsWith("This node refuses the current certificates of 'worker-1'. It knows no other member.", Assert.Single(revoked.Lines), StringComparison.Ordinal);
         Assert.Contains("knows no member named 'worker-1'", revoked.ErrorLine, StringComparison.Ordinal);
-        Assert.Equal(["worker-1"], _silo.Services.GetRequiredService<MeshNode>().Material.Revoked.Keys);
+        Assert.Equal(["worker-1"], _silo.Services.GetRequiredService<MeshNode>().Certificates.Material.Revoked.Keys);
 
         var refused = await _silo.RunAsync("certs", "revoke", "solo");
         Assert.Equal((ExitCode.Failed, ""), (refused.Code, refused.Output));

@@ -68,7 +68,7 @@ public sealed partial class MeshNode
 
     private ITransportEndpoint OpenTransport(ILoggerFactory loggers)
     {
-        ITransportEndpoint Open(IPEndPoint bind) => QuicTransport.Open(TransportOptions(_options, _claim.Self, Material, bind) with { BesideWanted = StartStreams }, _connections, loggers);
+        ITransportEndpoint Open(IPEndPoint bind) => QuicTransport.Open(TransportOptions(_options, _claim.Self, Certificates.Material, bind) with { BesideWanted = StartStreams }, _connections, loggers);
         return _options.Swim.Carrier == MembershipCarrier.Udp ? Open(new IPEndPoint(ListenAddress.Of(_options).Address, _options.Udp.QuicPort)) : ListenAddress.Bind(_options, Open);
     }
 
@@ -139,7 +139,7 @@ public sealed partial class MeshNode
     /// <summary>Opens an endpoint like the node's, on any free port and without a log.</summary>
     private ITransportEndpoint OpenSeedRedialEndpoint(ITransportHandler handler)
     {
-        return QuicTransport.Open(TransportOptions(_options, _claim.Self, Material, new IPEndPoint(ListenAddress.Of(_options).Address, 0)), handler);
+        return QuicTransport.Open(TransportOptions(_options, _claim.Self, Certificates.Material, new IPEndPoint(ListenAddress.Of(_options).Address, 0)), handler);
     }
 
     /// <summary>Returns the addresses of a few members, alive ones first.</summary>

@@ -20,5 +20,5 @@ public sealed partial class MeshNode
 
     /// <summary>Opens a second endpoint on the node's port; <see langword="null"/> if the provider cannot share it.</summary>
     private ITransportEndpoint? OpenStreamEndpoint(ITransportHandler handler, Func<QuicEndpointOptions, QuicEndpointOptions> configure)
-        => _endpoint.OpenBeside(configure(TransportOptions(_options, _claim.Self, Material, _endpoint.LocalEndPoint)), handler);
+        => _endpoint.OpenBeside(configure(TransportOptions(_options, _claim.Self, Certificates.Material, _endpoint.LocalEndPoint)), handler);
 }

@@ -128,9 +128,6 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <summary>The configuration.</summary>
     internal MeshOptions Options => _options;
 
-    /// <summary>The certificate, key and authorities in use.</summary>
-    internal TlsMaterial Material => Certificates.Material;
-
     /// <summary>Invitations, renewal and revocation.</summary>
     internal NodeCertificates Certificates { get; }
 
@@ -166,9 +163,6 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
 
     /// <inheritdoc />
     public MeshSubscription Subscribe(string topic, int capacity = 0) => _subscribers.Add(topic, capacity);
-
-    /// <summary>Subscribes to the topics that match a filter. See <see cref="MeshSubscription.Filter"/>.</summary>
-    internal MeshSubscription Subscribe(string topic, Func<string, bool> filter) => _subscribers.Add(topic, capacity: 0, filter);
 
     /// <summary>The clock for times that users see.</summary>
     internal TimeProvider WallClock => _wallClock;
@@ -241,12 +235,6 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(changed);
         return _reloader.Apply(changed);
     }
-
-    /// <summary>Changes the membership keys in their file, and applies them.</summary>
-    /// <returns>The keys after the change.</returns>
-    /// <exception cref="KeyFileException">The change is invalid, or this node has no membership keys.</exception>
-    /// <exception cref="IOException">The file cannot be written; nothing has changed.</exception>
-    internal KeyFile ChangeKeys(Func<KeyFile, KeyFile> change) => _udp?.ChangeKeys(change) ?? throw new KeyFileException("there are no membership keys: this node has Chirps:Swim:Carrier = Quic");
 
     /// <summary>Stops the node without leaving: the other members will detect it as dead. Call <see cref="LeaveAsync"/> first for a graceful shutdown.</summary>
     public async ValueTask DisposeAsync()

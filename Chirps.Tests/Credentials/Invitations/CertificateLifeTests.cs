@@ -25,11 +25,11 @@ public sealed class CertificateLifeTests : IAsyncLifetime
         var old = _mesh.StoreCertificate("worker-1", age: 25, days: 30);
         var worker = await _mesh.StartAsync("worker-1", static _ => { }, signer.Membership.Self.Address.ToString());
 
-        await MeshFixture.Eventually("the next certificate is in use", () => worker.Material.CertificatePem != old.CertificatePem);
+        await MeshFixture.Eventually("the next certificate is in use", () => worker.Certificates.Material.CertificatePem != old.CertificatePem);
 
-        Assert.NotEqual(old.KeyPem, worker.Material.KeyPem);
-        Assert.InRange(CertificateText.Validity(worker.Material.CertificatePem).Until - DateTimeOffset.UtcNow, TimeSpan.FromDays(29), TimeSpan.FromDays(30));
-        Assert.Equal(worker.Material.CertificatePem, StoredCredentials.Read(_mesh.FileOf("worker-1"))!.Material.CertificatePem);
+        Assert.NotEqual(old.KeyPem, worker.Certificates.Material.KeyPem);
+        Assert.InRange(CertificateText.Validity(worker.Certificates.Material.CertificatePem).Until - DateTimeOffset.UtcNow, TimeSpan.FromDays(29), TimeSpan.FromDays(30));
+        Assert.Equal(worker.Certificates.Material.CertificatePem, StoredCredentials.Read(_mesh.FileOf("worker-1"))!.Material.CertificatePem);
         Assert.Contains(_mesh.Log.At(LogLevel.Information), static line => line.StartsWith("Renewed the certificate of worker-1", StringComparison.Ordinal));
         await MeshFixture.Eventually("the signer has it as a member", () => signer.Membership.Count(MemberStatus.Alive) == 2);
     }
@@ -66,8 +66,8 @@ public sealed class CertificateLifeTests : IAsyncLifetime
 
         await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(new byte[1]).AsTask().WaitAsync(MeshFixture.WaitTimeout));
         await MeshFixture.Eventually("both hold it dead", () => all[..2].All(static node => node.Membership.Count(MemberStatus.Dead) == 1));
-        await MeshFixture.Eventually("both refuse it", () => all[..2].All(static node => node.Material.Revoked.ContainsKey("laptop")));
-        using (var thief = new RawPeer(laptop.Material with { Revoked = new Dictionary<string, DateTimeOffset>() }))
+        await MeshFixture.Eventually("both refuse it", () => all[..2].All(static node => node.Certificates.Material.Revoked.ContainsKey("laptop")));
+        using (var thief = new RawPeer(laptop.Certificates.Material with { Revoked = new Dictionary<string, DateTimeOffset>() }))
         {
             thief.Dial(witness);
             Assert.Equal(PeerRefusal.Revoked, (await thief.Closed).Refusal);
@@ -76,7 +76,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
         // Revocations survive a restart.
         await witness.DisposeAsync();
         witness = await _mesh.StartAsync("node-2", static _ => { }, signer.Membership.Self.Address.ToString());
-        Assert.True(witness.Material.Revoked.ContainsKey("laptop"));
+        Assert.True(witness.Certificates.Material.Revoked.ContainsKey("laptop"));
 
         await laptop.DisposeAsync();
         File.Delete(_mesh.FileOf("laptop")); // it may have been disconnected before it learned of its revocation
@@ -105,7 +105,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
         first = await _mesh.StartSignerAsync("node-1", second.Membership.Self.Address.ToString());
 
         await MeshFixture.Eventually("it is a member again", () => first.Membership.Count(MemberStatus.Alive) == 2);
-        Assert.Equal(second.Material.Revoked["node-1"], CertificateText.Validity(first.Material.CertificatePem).From);
+        Assert.Equal(second.Certificates.Material.Revoked["node-1"], CertificateText.Validity(first.Certificates.Material.CertificatePem).From);
     }
 
     [Fact]
@@ -131,14 +131,14 @@ public sealed class CertificateLifeTests : IAsyncLifetime
         var old = _mesh.Authority.Issuing.CertificatePem;
 
         _mesh.Store.Advance(distributed: false, null, TimeSpan.FromDays(3650));
-        await MeshFixture.Eventually("both trust both authorities", () => both.All(static node => CertificateText.Split(node.Material.AuthorityPem).Count == 2));
+        await MeshFixture.Eventually("both trust both authorities", () => both.All(static node => CertificateText.Split(node.Certificates.Material.AuthorityPem).Count == 2));
         _mesh.Store.Advance(distributed: true, null, TimeSpan.FromDays(3650));
-        await MeshFixture.Eventually("both have certificates of the new one", () => both.All(node => !CertificateText.IsIssuedBy(node.Material.CertificatePem, old)));
+        await MeshFixture.Eventually("both have certificates of the new one", () => both.All(node => !CertificateText.IsIssuedBy(node.Certificates.Material.CertificatePem, old)));
         _mesh.Store.Advance(distributed: true, null, TimeSpan.FromDays(3650));
-        await MeshFixture.Eventually("both trust the new one only", () => both.All(node => node.Material.AuthorityPem == _mesh.Authority.TrustedPem));
+        await MeshFixture.Eventually("both trust the new one only", () => both.All(node => node.Certificates.Material.AuthorityPem == _mesh.Authority.TrustedPem));
 
         Assert.All(both, static node => Assert.Equal(2, node.Membership.Members.Count(static member => member.IsPresent)));
-        Assert.DoesNotContain(old.Trim(), worker.Material.AuthorityPem, StringComparison.Ordinal);
+        Assert.DoesNotContain(old.Trim(), worker.Certificates.Material.AuthorityPem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -156,7 +156,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
         await hostile.SetStateAsync("after", default);
 
         await MeshFixture.Eventually("the signer has seen it", () => signer.ClusterState.Any(static state => state.Find("after") is not null));
-        Assert.Empty(signer.Material.Revoked);
-        Assert.Empty(hostile.Material.Revoked);
+        Assert.Empty(signer.Certificates.Material.Revoked);
+        Assert.Empty(hostile.Certificates.Material.Revoked);
     }
 }

@@ -32,9 +32,9 @@ public sealed class IntermediateAuthorityTests : IAsyncLifetime
         var renewing = await _mesh.StartAsync("worker-2", static _ => { }, signer.Membership.Self.Address.ToString());
 
         await InvitedMesh.KnowEachOther(signer, invited, renewing);
-        await MeshFixture.Eventually("the certificate is renewed", () => renewing.Material.KeyPem.Trim() != old.KeyPem.Trim());
-        Assert.All([signer, invited, renewing], node => Assert.Equal(_mesh.Authority.Mark, SigningAuthority.MarkOf(node.Material)));
-        Assert.All([signer, invited, renewing], node => Assert.True((node.Material with { AuthorityPem = _root.Pem }).IsTrustedAt(DateTimeOffset.UtcNow)));
+        await MeshFixture.Eventually("the certificate is renewed", () => renewing.Certificates.Material.KeyPem.Trim() != old.KeyPem.Trim());
+        Assert.All([signer, invited, renewing], node => Assert.Equal(_mesh.Authority.Mark, SigningAuthority.MarkOf(node.Certificates.Material)));
+        Assert.All([signer, invited, renewing], node => Assert.True((node.Certificates.Material with { AuthorityPem = _root.Pem }).IsTrustedAt(DateTimeOffset.UtcNow)));
     }
 
     [Fact]

@@ -38,7 +38,7 @@ public sealed class InvitationTests : IAsyncLifetime
         await worker.DisposeAsync();
         worker = await _mesh.StartAsync("worker-1", static _ => { }, signer.Membership.Self.Address.ToString());
         await InvitedMesh.KnowEachOther(signer, worker);
-        Assert.Equal(stored.CertificatePem, worker.Material.CertificatePem);
+        Assert.Equal(stored.CertificatePem, worker.Certificates.Material.CertificatePem);
     }
 
     [Fact]

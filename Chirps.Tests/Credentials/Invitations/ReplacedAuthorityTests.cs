@@ -26,18 +26,18 @@ public sealed class ReplacedAuthorityTests : IAsyncLifetime
 
         _mesh.ReplaceAuthority();
         signer = await _mesh.StartSignerAsync("node-1");
-        Assert.Equal(_mesh.Authority.TrustedPem, signer.Material.AuthorityPem);
+        Assert.Equal(_mesh.Authority.TrustedPem, signer.Certificates.Material.AuthorityPem);
         worker = await _mesh.JoinAsync("worker-1", _mesh.Invite(signer, DateTimeOffset.UtcNow), signer);
 
         await InvitedMesh.KnowEachOther(signer, worker);
-        using var thief = new RawPeer(DevelopmentCertificates.IssueNode(stolen.Issuing, InvitedMesh.Cluster, "thief", TimeSpan.FromDays(1)) with { AuthorityPem = worker.Material.AuthorityPem });
+        using var thief = new RawPeer(DevelopmentCertificates.IssueNode(stolen.Issuing, InvitedMesh.Cluster, "thief", TimeSpan.FromDays(1)) with { AuthorityPem = worker.Certificates.Material.AuthorityPem });
         thief.Dial(worker);
         Assert.Equal(PeerRefusal.UntrustedAuthority, (await thief.Closed).Refusal);
 
         // The thief can make invitations of any date.
         await InvitedMesh.StopAsync(worker);
         worker = await _mesh.JoinAsync("worker-1", _mesh.Invite(signer, DateTimeOffset.UtcNow.AddDays(1), stolen), signer);
-        Assert.Equal(_mesh.Authority.TrustedPem, worker.Material.AuthorityPem);
+        Assert.Equal(_mesh.Authority.TrustedPem, worker.Certificates.Material.AuthorityPem);
     }
 
     /// <summary>The signer logs 2318 or 2324 if it reads the new certificate of the authority before the new key is written.</summary>
@@ -51,15 +51,15 @@ public sealed class ReplacedAuthorityTests : IAsyncLifetime
         var worker = await _mesh.StartWithInvitationFileAsync("worker-1", _mesh.Invite(signer, DateTimeOffset.UtcNow.AddDays(-2)), signer);
         var thief = await _mesh.StartAsync("thief", static _ => { }, signer.Membership.Self.Address.ToString());
         await InvitedMesh.KnowEachOther(signer, worker, thief);
-        var stolen = thief.Material.AuthorityPem;
+        var stolen = thief.Certificates.Material.AuthorityPem;
 
         _mesh.ReplaceAuthority();
         _mesh.WriteInvitation("worker-1", _mesh.Invite(signer, DateTimeOffset.UtcNow));
 
         MeshNode[] honest = [signer, worker];
-        await MeshFixture.Eventually("both trust the new authority only", () => honest.All(node => node.Material.AuthorityPem == _mesh.Authority.TrustedPem));
+        await MeshFixture.Eventually("both trust the new authority only", () => honest.All(node => node.Certificates.Material.AuthorityPem == _mesh.Authority.TrustedPem));
         await MeshFixture.Eventually("the thief is out", () => honest.All(static node => node.Membership.Count(MemberStatus.Alive) == 2 && node.Membership.TryGet(MemberId.Parse("thief"), out var gone) && !gone.IsPresent));
-        Assert.Equal(stolen, thief.Material.AuthorityPem);
+        Assert.Equal(stolen, thief.Certificates.Material.AuthorityPem);
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class ReplacedAuthorityTests : IAsyncLifetime
 
         var worker = await _mesh.JoinAsync("worker-1", _mesh.Invite(signer, DateTimeOffset.UtcNow.AddDays(-50), first), signer);
 
-        Assert.Equal(stored.CertificatePem, worker.Material.CertificatePem);
+        Assert.Equal(stored.CertificatePem, worker.Certificates.Material.CertificatePem);
     }
 
     [Fact]

@@ -59,7 +59,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
 
         var signer = await _mesh.Mesh.StartAsync(options);
 
-        await MeshFixture.Eventually("the signer refuses the laptop", () => signer.Material.Revoked.ContainsKey("laptop"));
+        await MeshFixture.Eventually("the signer refuses the laptop", () => signer.Certificates.Material.Revoked.ContainsKey("laptop"));
         Assert.Single(signer.Membership.Members);
     }
 
@@ -78,9 +78,9 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
         var member = await StartMemberAsync(isInvitationRevoked ? Revocation.OfInvitation(line.Terms.Id) : Revocation.OfNode(_laptop));
         await member.JoinAsync([signer.Membership.Self.Address.ToString()]);
 
-        var issued = CertificateText.Validity(thief.Material.CertificatePem).From;
-        await MeshFixture.Eventually("all refuse the new certificate", () => new[] { signer, honest, member }.All(node => node.Material.Revoked.GetValueOrDefault("laptop") > issued));
-        Assert.Equal(["laptop"], signer.Material.Revoked.Keys);
+        var issued = CertificateText.Validity(thief.Certificates.Material.CertificatePem).From;
+        await MeshFixture.Eventually("all refuse the new certificate", () => new[] { signer, honest, member }.All(node => node.Certificates.Material.Revoked.GetValueOrDefault("laptop") > issued));
+        Assert.Equal(["laptop"], signer.Certificates.Material.Revoked.Keys);
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
         var node = await _mesh.StartAsync("new", static _ => { }, member.Membership.Self.Address.ToString());
 
         await MeshFixture.Eventually("it is ready", () => node.Health().IsReady);
-        Assert.Equal(2000, node.Material.Revoked.Count);
+        Assert.Equal(2000, node.Certificates.Material.Revoked.Count);
         output.WriteLine($"Ready after {Stopwatch.GetElapsedTime(started).TotalSeconds:F1} s");
         Assert.Equal(2000, File.ReadAllLines(Path.Combine(_mesh.DirectoryOf("new"), "revoked-new")).Length);
         await MeshFixture.Eventually("it is logged", () => _mesh.Log.At(LogLevel.Warning).Any(static line => line.StartsWith("Applied", StringComparison.Ordinal)));

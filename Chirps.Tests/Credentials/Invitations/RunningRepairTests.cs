@@ -97,6 +97,6 @@ public sealed class RunningRepairTests : IAsyncLifetime
         other.Stop();
 
         var worker = await _mesh.StartAsync("worker-1", options => options.Tls.Invitation = _mesh.Invite(signer, DateTimeOffset.UtcNow)).WaitAsync(MeshFixture.WaitTimeout);
-        Assert.Equal("worker-1", worker.Material.ReadIdentity().Node);
+        Assert.Equal("worker-1", worker.Certificates.Material.ReadIdentity().Node);
     }
 }

@@ -35,7 +35,7 @@ public sealed class ThirtyNodesTests(ITestOutputHelper output) : IAsyncLifetime
         var nodes = await Task.WhenAll(Enumerable.Range(0, 30).Select(number => _mesh.StartAsync($"worker-{number}", options => Configure(options).Invitation = invitation, _address)));
         await InvitedMesh.KnowEachOther([signer, .. nodes]);
         output.WriteLine($"Joined after {Stopwatch.GetElapsedTime(started).TotalSeconds:F1} s");
-        var ends = Array.ConvertAll(nodes, static node => CertificateText.Validity(node.Material.CertificatePem).Until);
+        var ends = Array.ConvertAll(nodes, static node => CertificateText.Validity(node.Certificates.Material.CertificatePem).Until);
         using var stopping = new CancellationTokenSource();
         var subscriptions = Array.ConvertAll(nodes, static node => node.Subscribe(Topic));
         var problems = new ConcurrentQueue<string>();
@@ -53,7 +53,7 @@ public sealed class ThirtyNodesTests(ITestOutputHelper output) : IAsyncLifetime
         await stopping.CancelAsync();
         output.WriteLine($"{(await sending).Sum()} messages");
         Assert.Empty(problems);
-        Assert.All(nodes, static node => Assert.True(CertificateText.Validity(node.Material.CertificatePem).Until > DateTimeOffset.UtcNow));
+        Assert.All(nodes, static node => Assert.True(CertificateText.Validity(node.Certificates.Material.CertificatePem).Until > DateTimeOffset.UtcNow));
         await InvitedMesh.KnowEachOther([signer, .. nodes]);
     }
 

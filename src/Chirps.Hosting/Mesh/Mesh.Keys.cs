@@ -9,6 +9,8 @@ internal sealed partial class Mesh
 {
     private const string KeysTopic = "chirps.keys";
 
+    private UdpMembership Udp => _node.Udp ?? throw new KeyFileException("there are no membership keys: this node has Chirps:Swim:Carrier = Quic");
+
     /// <summary>
     /// Sends a new key to every member, and makes all members use it once each of them has it. They still accept the previous key. An interrupted call can be repeated, and continues where it stopped.
     /// </summary>
@@ -18,7 +20,7 @@ internal sealed partial class Mesh
     public async Task<KeysResult> RotateKeysAsync(bool isForced, CancellationToken cancellationToken)
     {
         byte wanted = 0;
-        var keys = _node.ChangeKeys(file =>
+        var keys = Udp.ChangeKeys(file =>
         {
             // A key with a higher number than the current one was created by an interrupted call.
             wanted = file.Keys[^1].Key.Id;
@@ -36,7 +38,7 @@ internal sealed partial class Mesh
         }
 
         problems = await ChangeKeysAsync(new KeysChange(KeysStep.Use, wanted, null), cancellationToken).ConfigureAwait(false);
-        _ = _node.ChangeKeys(file => file.Using(wanted));
+        _ = Udp.ChangeKeys(file => file.Using(wanted));
         return new KeysResult(wanted, problems.Count == 0, problems);
     }
 
@@ -44,14 +46,14 @@ internal sealed partial class Mesh
     /// <exception cref="KeyFileException">This node cannot change its keys.</exception>
     public async Task<KeysResult> RetireKeysAsync(CancellationToken cancellationToken)
     {
-        var used = _node.ChangeKeys(static file => file).Current;
+        var used = Udp.ChangeKeys(static file => file).Current;
 
         // First make sure that all members use the same key.
         var problems = await ChangeKeysAsync(new KeysChange(KeysStep.Use, used, null), cancellationToken).ConfigureAwait(false);
         if (problems.Count == 0)
         {
             problems = await ChangeKeysAsync(new KeysChange(KeysStep.Retire, used, null), cancellationToken).ConfigureAwait(false);
-            _ = _node.ChangeKeys(static file => file.Alone());
+            _ = Udp.ChangeKeys(static file => file.Alone());
         }
 
         return new KeysResult(used, problems.Count == 0, problems);
@@ -70,7 +72,7 @@ internal sealed partial class Mesh
     private void AnswerKeys() => AnswerChanges(KeysTopic, request =>
     {
         var change = JsonSerializer.Deserialize(request.Body.Span, NodeJson.Default.KeysChange)!;
-        _ = _node.ChangeKeys(file => change.Step switch
+        _ = Udp.ChangeKeys(file => change.Step switch
         {
             KeysStep.Accept => file.WithAll(KeyFile.Parse("the keys of another member", change.Keys ?? ""), out _),
             KeysStep.Use => file.Using(change.Key),

@@ -79,7 +79,10 @@ internal sealed class UdpMembership : IDatagramEvents, IDisposable
     /// <inheritdoc cref="UdpCarrier.Renew" />
     public void Renew(Generation generation) => _socket.Renew(generation);
 
-    /// <inheritdoc cref="MeshNode.ChangeKeys" />
+    /// <summary>Changes the membership keys in their file, and applies them.</summary>
+    /// <returns>The keys after the change.</returns>
+    /// <exception cref="KeyFileException">The change is invalid.</exception>
+    /// <exception cref="IOException">The file cannot be written; nothing has changed.</exception>
     public KeyFile ChangeKeys(Func<KeyFile, KeyFile> change) => _keys!.Change(change);
 
     /// <summary>Publishes the QUIC address of this node.</summary>
