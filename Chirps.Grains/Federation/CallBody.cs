@@ -59,7 +59,7 @@ internal readonly ref struct CallBody
 
         var rest = body[1..];
         if (!TryReadText(ref rest, out var method) || !TryReadText(ref rest, out var enumerated) || !TryReadText(ref rest, out var grainType) || !TryReadText(ref rest, out var key)
-            || rest.Length < 4 || BinaryPrimitives.ReadInt32BigEndian(rest) is var length && (length < 0 || length > rest.Length - 4))
+            || !BinaryPrimitives.TryReadInt32BigEndian(rest, out var length) || length < 0 || length > rest.Length - 4)
         {
             return false;
         }
@@ -94,7 +94,7 @@ internal readonly ref struct CallBody
     public static bool TryReadText(scoped ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> text)
     {
         text = default;
-        if (rest.Length < 2 || BinaryPrimitives.ReadUInt16BigEndian(rest) is var length && length > rest.Length - 2)
+        if (!BinaryPrimitives.TryReadUInt16BigEndian(rest, out var length) || length > rest.Length - 2)
         {
             return false;
         }

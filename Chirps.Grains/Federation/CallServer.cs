@@ -208,7 +208,10 @@ internal sealed class CallServer(IServiceProvider services) : ILifecycleParticip
                 }
 
                 exception = output.Written.Length <= _links.FrameBytesMax ? null : new ClusterCallException(
-                    $"The grain executed the call, but its result of {output.Written.Length} bytes exceeds Orleans' MaxMessageBodySize.", ClusterCallFailure.TooLarge, _directory.Self, mayHaveBeenExecuted: true);
+                    $"The grain executed the call, but its result of {output.Written.Length} bytes exceeds Orleans' MaxMessageBodySize.",
+                    ClusterCallFailure.TooLarge,
+                    _directory.Self,
+                    mayHaveBeenExecuted: true);
             }
             catch (Exception failure)
             {

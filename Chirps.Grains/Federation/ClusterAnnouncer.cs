@@ -167,10 +167,16 @@ internal sealed partial class ClusterAnnouncer(
         return ([.. users[true].Where(static one => one.IsPresent)], [.. users[false]]);
     }
 
-    [LoggerMessage(4130, LogLevel.Error, "Another Orleans cluster is also named '{Cluster}': nodes {Nodes}. The cluster that started later does not accept calls from other clusters. Give it another name and restart it")]
+    [LoggerMessage(
+        4130,
+        LogLevel.Error,
+        "Another Orleans cluster is also named '{Cluster}': nodes {Nodes}. The cluster that started later does not accept calls from other clusters. Give it another name and restart it")]
     private static partial void LogRivals(ILogger logger, string cluster, string nodes);
 
-    [LoggerMessage(4133, LogLevel.Warning, "Cluster '{Cluster}' does not accept calls from other clusters yet, because nodes {Nodes} used this name and are away. Start them again, or wait until the mesh has forgotten them")]
+    [LoggerMessage(
+        4133,
+        LogLevel.Warning,
+        "Cluster '{Cluster}' does not accept calls from other clusters yet, because nodes {Nodes} used this name and are away. Start them again, or wait until the mesh has forgotten them")]
     private static partial void LogRemembered(ILogger logger, string cluster, string nodes);
 
     [LoggerMessage(4131, LogLevel.Error, "Other clusters cannot find cluster '{Cluster}', because this node has no space left for key-values")]

@@ -45,9 +45,12 @@ internal sealed class ClusterDirectory(IServiceProvider services, IOptions<Chirp
 
     /// <summary>The clusters that accept calls, sorted by name.</summary>
     public IReadOnlyList<KnownCluster> Known
-        => [.. Read().Clusters.OrderBy(static one => one.Key, StringComparer.Ordinal).Select(static one => new KnownCluster(one.Key, [.. one.Value.Nodes.Select(static node => node.ToNodeId())], one.Value.IsAmbiguous))];
+        => [.. Read().Clusters
+            .OrderBy(static one => one.Key, StringComparer.Ordinal)
+            .Select(static one => new KnownCluster(one.Key, [.. one.Value.Nodes.Select(static node => node.ToNodeId())], one.Value.IsAmbiguous))];
 
-    private INodeContext Node => field ??= services.GetService<INodeContext>() ?? throw new InvalidOperationException($"{nameof(ChirpsClustersExtensions.AddChirpsClusters)} needs AddChirps: the program has no mesh node.");
+    private INodeContext Node
+        => field ??= services.GetService<INodeContext>() ?? throw new InvalidOperationException($"{nameof(ChirpsClustersExtensions.AddChirpsClusters)} needs AddChirps: the program has no mesh node.");
 
     private GrainInterfaceTypeToGrainTypeResolver Resolver => field ??= services.GetRequiredService<GrainInterfaceTypeToGrainTypeResolver>();
 
@@ -104,7 +107,10 @@ internal sealed class ClusterDirectory(IServiceProvider services, IOptions<Chirp
             if (tried?.Contains(node) != true)
             {
                 var (distance, rank) = (DistanceOf(node), Mix(hash ^ (uint)node.GetHashCode()));
-                best = best is { } other && (other.Distance, other.Rank).CompareTo((distance, rank)) <= 0 ? best : (node, distance, rank);
+                if (best is not { } other || (other.Distance, other.Rank).CompareTo((distance, rank)) > 0)
+                {
+                    best = (node, distance, rank);
+                }
             }
         }
 

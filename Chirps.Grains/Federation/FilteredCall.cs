@@ -5,7 +5,8 @@ using Orleans.Serialization.Invocation;
 namespace Chirps.Grains.Federation;
 
 /// <summary>Passes a call through the caller's outgoing filters, as Orleans does within a cluster, and then makes it.</summary>
-internal sealed class FilteredCall<T>(ForeignGrains grains, IOutgoingGrainCallFilter[] filters, IGrainContext? source, GrainReference reference, IInvokable request, InvokeMethodOptions options) : IOutgoingGrainCallContext
+internal sealed class FilteredCall<T>(ForeignGrains grains, IOutgoingGrainCallFilter[] filters, IGrainContext? source, GrainReference reference, IInvokable request, InvokeMethodOptions options)
+    : IOutgoingGrainCallContext
 {
     private int _stage;
 

@@ -65,7 +65,12 @@ internal sealed class ForeignGrains(ForeignCalls calls, ForeignGrainType type) :
         }
         catch (Exception exception)
         {
-            throw new ClusterCallException($"{call.Name} was executed, but this cluster cannot deserialize the result from cluster '{Cluster}': {exception.Message}", ClusterCallFailure.ResultNotUnderstood, Cluster, mayHaveBeenExecuted: true, exception);
+            throw new ClusterCallException(
+                $"{call.Name} was executed, but this cluster cannot deserialize the result from cluster '{Cluster}': {exception.Message}",
+                ClusterCallFailure.ResultNotUnderstood,
+                Cluster,
+                mayHaveBeenExecuted: true,
+                exception);
         }
     }
 }

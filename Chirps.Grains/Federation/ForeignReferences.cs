@@ -62,7 +62,8 @@ internal sealed class ForeignReferences(IServiceProvider services) : IGrainRefer
         public GrainReference CreateReference(GrainId grainId)
         {
             var type = ForeignGrainType.IsInterface(home)
-                ? owner.Directory.ClassOf(ForeignGrainType.InterfaceOf(home)) ?? throw new ArgumentException($"No grain of cluster '{owner.Directory.Self}' implements {ForeignGrainType.InterfaceOf(home)}.")
+                ? owner.Directory.ClassOf(ForeignGrainType.InterfaceOf(home))
+                    ?? throw new ArgumentException($"No grain of cluster '{owner.Directory.Self}' implements {ForeignGrainType.InterfaceOf(home)}.")
                 : home;
             using var _ = ReferenceOrigin.From(null);
             return (GrainReference)owner.Grains.GetGrain(GrainId.Create(type, grainId.Key), grainInterface);

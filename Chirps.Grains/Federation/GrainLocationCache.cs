@@ -41,7 +41,10 @@ internal sealed class GrainLocationCache
     /// <summary>Stores a place that a cluster has reported.</summary>
     public void Take(string cluster, ReadOnlySpan<byte> body)
     {
-        if (!CallBody.TryReadText(ref body, out var name) || !CallBody.TryReadText(ref body, out var type) || !CallBody.TryReadText(ref body, out var key) || !MemberId.TryParse(Encoding.UTF8.GetString(name), out var node))
+        if (!CallBody.TryReadText(ref body, out var name)
+            || !CallBody.TryReadText(ref body, out var type)
+            || !CallBody.TryReadText(ref body, out var key)
+            || !MemberId.TryParse(Encoding.UTF8.GetString(name), out var node))
         {
             return;
         }

@@ -82,10 +82,10 @@ internal sealed class LargeFrames : IDisposable
         {
             var header = new byte[4];
             await stream.ReadExactlyAsync(header, limit.Token).ConfigureAwait(false);
-            length = BinaryPrimitives.ReadInt32BigEndian(header);
-            if (length <= 0 || length > _bytesMax || Interlocked.Add(ref _receivingBytes, length) > _receivingBytesMax)
+            var announced = BinaryPrimitives.ReadInt32BigEndian(header);
+            length = announced > 0 && announced <= _bytesMax ? announced : 0;
+            if (length == 0 || Interlocked.Add(ref _receivingBytes, length) > _receivingBytesMax)
             {
-                length = length > 0 && length <= _bytesMax ? length : 0;
                 await stream.WriteAsync(new byte[1], limit.Token).ConfigureAwait(false);
                 return;
             }

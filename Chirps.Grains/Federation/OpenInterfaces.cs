@@ -57,7 +57,8 @@ internal sealed class OpenInterfaces(IOptions<ChirpsClustersOptions> options, Cl
         // The id of an observer cannot be guessed, so a caller that knows it was given a reference.
         isAllowed = grain.Type.IsClient()
             ? typeof(IGrainObserver).IsAssignableFrom(called.Interface)
-            : _open.Any(one => grain.Interfaces.Contains(one.Name) && (one.Clusters.Length == 0 || one.Clusters.Contains(cluster)) && (called.IsEnumeration || Declares(one.Interface, called.Interface)));
+            : _open.Any(
+                one => grain.Interfaces.Contains(one.Name) && (one.Clusters.Length == 0 || one.Clusters.Contains(cluster)) && (called.IsEnumeration || Declares(one.Interface, called.Interface)));
         if (grain.Rights.Count < RightsMax)
         {
             grain.Rights[(called, cluster)] = isAllowed;
@@ -86,7 +87,8 @@ internal sealed class OpenInterfaces(IOptions<ChirpsClustersOptions> options, Cl
             && pattern.GetGenericArguments().Zip(type.GetGenericArguments()).All(static pair => Matches(pair.First, pair.Second));
     }
 
-    private static string NameOf(GrainInterfaceTypeResolver interfaces, Type grainInterface) => WithoutArguments(interfaces.GetGrainInterfaceType(grainInterface.IsGenericType ? grainInterface.GetGenericTypeDefinition() : grainInterface).ToString());
+    private static string NameOf(GrainInterfaceTypeResolver interfaces, Type grainInterface)
+        => WithoutArguments(interfaces.GetGrainInterfaceType(grainInterface.IsGenericType ? grainInterface.GetGenericTypeDefinition() : grainInterface).ToString());
 
     private static string WithoutArguments(string name) => name.IndexOf('[', StringComparison.Ordinal) is > 0 and var end ? name[..end] : name;
 
@@ -107,9 +109,14 @@ internal sealed class OpenInterfaces(IOptions<ChirpsClustersOptions> options, Cl
     private ServedGrain Describe(string name)
     {
         var type = name.StartsWith('?') ? TryFindClass(name[1..]) : name;
-        var properties = manifests.Current.AllGrainManifests.Select(manifest => type is null ? null : manifest.Grains.GetValueOrDefault(GrainType.Create(WithoutArguments(type)))).FirstOrDefault(static one => one is not null);
+        var properties = manifests.Current.AllGrainManifests
+            .Select(manifest => type is null ? null : manifest.Grains.GetValueOrDefault(GrainType.Create(WithoutArguments(type))))
+            .FirstOrDefault(static one => one is not null);
         return new ServedGrain(
             type is null ? default : GrainType.Create(type),
-            properties is null ? [] : properties.Properties.Where(static one => one.Key.StartsWith(WellKnownGrainTypeProperties.ImplementedInterfacePrefix, StringComparison.Ordinal)).Select(static one => WithoutArguments(one.Value)).ToFrozenSet());
+            properties is null ? [] : properties.Properties
+                .Where(static one => one.Key.StartsWith(WellKnownGrainTypeProperties.ImplementedInterfacePrefix, StringComparison.Ordinal))
+                .Select(static one => WithoutArguments(one.Value))
+                .ToFrozenSet());
     }
 }

@@ -37,7 +37,9 @@ internal sealed class OutgoingMethod
         }
 
         var method = request.GetMethod();
-        var found = method is null ? null : method.GetParameters().Select(static one => one.ParameterType).Append(method.ReturnType).Select(static one => Find(one, [])).FirstOrDefault(static one => one is not null);
+        var found = method is null
+            ? null
+            : method.GetParameters().Select(static one => one.ParameterType).Append(method.ReturnType).Select(static one => Find(one, [])).FirstOrDefault(static one => one is not null);
         if (found is null)
         {
             return null;

@@ -30,7 +30,8 @@ public sealed partial class MeshNode
             JoinedHealth(),
             TransportHealth(),
         ];
-        if (!_leaving && IsolationDiagnosis.Explain(Membership, () => CertificateText.Validity(Certificates.Material.CertificatePem).Until, _wallClock.GetUtcNow(), _connections.RefusalOf) is { } isolated)
+        if (!_leaving
+            && IsolationDiagnosis.Explain(Membership, () => CertificateText.Validity(Certificates.Material.CertificatePem).Until, _wallClock.GetUtcNow(), _connections.RefusalOf) is { } isolated)
         {
             checks.Add(isolated);
         }

@@ -69,7 +69,8 @@ public sealed partial class MeshNode
         Topics.Check(topic);
         if (options.Lane is { } lane && (lane < 0 || lane >= MessageLanes.FirstData + _options.Backends.Quic.DataLanes))
         {
-            throw new ArgumentOutOfRangeException(nameof(options), lane, $"The lanes are 0 (urgent), 1 (bulk) and {MessageLanes.FirstData} to {MessageLanes.FirstData + _options.Backends.Quic.DataLanes - 1} (data).");
+            throw new ArgumentOutOfRangeException(
+                nameof(options), lane, $"The lanes are 0 (urgent), 1 (bulk) and {MessageLanes.FirstData} to {MessageLanes.FirstData + _options.Backends.Quic.DataLanes - 1} (data).");
         }
     }
 

@@ -68,7 +68,8 @@ public sealed partial class MeshNode
 
     private ITransportEndpoint OpenTransport(ILoggerFactory loggers)
     {
-        ITransportEndpoint Open(IPEndPoint bind) => QuicTransport.Open(TransportOptions(_options, _claim.Self, Certificates.Material, bind) with { BesideWanted = StartStreams }, _connections, loggers);
+        ITransportEndpoint Open(IPEndPoint bind)
+            => QuicTransport.Open(TransportOptions(_options, _claim.Self, Certificates.Material, bind) with { BesideWanted = StartStreams }, _connections, loggers);
         return _options.Swim.Carrier == MembershipCarrier.Udp ? Open(new IPEndPoint(ListenAddress.Of(_options).Address, _options.Udp.QuicPort)) : ListenAddress.Bind(_options, Open);
     }
 

@@ -53,7 +53,15 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private volatile bool _leaving;
 
     private MeshNode(
-        MeshOptions options, NodeCredentials credentials, Generation generation, Incarnation incarnation, (string Path, KeyFile Keys)? keys, IBackendFactory? storing, IMeterFactory meters, ILoggerFactory loggers, TimeProvider wallClock)
+        MeshOptions options,
+        NodeCredentials credentials,
+        Generation generation,
+        Incarnation incarnation,
+        (string Path, KeyFile Keys)? keys,
+        IBackendFactory? storing,
+        IMeterFactory meters,
+        ILoggerFactory loggers,
+        TimeProvider wallClock)
     {
         var self = credentials.Claim.Self;
         _options = options;
@@ -84,7 +92,14 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         {
             _udp = keys is null ? null : new UdpMembership(this, self, generation, keys.Value, loggers);
             var engine = new SwimEngine(
-                options.SwimSettings, options.Mesh.Cluster, self, generation, incarnation, AdvertisedAddress(), new SeededRandom(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8))), MeshLoop.Now());
+                options.SwimSettings,
+                options.Mesh.Cluster,
+                self,
+                generation,
+                incarnation,
+                AdvertisedAddress(),
+                new SeededRandom(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8))),
+                MeshLoop.Now());
             engine.UseSigner(Certificates.StateSigner);
             _loop = new MeshLoop(engine, options.Limits.LoopInbox, _udp?.Carrier ?? _connections, _connections, _log, _state, _metrics, wallClock, loggers.CreateLogger<MeshLoop>())
             {
@@ -158,7 +173,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <param name="storing">Creates the backend of Durable messages if a route uses it. Without one, they are rejected with <see cref="FailureReason.NoRoute"/>.</param>
     /// <exception cref="QuicUnavailableException">The native libraries are missing or too old.</exception>
     /// <exception cref="MeshConfigurationException">A certificate or an address is invalid; nothing was started.</exception>
-    public static Task<MeshNode> StartAsync(MeshOptions options, IMeterFactory meters, ILoggerFactory loggers, TimeProvider wallClock, CancellationToken cancellationToken, IBackendFactory? storing = null)
+    public static Task<MeshNode> StartAsync(
+        MeshOptions options, IMeterFactory meters, ILoggerFactory loggers, TimeProvider wallClock, CancellationToken cancellationToken, IBackendFactory? storing = null)
         => Task.Run(() => Start(options, storing, meters, loggers, wallClock, cancellationToken), cancellationToken);
 
     /// <inheritdoc />
@@ -346,7 +362,10 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     [LoggerMessage(2010, LogLevel.Information, "Node {Node} of cluster {Cluster} listens on {Address} ({Transport})")]
     private partial void LogStarted(string node, string cluster, string address, string transport);
 
-    [LoggerMessage(2012, LogLevel.Warning, "{Transport} does not support datagrams (Ephemeral messages and membership use short streams), early data, lane priorities or a choice of congestion control; ngtcp2 does")]
+    [LoggerMessage(
+        2012,
+        LogLevel.Warning,
+        "{Transport} does not support datagrams (Ephemeral messages and membership use short streams), early data, lane priorities or a choice of congestion control; ngtcp2 does")]
     private partial void LogLimitedTransport(string transport);
 
     [LoggerMessage(2020, LogLevel.Error, "The disk of {Directory} is full: the node still serves what is stored, but cannot store more")]

@@ -75,6 +75,7 @@ public sealed class IntermediateAuthorityTests : IAsyncLifetime
         var worker = await _mesh.JoinAsync("worker-1", _mesh.Invite(signer, DateTimeOffset.UtcNow), signer);
 
         Assert.All([signer, worker], static node =>
-            Assert.EndsWith("Replace it with 'chirps certs rotate --authority'", Assert.Single(node.Health().Checks, static check => check is { Name: "authority", IsGood: true }).Text, StringComparison.Ordinal));
+            Assert.EndsWith(
+                "Replace it with 'chirps certs rotate --authority'", Assert.Single(node.Health().Checks, static check => check is { Name: "authority", IsGood: true }).Text, StringComparison.Ordinal));
     }
 }

@@ -84,7 +84,8 @@ public sealed class InvitationTests : IAsyncLifetime
         await secured.AuthenticateAsServerAsync(StreamTls.ForNewcomers(member));
 
         Assert.Equal(0, await ReadAsync(secured));
-        await MeshFixture.Eventually("the node says why it waits", () => _mesh.Log.At(LogLevel.Information).Any(static text => text.Contains("does not prove that it may sign", StringComparison.Ordinal)));
+        await MeshFixture.Eventually(
+            "the node says why it waits", () => _mesh.Log.At(LogLevel.Information).Any(static text => text.Contains("does not prove that it may sign", StringComparison.Ordinal)));
 
         // A waiting start can be canceled.
         await stopping.CancelAsync();

@@ -30,7 +30,8 @@ public sealed class ReplacedAuthorityTests : IAsyncLifetime
         worker = await _mesh.JoinAsync("worker-1", _mesh.Invite(signer, DateTimeOffset.UtcNow), signer);
 
         await InvitedMesh.KnowEachOther(signer, worker);
-        using var thief = new RawPeer(DevelopmentCertificates.IssueNode(stolen.Issuing, InvitedMesh.Cluster, "thief", TimeSpan.FromDays(1)) with { AuthorityPem = worker.Certificates.Material.AuthorityPem });
+        using var thief = new RawPeer(
+            DevelopmentCertificates.IssueNode(stolen.Issuing, InvitedMesh.Cluster, "thief", TimeSpan.FromDays(1)) with { AuthorityPem = worker.Certificates.Material.AuthorityPem });
         thief.Dial(worker);
         Assert.Equal(PeerRefusal.UntrustedAuthority, (await thief.Closed).Refusal);
 
@@ -58,7 +59,8 @@ public sealed class ReplacedAuthorityTests : IAsyncLifetime
 
         MeshNode[] honest = [signer, worker];
         await MeshFixture.Eventually("both trust the new authority only", () => honest.All(node => node.Certificates.Material.AuthorityPem == _mesh.Authority.TrustedPem));
-        await MeshFixture.Eventually("the thief is out", () => honest.All(static node => node.Membership.Count(MemberStatus.Alive) == 2 && node.Membership.TryGet(MemberId.Parse("thief"), out var gone) && !gone.IsPresent));
+        await MeshFixture.Eventually(
+            "the thief is out", () => honest.All(static node => node.Membership.Count(MemberStatus.Alive) == 2 && node.Membership.TryGet(MemberId.Parse("thief"), out var gone) && !gone.IsPresent));
         Assert.Equal(stolen, thief.Certificates.Material.AuthorityPem);
     }
 

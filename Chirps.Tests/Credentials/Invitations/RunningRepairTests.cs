@@ -47,7 +47,8 @@ public sealed class RunningRepairTests : IAsyncLifetime
         if (knowsIt)
         {
             laptop.Certificates.TakeRevocation(signer.Membership.Self.Id, revocation);
-            await MeshFixture.Eventually("it asks for one", () => _mesh.Log.At(LogLevel.Warning).Any(static line => line.Contains("the invitation is older than the revocation", StringComparison.Ordinal)));
+            await MeshFixture.Eventually(
+                "it asks for one", () => _mesh.Log.At(LogLevel.Warning).Any(static line => line.Contains("the invitation is older than the revocation", StringComparison.Ordinal)));
         }
 
         _mesh.WriteInvitation("laptop", _mesh.Invite(signer, DateTimeOffset.UtcNow));

@@ -11,7 +11,8 @@ internal static class RequestFailover
     /// <param name="topic">The topic.</param>
     /// <param name="options">The options. Their deadline must be set, and is for all attempts together.</param>
     /// <param name="cancellationToken">Stops waiting and cancels the handler.</param>
-    public static async Task<TReply> AskAsync<TRequest, TReply>(IMesh mesh, IEnumerable<NodeId> members, TRequest request, string topic, MeshRequestOptions options, CancellationToken cancellationToken)
+    public static async Task<TReply> AskAsync<TRequest, TReply>(
+        IMesh mesh, IEnumerable<NodeId> members, TRequest request, string topic, MeshRequestOptions options, CancellationToken cancellationToken)
     {
         var (start, deadline) = (Stopwatch.GetTimestamp(), options.Deadline!.Value);
         MeshRequestException? reported = null;
@@ -25,7 +26,10 @@ internal static class RequestFailover
             {
                 // An attempt that may have been handled must not be hidden by a later one that was not.
                 var hidesEarlier = reported is { MayHaveBeenHandled: true } && !failure.MayHaveBeenHandled;
-                reported = hidesEarlier ? reported : failure;
+                if (!hidesEarlier)
+                {
+                    reported = failure;
+                }
             }
 
             options = options with { Deadline = deadline - Stopwatch.GetElapsedTime(start) };

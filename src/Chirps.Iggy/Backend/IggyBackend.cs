@@ -55,7 +55,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
     /// <summary>Whether the mesh may have a live node of version 0.3 or older.</summary>
     internal bool HasOlderNodes => !node.Joined.IsCompleted
-        || node.Membership.Members.Any(member => member.IsPresent && member.Id != Self && MemberVersion.Of(node.ClusterState.Of(member.Id)) is var version && (version == MemberVersion.Old || version.StartsWith("0.3.", StringComparison.Ordinal)));
+        || node.Membership.Members.Any(member => member.IsPresent && member.Id != Self && MemberVersion.IsAtMost03(node.ClusterState.Of(member.Id)));
 
     /// <summary>Removes inboxes of nodes that are gone. Exposed for tests.</summary>
     internal InboxCleaner? Cleaner { get; private set; }
@@ -104,8 +104,16 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     public void Start()
     {
         // Register all instruments at startup, because alerts refer to them.
-        _metrics = new DurableMetrics(node.Metrics, () => _outbox, () => _refused?.Count ?? 0, () => _reader?.Lag(inbox: true) ?? 0, () => _reader?.Lag(inbox: false) ?? 0, () => _reader?.Waiting ?? 0, () => _reader?.Bytes ?? 0);
-        node.Metrics.Gauge("chirps.durable.problems", "{problem}", "Problems that stop durable messages on this node. /readyz names them.", () => (IsOpen && link.Problem is not null ? 1 : 0) + reading.Health.Count);
+        _metrics = new DurableMetrics(
+            node.Metrics,
+            () => _outbox,
+            () => _refused?.Count ?? 0,
+            () => _reader?.Lag(inbox: true) ?? 0,
+            () => _reader?.Lag(inbox: false) ?? 0,
+            () => _reader?.Waiting ?? 0,
+            () => _reader?.Bytes ?? 0);
+        node.Metrics.Gauge(
+            "chirps.durable.problems", "{problem}", "Problems that stop durable messages on this node. /readyz names them.", () => (IsOpen && link.Problem is not null ? 1 : 0) + reading.Health.Count);
         _hostMetrics = new Lazy<HostMetrics>(() => new HostMetrics(node.Metrics, () => _host?.Connections ?? 0));
         if (IggyHost.IsAllowed(node.Options) && IggyHost.IsFirstOf(node.Options))
         {

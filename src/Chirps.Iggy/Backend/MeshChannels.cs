@@ -21,25 +21,26 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     /// <summary>Whether no node in the mesh uses durable messages, so that there are no channels. Checking this does not start a server.</summary>
     private bool IsUnused => find() is { IsOpen: false };
 
-    public Task<IReadOnlyList<ChannelReport>> ListAsync(CancellationToken cancellationToken) => IsUnused ? Task.FromResult<IReadOnlyList<ChannelReport>>([]) : RequestAsync<IReadOnlyList<ChannelReport>>(async (backend, client) =>
-    {
-        var reports = new List<ChannelReport>();
-        if (await client.GetStreamAsync(backend.Link.Stream, cancellationToken).ConfigureAwait(false) is not { } stream)
+    public Task<IReadOnlyList<ChannelReport>> ListAsync(CancellationToken cancellationToken)
+        => IsUnused ? Task.FromResult<IReadOnlyList<ChannelReport>>([]) : RequestAsync<IReadOnlyList<ChannelReport>>(async (backend, client) =>
         {
-            return reports;
-        }
-
-        foreach (var channel in stream.Topics.Select(topic => topic.Name).Order(StringComparer.Ordinal))
-        {
-            // The counts of one server are enough here, so that the list does not depend on every primary of a cluster.
-            if (await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) is { } topic)
+            var reports = new List<ChannelReport>();
+            if (await client.GetStreamAsync(backend.Link.Stream, cancellationToken).ConfigureAwait(false) is not { } stream)
             {
-                reports.Add(await ReportAsync(client, backend.Link.Stream, channel, topic, cancellationToken).ConfigureAwait(false));
+                return reports;
             }
-        }
 
-        return reports;
-    });
+            foreach (var channel in stream.Topics.Select(topic => topic.Name).Order(StringComparer.Ordinal))
+            {
+                // The counts of one server are enough here, so that the list does not depend on every primary of a cluster.
+                if (await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) is { } topic)
+                {
+                    reports.Add(await ReportAsync(client, backend.Link.Stream, channel, topic, cancellationToken).ConfigureAwait(false));
+                }
+            }
+
+            return reports;
+        });
 
     public Task<ChannelReport?> FindAsync(string channel, CancellationToken cancellationToken)
     {

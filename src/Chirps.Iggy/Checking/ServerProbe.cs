@@ -57,7 +57,8 @@ internal static class ServerProbe
     private static async Task<string> RemedyAsync(IggyClientOptions server, Exception failure, CancellationToken cancellationToken) => failure switch
     {
         IggyException { Status: IggyStatus.IncompatibleProtocol } => "Use versions of Iggy and Chirps that support each other.",
-        IggyException { Failure: IggyFailure.Refused } refusal when RetryPolicy.IsTransient(refusal.Status) => "The server is not ready. In a cluster, a majority of the servers must run and reach each other.",
+        IggyException { Failure: IggyFailure.Refused } refusal when RetryPolicy.IsTransient(refusal.Status)
+            => "The server is not ready. In a cluster, a majority of the servers must run and reach each other.",
         IggyException { Failure: IggyFailure.Refused } when server.Password is not null => $"Correct the user name or the password, and make sure that the user is active. {IggyUrl.EncodingAdvice}",
         IggyException { Failure: IggyFailure.Refused } => "Correct the user name, the password or the token, and make sure that the user is active.",
         IggyException { Failure: IggyFailure.NotConnected } => "Give the secret with password-file, password-env, token-file or token-env in the URL.",

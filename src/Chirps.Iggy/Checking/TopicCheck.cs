@@ -115,7 +115,8 @@ internal sealed class TopicCheck(IggyClient client, string stream, string topic)
 
     private static IggyMessage[] NewMessages(string topic) =>
     [
-        .. Enumerable.Range(0, MessagesPerPartition).Select(_ => DurableCodec.ToIggy(new DurableHeader(Guid.NewGuid(), MemberId.Parse(Name), topic, default, default, null, default), RandomNumberGenerator.GetBytes(PayloadBytes))),
+        .. Enumerable.Range(0, MessagesPerPartition)
+            .Select(_ => DurableCodec.ToIggy(new DurableHeader(Guid.NewGuid(), MemberId.Parse(Name), topic, default, default, null, default), RandomNumberGenerator.GetBytes(PayloadBytes))),
     ];
 
     private static void Require(bool condition, string problem)

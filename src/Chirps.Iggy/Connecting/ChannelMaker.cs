@@ -133,7 +133,9 @@ internal static class ChannelMaker
         {
             try
             {
-                await IfMissing(client.CreateTopicAsync(stream, channel, partitions, settings with { Options = (byte[])[.. options, .. settings.Options.Span] }, cancellationToken), IggyStatus.TopicNameExists).ConfigureAwait(false);
+                await IfMissing(
+                    client.CreateTopicAsync(stream, channel, partitions, settings with { Options = (byte[])[.. options, .. settings.Options.Span] }, cancellationToken),
+                    IggyStatus.TopicNameExists).ConfigureAwait(false);
                 return;
             }
             catch (IggyException exception) when (exception.Status is IggyStatus.UnknownOption or IggyStatus.InvalidOptionValue)

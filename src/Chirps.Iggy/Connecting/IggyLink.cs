@@ -104,7 +104,8 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     internal string? Problem => _server switch
     {
         _ when IsMoving => "this node is moving its stored messages to another host",
-        { } server when !server.Client.IsConnected || IsLost(server) => $"the durable server at {Address}{(server.Host.IsDefault ? "" : $", hosted by {server.Host},")} cannot be reached: {Explain(server)}",
+        { } server when !server.Client.IsConnected || IsLost(server)
+            => $"the durable server at {Address}{(server.Host.IsDefault ? "" : $", hosted by {server.Host},")} cannot be reached: {Explain(server)}",
         { } server => server.Client.MissingMajority ?? ExplainRefusal(server),
         null => $"no durable server is available: {ExplainNone()}",
     };
@@ -170,7 +171,16 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             expiry ??= retention > TimeSpan.Zero && await _node.KnowsOlderMemberAsync(cancellationToken).ConfigureAwait(false) ? 0 : InboxExpiry.UntilOwnerComes(retention);
         }
 
-        var partitions = await ChannelMaker.PartitionsAsync(server.Client, Stream, channel, layout.Partitions, expiry ?? (ulong)retention.TotalMicroseconds, ReportCaveat, () => CheckNotReplaced(server), cancellationToken, Options.Copies).ConfigureAwait(false);
+        var partitions = await ChannelMaker.PartitionsAsync(
+            server.Client,
+            Stream,
+            channel,
+            layout.Partitions,
+            expiry ?? (ulong)retention.TotalMicroseconds,
+            ReportCaveat,
+            () => CheckNotReplaced(server),
+            cancellationToken,
+            Options.Copies).ConfigureAwait(false);
         RecordProtocol(server);
         // The configured retention also applies to existing channels: the broadcast channel and this node's own inbox.
         if (layout.ReplacesRetention || isOwnInbox || (retention > TimeSpan.Zero && channel == DurableChannels.Broadcast))
@@ -353,7 +363,9 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     private bool IsCurrent(Refusal refusal) => _time.GetElapsedTime(refusal.At) < _refusalAge;
 
     private string? ExplainRefusal(Server server)
-        => server.Refusals.FirstOrDefault(one => IsCurrent(one.Value)) is { Key: { } channel, Value: var refusal } ? $"the durable server at {Address} accepts no messages to channel {channel}: {refusal.Why}" : null;
+        => server.Refusals.FirstOrDefault(one => IsCurrent(one.Value)) is { Key: { } channel, Value: var refusal }
+            ? $"the durable server at {Address} accepts no messages to channel {channel}: {refusal.Why}"
+            : null;
 
     private IggyClientOptions ReadUrl()
     {
@@ -387,7 +399,8 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
                 IggyFailure.Refused,
                 IggyStatus.TransientNotAccepted,
                 mayHaveTakenEffect: false,
-                $"it has no stream {Stream}, and speaks {protocol} instead of {former}. If it was upgraded, creating the stream deletes the messages of the previous version. Migrate them, or confirm with: chirps channels --accept-server");
+                $"it has no stream {Stream}, and speaks {protocol} instead of {former}. If it was upgraded, creating the stream deletes the messages of the previous version. "
+                    + "Migrate them, or confirm with: chirps channels --accept-server");
         }
     }
 
@@ -419,7 +432,11 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             for (var lostAt = _time.GetTimestamp(); !watching.IsCompleted;)
             {
                 var next = Announced.Next;
-                lostAt = IsConnected ? _time.GetTimestamp() : lostAt;
+                if (IsConnected)
+                {
+                    lostAt = _time.GetTimestamp();
+                }
+
                 Changed.Raise(); // the host may have died or returned, on which IsConnected depends
                 var isContested = await FollowAsync(_time.GetElapsedTime(lostAt) >= HostTimeout).ConfigureAwait(false);
                 var withoutServer = _isUsed ? ServerUser.Wanted : ServerUser.None;
@@ -536,7 +553,8 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
         return server.Client.LastFailure switch
         {
             null => "connecting",
-            IggyException { Hint: null, Status: IggyStatus.InvalidCredentials or IggyStatus.TokenExpired or IggyStatus.ResourceNotFound or IggyStatus.UserInactive } => "it rejects the user name or the password in Chirps:Backends:Iggy:Url",
+            IggyException { Hint: null, Status: IggyStatus.InvalidCredentials or IggyStatus.TokenExpired or IggyStatus.ResourceNotFound or IggyStatus.UserInactive }
+                => "it rejects the user name or the password in Chirps:Backends:Iggy:Url",
             { } failure => failure.Message,
         };
     }
@@ -598,7 +616,11 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     [LoggerMessage(3202, LogLevel.Warning, "A crash of the server at {Address} may lose durable messages that it has confirmed: {Why}")]
     private static partial void LogDoubt(ILogger logger, string address, string why);
 
-    [LoggerMessage(3204, LogLevel.Warning, "Stream {Stream} is missing on the server at {Address}, which spoke {Former} and now speaks {Protocol}. If it was upgraded, creating the stream would delete the messages of the previous version. Messages wait until an operator confirms it")]
+    [LoggerMessage(
+        3204,
+        LogLevel.Warning,
+        "Stream {Stream} is missing on the server at {Address}, which spoke {Former} and now speaks {Protocol}. "
+            + "If it was upgraded, creating the stream would delete the messages of the previous version. Messages wait until an operator confirms it")]
     private static partial void LogReplaced(ILogger logger, string stream, string address, string former, string protocol);
 
     [LoggerMessage(3203, LogLevel.Warning, "The server refused to change the retention of channel {Channel}, which stays as it was: {Why}")]

@@ -183,7 +183,8 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
     }
 
     /// <returns>The offset after the batch, the number of copied messages, and whether the batch consisted of damaged messages.</returns>
-    private async Task<(ulong Next, ulong Count, bool IsDamaged)> CopyBatchAsync(SourcePartition reader, string channel, uint partition, int partitions, ulong from, ulong end, CancellationToken cancellationToken)
+    private async Task<(ulong Next, ulong Count, bool IsDamaged)> CopyBatchAsync(
+        SourcePartition reader, string channel, uint partition, int partitions, ulong from, ulong end, CancellationToken cancellationToken)
     {
         List<(ulong Offset, IggyMessage Message)> batch;
         try

@@ -46,7 +46,8 @@ internal sealed class SourcePartition(IggyClient client, string stream, string c
         {
             if (message.Offset >= from)
             {
-                messages.Add((message.Offset, new IggyMessage(message.Payload.ToArray()) { Id = message.Id, UserHeaders = message.UserHeaders.ToArray(), OriginMicroseconds = message.OriginMicroseconds }));
+                messages.Add(
+                    (message.Offset, new IggyMessage(message.Payload.ToArray()) { Id = message.Id, UserHeaders = message.UserHeaders.ToArray(), OriginMicroseconds = message.OriginMicroseconds }));
             }
         }
 

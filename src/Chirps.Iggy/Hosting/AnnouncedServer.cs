@@ -41,7 +41,10 @@ internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Sin
     public static AnnouncedServer? Read(NodeStateView state)
     {
         var announced = TextOf(state, ReservedKeys.Iggy) is { } address && IPEndPoint.TryParse(address, out _) ? address : null;
-        if (TextOf(state, OfferKey)?.Split(' ') is [var offered, var rank, var begun] && TryParse(rank, out var since) && TryParse(begun, out var store) && (offered.Length == 0 || IPEndPoint.TryParse(offered, out _)))
+        if (TextOf(state, OfferKey)?.Split(' ') is [var offered, var rank, var begun]
+            && TryParse(rank, out var since)
+            && TryParse(begun, out var store)
+            && (offered.Length == 0 || IPEndPoint.TryParse(offered, out _)))
         {
             return new AnnouncedServer(state.Owner, offered, since) { Store = store, IsAnnounced = announced is not null, IsOffered = true };
         }

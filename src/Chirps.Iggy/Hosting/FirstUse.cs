@@ -38,14 +38,15 @@ internal sealed class FirstUse(INodeContext node, TimeProvider time)
     {
         var view = node.Membership;
         var states = MeshHosting.StatesOf(node).ToDictionary(static state => state.Owner);
-        if (states.Values.Any(state => AnnouncedServer.Read(state) is not null || (state.Owner != view.Self.Id && state.Find(ServerUser.Key) is { } published && Encoding.UTF8.GetString(published.Value.Span) != ServerUser.None)))
+        if (states.Values.Any(state => AnnouncedServer.Read(state) is not null
+            || (state.Owner != view.Self.Id && state.Find(ServerUser.Key) is { } published && Encoding.UTF8.GetString(published.Value.Span) != ServerUser.None)))
         {
             return true;
         }
 
         // Versions before 0.3 publish neither their version nor the server that they use.
         var silent = view.Members.Where(member => member.Id != view.Self.Id && member.IsPresent)
-            .Where(member => states.GetValueOrDefault(member.Id) is var state && state?.Find(ServerUser.Key) is null && MemberVersion.Of(state) == MemberVersion.Old)
+            .Where(member => states.GetValueOrDefault(member.Id)?.Find(ServerUser.Key) is null && MemberVersion.Of(states.GetValueOrDefault(member.Id)) == MemberVersion.Old)
             .Select(static member => member.Id).ToHashSet();
         foreach (var member in _silentSince.Keys.Where(member => !silent.Contains(member)).ToArray())
         {

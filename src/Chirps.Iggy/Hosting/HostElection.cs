@@ -75,7 +75,9 @@ internal sealed class HostElection
 
         // A host of version 0.2.0 yields only to a lower rank.
         var rank = own.Since!.Value;
-        return Role == HostRole.ServesMesh && announced.Where(static server => !server.IsOffered).Min(static server => server.Since) is ulong released and > 0 && released <= rank ? released - 1 : rank;
+        return Role == HostRole.ServesMesh && announced.Where(static server => !server.IsOffered).Min(static server => server.Since) is ulong released and > 0 && released <= rank
+            ? released - 1
+            : rank;
     }
 
     private AnnouncedServer Best(AnnouncedServer own, MeshHosting others, AnnouncedServer[] rivals, AnnouncedServer[] announced, HashSet<MemberId> silent)

@@ -12,7 +12,8 @@ internal sealed class HostMetrics
         Log = new LogCounters { SyncTaken = duration => syncs.Record(duration) };
         table.ObservedCounter("chirps.server.messages", "{message}", "Durable server: messages stored.", null, [], _ => Log.Messages);
         table.ObservedCounter("chirps.server.written", "By", "Durable server: bytes written for stored messages.", null, [], _ => Log.Bytes);
-        table.ObservedCounter("chirps.server.commits", "{commit}", "Durable server: groups of sends written together. Messages divided by commits is the average batch size.", null, [], _ => Log.Commits);
+        table.ObservedCounter(
+            "chirps.server.commits", "{commit}", "Durable server: groups of sends written together. Messages divided by commits is the average batch size.", null, [], _ => Log.Commits);
         table.Gauge("chirps.server.connections", "{connection}", "Durable server: current connections.", connections);
     }
 

@@ -16,7 +16,9 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
     {
         var view = node.Membership;
         var servers = new List<AnnouncedServer>();
-        var users = view.Members.Where(member => member.Id != view.Self.Id && member.IsPresent).ToDictionary(static member => member.Id, static member => new ServerUser(member.Id, HasPublished: false));
+        var users = view.Members
+            .Where(member => member.Id != view.Self.Id && member.IsPresent)
+            .ToDictionary(static member => member.Id, static member => new ServerUser(member.Id, HasPublished: false));
         foreach (var state in StatesOf(node).Where(state => state.Owner != view.Self.Id))
         {
             var server = AnnouncedServer.Read(state);
@@ -35,7 +37,7 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
 
     /// <summary>Whether this node does the tasks that one node does for the whole mesh: it is the live member with the lowest name.</summary>
     public static bool IsCaretaker(INodeContext node)
-        => node.Membership is var view && view.Members.Where(static member => member.Status == MemberStatus.Alive).All(member => member.Id.CompareTo(view.Self.Id) >= 0);
+        => node.Membership.Members.Where(static member => member.Status == MemberStatus.Alive).All(member => member.Id.CompareTo(node.Self) >= 0);
 
     /// <summary>Returns the key-values of live and suspect members. Ignores those of earlier processes, because a server ends with its process.</summary>
     public static IEnumerable<NodeStateView> StatesOf(INodeContext node)

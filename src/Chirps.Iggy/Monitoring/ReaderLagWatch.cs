@@ -28,9 +28,18 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
     {
         (_channels, _node, _time) = (channels, node, time);
         node.Metrics.Gauge(
-            "chirps.durable.reader.lag", "{message}", "Messages of a channel (label channel) that a named reader or group (label reader) has not processed. Measured every 15 seconds by one node of the mesh, for the 500 readers that are furthest behind.", ["channel", "reader"], () => [.. _lags.Select(static one => (one.Labels, one.Lag))]);
+            "chirps.durable.reader.lag",
+            "{message}",
+            "Messages of a channel (label channel) that a named reader or group (label reader) has not processed. "
+                + "Measured every 15 seconds by one node of the mesh, for the 500 readers that are furthest behind.",
+            ["channel", "reader"],
+            () => [.. _lags.Select(static one => (one.Labels, one.Lag))]);
         node.Metrics.Gauge(
-            "chirps.durable.reader.stalled.lag", "{message}", "The part of chirps.durable.reader.lag in partitions whose progress has not moved since the previous measurement.", ["channel", "reader"], () => [.. _lags.Select(static one => (one.Labels, one.Stalled))]);
+            "chirps.durable.reader.stalled.lag",
+            "{message}",
+            "The part of chirps.durable.reader.lag in partitions whose progress has not moved since the previous measurement.",
+            ["channel", "reader"],
+            () => [.. _lags.Select(static one => (one.Labels, one.Stalled))]);
         _running = Task.Run(() => LoopGuard.RunAsync("Measuring how far readers are behind", WatchAsync, log, time, _stopping.Token));
     }
 

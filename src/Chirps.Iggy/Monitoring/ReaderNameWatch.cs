@@ -103,7 +103,11 @@ internal sealed partial class ReaderNameWatch : IAsyncDisposable
         var view = _node.Membership;
         foreach (var state in _node.ClusterState)
         {
-            if (state.Owner == view.Self.Id || state.Find(Key) is not { } entry || !view.TryGet(state.Owner, out var member) || member.Generation != state.Generation || member.Status != MemberStatus.Alive)
+            if (state.Owner == view.Self.Id
+                || state.Find(Key) is not { } entry
+                || !view.TryGet(state.Owner, out var member)
+                || member.Generation != state.Generation
+                || member.Status != MemberStatus.Alive)
             {
                 continue;
             }
@@ -115,6 +119,10 @@ internal sealed partial class ReaderNameWatch : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(3258, LogLevel.Warning, "Reader {Name} of channel {Channel} is in use on {Node} and on {Other}: each receives every message, and after a stop misses the messages of that time. Use different names, or use a group to share the work")]
+    [LoggerMessage(
+        3258,
+        LogLevel.Warning,
+        "Reader {Name} of channel {Channel} is in use on {Node} and on {Other}: each receives every message, and after a stop misses the messages of that time. "
+            + "Use different names, or use a group to share the work")]
     private static partial void LogTwice(ILogger logger, string name, string channel, string node, string other);
 }

@@ -35,9 +35,14 @@ internal sealed partial class ServerLimits(ILogger log)
         (_hasManyTopics, _hasManyOffsets) = (channels.Count >= WarningAt, offsets >= WarningAt);
     }
 
-    [LoggerMessage(3262, LogLevel.Warning, "Stream {Stream} has {Count} channels, and Iggy allows {Limit}. {Inboxes} of them are inboxes. Delete unused channels, or set Backends:Iggy:DeleteInboxesAfter")]
+    [LoggerMessage(
+        3262, LogLevel.Warning, "Stream {Stream} has {Count} channels, and Iggy allows {Limit}. {Inboxes} of them are inboxes. Delete unused channels, or set Backends:Iggy:DeleteInboxesAfter")]
     private static partial void LogManyTopics(ILogger logger, string stream, int count, int limit, int inboxes);
 
-    [LoggerMessage(3263, LogLevel.Warning, "A partition of the broadcasts has about {Count} stored offsets, and Iggy allows {Limit}: {Nodes} nodes with about {Each} each. Give nodes stable names, or set Backends:Iggy:DeleteInboxesAfter")]
+    [LoggerMessage(
+        3263,
+        LogLevel.Warning,
+        "A partition of the broadcasts has about {Count} stored offsets, and Iggy allows {Limit}: {Nodes} nodes with about {Each} each. "
+            + "Give nodes stable names, or set Backends:Iggy:DeleteInboxesAfter")]
     private static partial void LogManyOffsets(ILogger logger, long count, int limit, int nodes, int each);
 }

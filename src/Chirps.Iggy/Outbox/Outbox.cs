@@ -238,7 +238,8 @@ internal sealed partial class Outbox : IAsyncDisposable
             var payloadAt = at + ClassicMessage.HeaderBytes;
             var headersAt = payloadAt + view.Payload.Length + HeaderFrameBytes + channel.Key.Length + channel.Value.Length;
             _ = UserHeaders.TryFind(view.UserHeaders, "chirps.key"u8, out var key) || UserHeaders.TryFind(view.UserHeaders, "chirps.topic"u8, out key);
-            messages.Add(new OutboxMessage(view.Offset, channel.Text, key.Text, new IggyMessage(buffer.Memory.Slice(payloadAt, view.Payload.Length)) { Id = view.Id, UserHeaders = buffer.Memory[headersAt..(at + size)] }, size));
+            messages.Add(new OutboxMessage(
+                view.Offset, channel.Text, key.Text, new IggyMessage(buffer.Memory.Slice(payloadAt, view.Payload.Length)) { Id = view.Id, UserHeaders = buffer.Memory[headersAt..(at + size)] }, size));
         }
 
         return new OutboxBatch(buffer, messages, next);

@@ -143,7 +143,8 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         var batches = held.Select(one => _outbox.Peek(one.First, 1)).ToArray();
         try
         {
-            var sends = await Task.WhenAll(batches.Select(batch => batch is { Messages.Count: > 0 } ? SendAsync([batch.Messages[0]], isTrial: true) : Task.FromResult<IReadOnlyList<SentPart>>([]))).ConfigureAwait(false);
+            var sends = await Task.WhenAll(batches.Select(batch => batch is { Messages.Count: > 0 } ? SendAsync([batch.Messages[0]], isTrial: true) : Task.FromResult<IReadOnlyList<SentPart>>([])))
+                .ConfigureAwait(false);
             var released = held.Where((one, index) => !sends[index].Any(part => part.Kind is null && part.Partition == one.Partition)).ToArray();
             foreach (var (channel, partition, first) in released)
             {
@@ -256,7 +257,9 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         }
 
         var sends = messages.GroupBy(message => DurableChannels.PartitionOf(channel, message.OrderingKey, partitions))
-            .Select(group => !isTrial && _held.Contains(channel, group.Key) ? Task.FromResult<IReadOnlyList<SentPart>>([new SentPart(null, [.. group], Failure: null) { Partition = group.Key }]) : SendAsync(group.Key, [.. group]));
+            .Select(group => !isTrial && _held.Contains(channel, group.Key)
+                ? Task.FromResult<IReadOnlyList<SentPart>>([new SentPart(null, [.. group], Failure: null) { Partition = group.Key }])
+                : SendAsync(group.Key, [.. group]));
         return [.. (await Task.WhenAll(sends).ConfigureAwait(false)).SelectMany(parts => parts)];
     }
 
@@ -303,7 +306,8 @@ internal sealed partial class OutboxSender : IAsyncDisposable
 
         var count = part.Messages.Length;
         ulong[] offsets = part.Stored is { } stored && (stored.Offsets?.Count ?? count) == count ? [.. Enumerable.Range(0, count).Select(stored.OffsetOf)] : [];
-        _feeds.Post(new OutboxChange(kind, channel, [.. part.Messages.Select(message => DurableCodec.MessageIdOf(message.Message.Id))], (int?)part.Partition, offsets, _outbox.Count, _time.GetUtcNow()));
+        _feeds.Post(
+            new OutboxChange(kind, channel, [.. part.Messages.Select(message => DurableCodec.MessageIdOf(message.Message.Id))], (int?)part.Partition, offsets, _outbox.Count, _time.GetUtcNow()));
     }
 
     [LoggerMessage(3240, LogLevel.Information, "The outbox is empty. Messages that waited for the server and have left it: {Count}")]

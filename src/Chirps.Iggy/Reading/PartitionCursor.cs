@@ -115,7 +115,11 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     public async Task<PartitionAnswer> PollAsync(IggyClient client, ulong from, int count, CancellationToken cancellationToken)
     {
         _listVersion = services.Channels.Version;
-        count = client.IsEmbedded ? count : (int)Math.Clamp(AnswerBytes / _messageBytes, 1, count);
+        if (!client.IsEmbedded)
+        {
+            count = (int)Math.Clamp(AnswerBytes / _messageBytes, 1, count);
+        }
+
         var answer = await _poller.PollAsync(client, Stream, from, count, cancellationToken, TakeHeld(client, from)).ConfigureAwait(false);
         _answeredAt = Clock.GetTimestamp();
         if (answer.IsRestart)
@@ -255,7 +259,10 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
             var isLasting = exception is not IggyException failure || (failure.Failure is IggyFailure.Refused or IggyFailure.Malformed && !IsMissing(failure));
             lock (_gate)
             {
-                _refusedAt = isLasting ? Clock.GetTimestamp() : _refusedAt;
+                if (isLasting)
+                {
+                    _refusedAt = Clock.GetTimestamp();
+                }
             }
 
             return null;

@@ -239,7 +239,10 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
         return new PartitionAnswer(null, oldest)
         {
             IsRestart = oldest < from,
-            IsLost = oldest >= end && await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) is { } topic && topic.Partitions.Count > partition && topic.Partitions[(int)partition].Messages > 0,
+            IsLost = oldest >= end
+                && await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) is { } topic
+                && topic.Partitions.Count > partition
+                && topic.Partitions[(int)partition].Messages > 0,
         };
     }
 
@@ -288,7 +291,8 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     {
         try
         {
-            using var later = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromTime(IggyTime.ToInstant(microseconds)), 1, false, cancellationToken).ConfigureAwait(false);
+            using var later = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromTime(IggyTime.ToInstant(microseconds)), 1, false, cancellationToken)
+                .ConfigureAwait(false);
             return later.TryGetFirst(out var message) ? message.Offset : end;
         }
         catch (IggyException exception) when (DamageFinder.IsDamage(exception))
@@ -350,7 +354,11 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
         lock (_gate)
         {
             // Several positions are read concurrently, so this batch can be older than the last one.
-            _newest = _newest?.Offset >= last.Offset ? _newest : last;
+            if (_newest is not { } newest || newest.Offset < last.Offset)
+            {
+                _newest = last;
+            }
+
             _earlier ??= _newest;
         }
     }

@@ -19,7 +19,8 @@ internal sealed class Replay(IggyBackend backend, IggyClient client, string chan
     /// <summary>Fixes the start of the replay and, unless it follows, the end.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        var topic = await _client.GetTopicFromPrimariesAsync(backend.Link.Stream, channel, (uint?)settings.Partition, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
+        var topic = await _client.GetTopicFromPrimariesAsync(backend.Link.Stream, channel, (uint?)settings.Partition, cancellationToken).ConfigureAwait(false)
+            ?? throw MeshChannels.UnknownChannel(channel);
         var from = settings.From;
         if (settings.Partition is { } wanted && topic.Partitions.All(partition => partition.Id != wanted))
         {
@@ -40,7 +41,8 @@ internal sealed class Replay(IggyBackend backend, IggyClient client, string chan
         };
         foreach (var (index, partition) in topic.Partitions.Index().Where(one => settings.Partition is null || one.Item.Id == settings.Partition))
         {
-            _cursors.Add(new ReplayCursor(backend.Reading, channel, partition.Id, starts[index], settings.Follow ? ulong.MaxValue : ends[index], (long)(partition.SizeBytes / Math.Max(1, partition.Messages)) + 1));
+            _cursors.Add(new ReplayCursor(
+                backend.Reading, channel, partition.Id, starts[index], settings.Follow ? ulong.MaxValue : ends[index], (long)(partition.SizeBytes / Math.Max(1, partition.Messages)) + 1));
         }
     }
 
@@ -117,7 +119,8 @@ internal sealed class Replay(IggyBackend backend, IggyClient client, string chan
         {
             foreach (var cursors in empty.Chunk(concurrency))
             {
-                await Task.WhenAll(cursors.Select(cursor => cursor.PollAsync(_client, (int)Math.Clamp(settings.AheadBytes / _cursors.Count / cursor.MessageBytes, 1, count), cancellationToken))).ConfigureAwait(false);
+                await Task.WhenAll(cursors.Select(cursor => cursor.PollAsync(_client, (int)Math.Clamp(settings.AheadBytes / _cursors.Count / cursor.MessageBytes, 1, count), cancellationToken)))
+                    .ConfigureAwait(false);
             }
         }
         catch (Exception exception) when (settings.Follow && exception is IggyException { Failure: not IggyFailure.Refused } or ObjectDisposedException)

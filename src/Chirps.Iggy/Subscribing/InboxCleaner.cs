@@ -143,7 +143,8 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         var next = await FirstUnreadAsync(client, removed, owner, cancellationToken).ConfigureAwait(false);
         while (true)
         {
-            using var polled = await client.PollAsync(DurableChannels.Reader(owner), _link.Stream, removed, 0, PollingStrategy.FromOffset(next), BatchMessages, false, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollAsync(DurableChannels.Reader(owner), _link.Stream, removed, 0, PollingStrategy.FromOffset(next), BatchMessages, false, cancellationToken)
+                .ConfigureAwait(false);
             if (polled.Count == 0)
             {
                 break;
@@ -193,6 +194,9 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     [LoggerMessage(3260, LogLevel.Information, "Removed the inbox of node {Node}, which is gone and has read all its messages")]
     private static partial void LogRemoved(ILogger logger, string node);
 
-    [LoggerMessage(3261, LogLevel.Warning, "Deleted {Count} unread messages with the inbox of node {Node}: the node is gone, and the oldest message waited for more than {Limit} (Backends:Iggy:DeleteInboxesAfter)")]
+    [LoggerMessage(
+        3261,
+        LogLevel.Warning,
+        "Deleted {Count} unread messages with the inbox of node {Node}: the node is gone, and the oldest message waited for more than {Limit} (Backends:Iggy:DeleteInboxesAfter)")]
     private static partial void LogDeleted(ILogger logger, ulong count, string node, TimeSpan limit);
 }

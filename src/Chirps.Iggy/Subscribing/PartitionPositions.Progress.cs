@@ -30,7 +30,8 @@ internal sealed partial class PartitionPositions
         lock (_gate)
         {
             // If a topic has a current subscriber, its position covers those of ended subscriptions.
-            _positions.RemoveAll(position => position.HasEnded && position.Open == 0 && (_byTopic.ContainsKey(position.Topic) || (_ofAllTopics.Length > 0 && position.Topic == MeshSubscription.AllTopics)));
+            _positions.RemoveAll(
+                position => position.HasEnded && position.Open == 0 && (_byTopic.ContainsKey(position.Topic) || (_ofAllTopics.Length > 0 && position.Topic == MeshSubscription.AllTopics)));
             var topics = _positions.GroupBy(static position => position.Topic, StringComparer.Ordinal).Select(static group => (
                 Topic: group.Key,
                 Done: group.Min(static position => position.Done),
@@ -77,7 +78,8 @@ internal sealed partial class PartitionPositions
                 }
             }
 
-            foreach (var position in _positions.Where(position => position.HasEnded && position.Done == position.Next && position.Next <= Math.Max(_mark, _topics.GetValueOrDefault(position.Topic)?.Stored ?? 0)).ToArray())
+            foreach (var position in _positions
+                .Where(position => position.HasEnded && position.Done == position.Next && position.Next <= Math.Max(_mark, _topics.GetValueOrDefault(position.Topic)?.Stored ?? 0)).ToArray())
             {
                 Release(position);
             }

@@ -167,7 +167,10 @@ internal sealed partial class PartitionPositions(string channel, int partition, 
             foreach (var position in ready.Where(position => position < front))
             {
                 lowest = Math.Min(lowest ?? position, position);
-                next = position >= turn ? Math.Min(next ?? position, position) : next;
+                if (position >= turn)
+                {
+                    next = Math.Min(next ?? position, position);
+                }
             }
 
             return (front, next ?? lowest);
@@ -256,6 +259,8 @@ internal sealed partial class PartitionPositions(string channel, int partition, 
     {
         var live = _positions.Where(static position => !position.HasEnded).ToArray();
         _ofAllTopics = [.. live.Where(static position => position.Subscription.Topic == MeshSubscription.AllTopics)];
-        _byTopic = live.Except(_ofAllTopics).GroupBy(static position => position.Topic, StringComparer.Ordinal).ToDictionary(static group => group.Key, static group => group.ToArray(), StringComparer.Ordinal);
+        _byTopic = live.Except(_ofAllTopics)
+            .GroupBy(static position => position.Topic, StringComparer.Ordinal)
+            .ToDictionary(static group => group.Key, static group => group.ToArray(), StringComparer.Ordinal);
     }
 }

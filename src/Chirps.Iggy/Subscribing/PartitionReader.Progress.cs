@@ -111,5 +111,6 @@ internal sealed partial class PartitionReader
         }
     }
 
-    private Task StoreProgressAsync(IggyClient client, IggyConsumer name, ulong done) => new ProgressStore(client, _link.Stream, Channel).StoreAsync(name, (uint)_partition, done, CancellationToken.None);
+    private Task StoreProgressAsync(IggyClient client, IggyConsumer name, ulong done)
+        => new ProgressStore(client, _link.Stream, Channel).StoreAsync(name, (uint)_partition, done, CancellationToken.None);
 }

@@ -106,7 +106,10 @@ internal sealed partial class PartitionReader : IAsyncDisposable
                     await Waits.ForAnyAsync([changed, wake, arrival ?? notified], pause, _time, _stopping.Token).ConfigureAwait(false);
                 }
 
-                _heardAt = notified.IsCompleted ? _time.GetTimestamp() : _heardAt;
+                if (notified.IsCompleted)
+                {
+                    _heardAt = _time.GetTimestamp();
+                }
             }
             catch (Exception exception)
             {

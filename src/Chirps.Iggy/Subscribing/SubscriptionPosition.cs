@@ -111,7 +111,11 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
                 _isFull = !HasRoom(0);
             }
 
-            _hadRoomAt = _isFull ? _hadRoomAt : now;
+            if (!_isFull)
+            {
+                _hadRoomAt = now;
+            }
+
             return !HasEnded && !_isFull;
         }
     }

@@ -25,7 +25,8 @@ public interface IRaftGroup : IDisposable
     /// <returns>The answer, or the reason why there is none. Without an answer, the request may or may not have been handled.</returns>
     /// <exception cref="ArgumentException">The peer's id is empty, or the deadline is negative or longer than 24 days; nothing was sent.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    ValueTask<RaftAnswer> RequestAsync(MemberId peer, ReadOnlyMemory<byte> message, TimeSpan deadline, RaftMessageClass messageClass = RaftMessageClass.Consensus, CancellationToken cancellationToken = default);
+    ValueTask<RaftAnswer> RequestAsync(
+        MemberId peer, ReadOnlyMemory<byte> message, TimeSpan deadline, RaftMessageClass messageClass = RaftMessageClass.Consensus, CancellationToken cancellationToken = default);
 
     /// <summary>Answers a received message that <see cref="RaftDelivery.WantsAnswer"/>.</summary>
     /// <returns>Whether the answer was accepted for sending.</returns>

@@ -35,7 +35,8 @@ internal sealed partial class RaftGroup : IRaftGroup
     public RaftSend Send(MemberId peer, ReadOnlySpan<byte> message, RaftMessageClass messageClass = RaftMessageClass.Consensus)
         => _closed ? RaftSend.Closed : _transport.Send(Checked(peer), messageClass, RaftFrameKind.OneWay, Id, 0, message);
 
-    public ValueTask<RaftAnswer> RequestAsync(MemberId peer, ReadOnlyMemory<byte> message, TimeSpan deadline, RaftMessageClass messageClass = RaftMessageClass.Consensus, CancellationToken cancellationToken = default)
+    public ValueTask<RaftAnswer> RequestAsync(
+        MemberId peer, ReadOnlyMemory<byte> message, TimeSpan deadline, RaftMessageClass messageClass = RaftMessageClass.Consensus, CancellationToken cancellationToken = default)
         => AskAsync(Checked(peer), RaftFrameKind.Request, message, deadline, messageClass, cancellationToken);
 
     public RaftSend Answer(in RaftDelivery request, ReadOnlySpan<byte> answer)

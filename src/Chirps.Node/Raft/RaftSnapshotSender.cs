@@ -32,7 +32,11 @@ internal sealed class RaftSnapshotSender(RaftGroup group, RaftTransport transpor
             }
 
             // Only consecutive attempts without progress count, so that a large snapshot also arrives over a poor network.
-            attempt = _received > before ? 0 : attempt;
+            if (_received > before)
+            {
+                attempt = 0;
+            }
+
             await Task.Delay(transport.Options.SendDeadline, cancellationToken).ConfigureAwait(false);
         }
 
@@ -82,7 +86,11 @@ internal sealed class RaftSnapshotSender(RaftGroup group, RaftTransport transpor
     private async Task<ReadOnlyMemory<byte>> ReadAsync(long offset, CancellationToken cancellationToken)
     {
         var length = (int)Math.Min(transport.ChunkBytes, offer.Length - offset);
-        _chunk = _chunk.Length == 0 ? new byte[RaftSnapshotCodec.HeaderBytes + transport.ChunkBytes] : _chunk;
+        if (_chunk.Length == 0)
+        {
+            _chunk = new byte[RaftSnapshotCodec.HeaderBytes + transport.ChunkBytes];
+        }
+
         var request = _chunk.AsMemory(0, RaftSnapshotCodec.HeaderBytes + length);
         content.Position = offset;
         await content.ReadExactlyAsync(request[RaftSnapshotCodec.HeaderBytes..], cancellationToken).ConfigureAwait(false);

@@ -40,7 +40,8 @@ internal enum RequestOutcome
 /// <param name="Reason">Why the request was not sent or not accepted.</param>
 /// <param name="Message">The received message.</param>
 /// <param name="Body">The answer, or a description of the failure; a part of the message.</param>
-internal readonly record struct RequestAnswer(RequestOutcome Outcome, bool MayHaveBeenHandled, FailureReason Reason = FailureReason.None, InboundMessage? Message = null, ReadOnlyMemory<byte> Body = default) : IDisposable
+internal readonly record struct RequestAnswer(
+    RequestOutcome Outcome, bool MayHaveBeenHandled, FailureReason Reason = FailureReason.None, InboundMessage? Message = null, ReadOnlyMemory<byte> Body = default) : IDisposable
 {
     /// <summary>Returns the result that a frame from the target stands for; <see langword="null"/> if it is not an answer, or of a kind that only newer nodes know.</summary>
     public static RequestAnswer? Of(InboundMessage message, in RequestFrame frame) => frame.Kind switch

@@ -37,7 +37,8 @@ internal static class Topics
     public const string CallResults = "chirps.calls.results";
 
     /// <summary>Returns whether a topic is used between nodes only. Subscriptions to all topics do not include such topics, whose messages would flood them.</summary>
-    public static bool IsInternal(string topic) => topic is Stored or Ping or Silent or Missed or Certificates or Revocations or Dial or Calls or CallResults || RequestFrame.IsTopic(topic) || RaftTransport.IsTopic(topic);
+    public static bool IsInternal(string topic)
+        => topic is Stored or Ping or Silent or Missed or Certificates or Revocations or Dial or Calls or CallResults || RequestFrame.IsTopic(topic) || RaftTransport.IsTopic(topic);
 
     /// <summary>Returns how much longer than others a Control message of a topic may be: a request may be as long as any message, and has its own header.</summary>
     public static int ExtraBytes(string topic) => RequestFrame.IsTopic(topic) ? RequestFrame.HeaderBytesMax : 0;
@@ -61,7 +62,8 @@ internal static class Topics
         return Encoding.UTF8.GetByteCount(pattern) <= FrameCodec.TopicBytesMax && PatternShape.TryParse(pattern, out var shape)
             ? shape
             : throw new ArgumentException(
-                $"'{pattern}' is not a pattern. It has at most {FrameCodec.TopicBytesMax} bytes of UTF-8 and {PatternShape.TokensMax} tokens, separated by dots and not empty. '*' matches one token, and '>' at the end one or more.",
+                $"'{pattern}' is not a pattern. It has at most {FrameCodec.TopicBytesMax} bytes of UTF-8 and {PatternShape.TokensMax} tokens, separated by dots and not empty. "
+                    + "'*' matches one token, and '>' at the end one or more.",
                 nameof(pattern));
     }
 
