@@ -62,9 +62,6 @@ public sealed partial class MeshNode
         return new NodeHealth(isAlive, lag, checks);
     }
 
-    /// <summary>Adds the health check of a component that runs on this node. It must be cheap and thread-safe.</summary>
-    internal void AddCheck(Func<HealthCheck> check) => _addedChecks.Enqueue(check);
-
     private HealthCheck JoinedHealth()
     {
         if (_leaving)

@@ -12,9 +12,6 @@ public sealed partial class MeshNode
     /// <summary>The reserved key under which the node that hosts the server of Durable messages publishes its address as <c>ip:port</c>.</summary>
     public const string IggyAddressKey = ReservedKeys.Iggy;
 
-    /// <summary>The reserved key under which a node publishes what it knows about the voters of leases and agreed values.</summary>
-    internal const string VoterKey = ReservedKeys.Voter;
-
     /// <summary>The reserved key under which the node that hosts that server publishes when its store was created, in microseconds since 1970.</summary>
     public const string IggyStoreKey = ReservedKeys.IggyStore;
 

@@ -134,9 +134,6 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <summary>The metrics of this node.</summary>
     public MetricTable Metrics => _metrics.Table;
 
-    /// <inheritdoc cref="INodeContext.OnLeaving" />
-    internal Func<CancellationToken, Task> BeforeLeave { set => _handovers.Enqueue(value); }
-
     /// <summary>The links to the peers.</summary>
     internal PeerConnections Connections => _connections;
 
