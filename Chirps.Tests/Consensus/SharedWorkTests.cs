@@ -1,9 +1,11 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Consensus;
 
-/// <summary>A node that cannot take part in shared work says so.</summary>
+/// <summary>What a node needs to take part in shared work.</summary>
 public sealed class SharedWorkTests : IAsyncLifetime
 {
     private readonly ConsensusMesh _mesh = new();
@@ -11,6 +13,18 @@ public sealed class SharedWorkTests : IAsyncLifetime
     public Task InitializeAsync() => Task.CompletedTask;
 
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task Shards_run_with_a_serializer_that_knows_no_types_as_in_Native_AOT()
+    {
+        var serializer = new JsonMeshSerializer(new JsonSerializerOptions { TypeInfoResolver = JsonTypeInfoResolver.Combine() });
+        _mesh.ConfigureServices = services => services.AddSingleton<IMeshSerializer>(serializer);
+        var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a"));
+
+        var sharing = leases.ShareAsync("orders", 1, static (_, _, _) => throw new IOException("the shard has run"), CancellationToken.None);
+
+        await Assert.ThrowsAsync<IOException>(() => sharing.WaitAsync(MeshFixture.WaitTimeout));
+    }
 
     [Fact]
     public async Task A_node_whose_key_values_are_full_throws_instead_of_running_no_shard()

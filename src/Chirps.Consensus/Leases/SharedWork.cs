@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Chirps.Engine.State;
 
@@ -31,10 +32,12 @@ internal sealed class SharedWork(IMesh mesh, string name, int shards, ShardRunne
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        // Bytes bypass the application's serializer, which knows only the application's types in a Native AOT program.
+        var announcement = Encoding.UTF8.GetBytes(shards.ToString(CultureInfo.InvariantCulture));
         try
         {
             // A canceled write may still happen. If the key stayed, the other nodes would leave shards to this one for ever.
-            if (await mesh.SetStateAsync(Key, shards, cancellationToken: cancellationToken).ConfigureAwait(false) == StateOutcome.OverQuota)
+            if (await mesh.SetStateAsync(Key, announcement, cancellationToken: cancellationToken).ConfigureAwait(false) == StateOutcome.OverQuota)
             {
                 throw new InvalidOperationException($"This node cannot take part in '{name}', because its key-values would exceed Chirps:State:NodeBytesMax.");
             }
