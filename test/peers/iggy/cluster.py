@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Three Iggy servers of protocol 0.12.2 in one process, on 127.0.0.1:PORT, PORT+1 and PORT+2 (replica ids 0, 1, 2; user iggy, password iggy).
+"""Three servers of Iggy 0.10 (see --servers and --release) in one process, on 127.0.0.1:PORT, PORT+1 and PORT+2 (replica ids 0, 1, 2; user iggy, password iggy).
 They share the in-memory store of server.py, and refuse requests as the servers of a real cluster do. Needs the package xxhash.
 
 Commands on standard input, one a line. Each is answered by one line, "ok ..." or "error ...". TOPIC is a name in any stream, or *.
@@ -11,6 +11,11 @@ Commands on standard input, one a line. Each is answered by one line, "ok ..." o
   resume SERVER                   after stop or freeze. What it has lost to others, it does not get back
   lose [COUNT]                    the next sends are stored, and answered with 57
   fail COMMAND STATUS [COUNT]     the next requests with this command code get this status, and have no effect
+  blank TOPIC COUNT [COMMAND]     the next polls (or 120, reads of an offset) fail inside the server: 0.9 answers as if there were nothing, 0.10 with 11001
+  behind SERVER                   this backup gets no more messages of the existing partitions. With 0.9, it still answers polls
+  mute on|off                     sends are neither stored nor answered
+  backdate SECONDS                messages count as stored this long ago, from now on
+  clean                           applies retention now; a real server, and this one, do that once a minute
   stats                           JSON: leader, sessions, answers by "command:status", and the topics with their primaries and messages
   dump TOPIC                      JSON: [partition, offset, id, payload] of every message
   quit
@@ -29,6 +34,10 @@ parser.add_argument("port", type=int, nargs="?", default=8090)
 parser.add_argument(
     "--primaries", choices=["spread", "leader"], default="spread", help="where new partitions go; a real 0.10 always spreads them"
 )
+parser.add_argument("--servers", type=int, choices=[1, 3], default=3)
+parser.add_argument("--release", choices=["0.10", "0.9", "0.9-edge"], default="0.10", help="0.9-edge is 0.9 without the route command")
+parser.add_argument("--busy", type=int, default=0, metavar="N", help="every Nth change of metadata gets 57, and every Nth send 58")
+parser.add_argument("--blank", type=int, default=0, metavar="N", help="every Nth poll fails as with the command blank")
 parser.add_argument("--factor", type=int, choices=[1, 2, 3], default=3, help="replication factor of topics that name none")
 parser.add_argument(
     "--commit",
@@ -52,13 +61,24 @@ parser.add_argument("--sessions-max", type=int, default=8192)
 parser.add_argument("--writers-max", type=int, default=4096, help="live sessions that have written to a partition")
 parser.add_argument("--trace", action="store_true", help="a line for every answer, on standard error")
 ARGS = parser.parse_args()
+ARGS.factor = min(ARGS.factor, ARGS.servers)
+IS_09 = ARGS.release != "0.10"
+VERSION = base.ver("0.11.0") if IS_09 else base.V122
+if IS_09:
+    base.OPS.update({133: 304, 135: 305})
 
 STALE_CLIENT, UNAUTHENTICATED, UNKNOWN, NOT_ACCEPTED, TOO_OLD, REPLACED, BUSY, NOT_PRIMARY, NOT_OWNED = 30, 40, 57, 58, 85, 87, 88, 89, 5009
 POLLS, WRITES = (100, 106, 107, 109), (101, 121, 122)
 WINDOW, RECEIPTS = 128, 5  # a partition knows the last 128 request numbers of a client, and keeps its last 5 answers
 INTERNAL = {132: 64, 136: 65}  # the operation in the answer, where it is not that of the request
 ANSWERS, FAULTS = collections.Counter(), collections.defaultdict(list)
+TURNS, BLANKS, SWITCHES = collections.Counter(), collections.Counter(), {"mute": False, "backdate": 0}
 clock = time.monotonic
+
+
+def is_turn(what, every):
+    TURNS[what] += 1
+    return every > 0 and TURNS[what] % every == 0
 
 
 def later(seconds, action):
@@ -76,11 +96,12 @@ class Node:
 
     async def start(s):
         if s.listener is None:
-            s.listener = await asyncio.start_server(lambda reader, writer: Connection(s, writer).serve(reader), "127.0.0.1", s.port)
+            kind = Connection09 if IS_09 else Connection
+            s.listener = await asyncio.start_server(lambda reader, writer: kind(s, writer).serve(reader), "127.0.0.1", s.port)
         s.running.set()
 
 
-NODES = [Node(number) for number in range(3)]
+NODES = [Node(number) for number in range(ARGS.servers)]
 
 
 class Replicas:
@@ -116,7 +137,7 @@ class Replicas:
         if clock() < s.changing_until or not s.has_quorum:
             raise Err(NOT_ACCEPTED)
         if node.number != s.primary:
-            raise Err(NOT_PRIMARY)
+            raise Err(NOT_ACCEPTED if IS_09 else NOT_PRIMARY)
 
     def route(s, node):
         if node.number not in s.members:  # it goes by reports, which take a second
@@ -126,7 +147,7 @@ class Replicas:
         return s.view, s.primary
 
 
-METADATA = Replicas([0, 1, 2], 0)
+METADATA = Replicas(list(range(ARGS.servers)), 0)
 LEADS = collections.Counter()  # partitions by primary
 
 
@@ -134,6 +155,7 @@ class Partition(base.Part):
     def __init__(s):
         super().__init__()
         s.replicas, s.pending, s.receipts, s.producers = None, {}, {}, {}
+        s.behind = {}  # server -> the number of messages at which it stays
 
 
 base.Part = Partition
@@ -154,8 +176,8 @@ def place(topic):
     (factor,) = U32.unpack({**topic.der, **topic.exp}["replication_factor"][1])
     for p in topic.parts:
         if p.replicas is None:
-            first = METADATA.primary if ARGS.primaries == "leader" else min((n.number for n in NODES if n.is_up), key=LEADS.__getitem__)
-            others = sorted(((first + 1) % 3, (first + 2) % 3), key=lambda m: not NODES[m].is_up)
+            first = METADATA.primary if ARGS.primaries == "leader" or IS_09 else min((n.number for n in NODES if n.is_up), key=LEADS.__getitem__)
+            others = sorted(((first + step) % 3 for step in range(1, ARGS.servers)), key=lambda m: not NODES[m].is_up)
             p.replicas = Replicas(sorted([first, *others[: factor - 1]]), first)
             LEADS[first] += 1
 
@@ -214,7 +236,7 @@ class Connection(base.Conn):
                 await s.node.running.wait()
                 if s.sess:
                     s.sess.seen = clock()
-                if request.code == 1:  # a ping passes all that wait
+                if request.code == 1 and not IS_09:  # a ping passes all that wait
                     await s.answer(request)
                 elif queue.qsize() >= 1024:
                     await s.reply(request, NOT_ACCEPTED)
@@ -245,7 +267,7 @@ class Connection(base.Conn):
                 if held := s.wait.get(request.fields["req"]):
                     held.cancelled = True
                     held.set()
-            elif request.code in (*POLLS, *WRITES, 120):
+            elif request.code in (*POLLS, *WRITES, 120) and not IS_09:
                 s.spawn(s.answer(request))
                 await asyncio.sleep(0)
             else:
@@ -255,6 +277,10 @@ class Connection(base.Conn):
         try:
             if FAULTS[request.code]:
                 raise Err(FAULTS[request.code].pop())
+            if request.code == 101 and SWITCHES["mute"]:
+                return
+            if request.code == 101 and is_turn("send", ARGS.busy):
+                raise Err(NOT_ACCEPTED)
             if request.op == 1:
                 await s.reply(request, body=u32(0) + s.log_in(request), number=s.sess.session)
             elif request.op == 2:
@@ -265,12 +291,14 @@ class Connection(base.Conn):
                 await s.reply(request, body=await s.write(request), number=base.OP)
             else:
                 body, number = await s.change(request)
+                if base.META(request.op) and is_turn("change", ARGS.busy):  # only a repeat with the same number learns the result
+                    raise Err(UNKNOWN)
                 await s.reply(request, body=body, number=number)
         except Evict as eviction:
             frame = bytearray(256)
             frame[48:52], frame[60], frame[128:144], frame[255] = u32(256), 13, request.client, eviction.reason
             if eviction.reason == 14:
-                frame[144:152] = u32(base.V122) * 2
+                frame[144:152] = u32(VERSION) * 2
             ANSWERS[f"{request.code}:evicted {eviction.reason}"] += 1
             s.writer.write(frame)
         except Err as refusal:  # a refused login or change of metadata is told in the result section, all else in the header
@@ -339,17 +367,10 @@ class Connection(base.Conn):
             raise Err(STALE_CLIENT)
         if request.floor > base.OP:
             raise Err(NOT_ACCEPTED)
-        if code == 12:  # every server is "healthy", a dead leader too
-            nodes = (
-                u8(n.number)
-                + lstr(f"node-{n.number}")
-                + lstr("127.0.0.1")
-                + struct.pack("<4H", n.port, 0, 0, 0)
-                + u8(n.number != METADATA.primary)
-                + u8(0)
-                for n in NODES
-            )
-            return lstr("stand-in") + u32(3) + b"".join(nodes)
+        if code == 12:
+            return lstr("stand-in") + u32(len(NODES)) + b"".join(map(s.r_node, NODES))
+        if code in (100, 120) and s.fails_inside(request):
+            return s.failed_read(request)
         if code == 105:
             r = R(request.body)
             topic = base.topic(r.ident(), r.ident())
@@ -358,22 +379,47 @@ class Connection(base.Conn):
                 raise Err(NOT_ACCEPTED)
             view, primary = partition.replicas.route(s.node)
             return u64(partition.inc) + u64(base.OP) + u32(view) + u32(len(topic.parts)) + u8(primary)
-        if code in (*POLLS, 120):
+        if code in (*POLLS, 120) and not IS_09:
             s.need_majority()
         if code == 100:
             topic, number, kind, consumer = request.target()
             if kind == 2 and not s.owns(topic, consumer, number):  # no status: an empty answer for partition 2^32 - 1
-                return u32(2**32 - 1) + bytes(36)
+                return u32(2**32 - 1) + bytes(12 if IS_09 else 36)
         if code == 120:
             topic, number, kind, consumer = request.target()
             partition = base.part(topic, number)
             async with s.lanes[partition, kind, consumer]:
                 s.fence(partition, request.incarnation)
-                partition.replicas.admit(s.node)
+                s.admit_read(partition)
                 if kind != 1 and not s.group_of(topic, consumer):
                     return b""
                 return s.offsets(code, R(request.body), request.fields)
         return await s.handle(code, request.body, request.fields)
+
+    def r_node(s, node):
+        """Every server is "healthy", a dead leader too."""
+        address = lstr("127.0.0.1") + struct.pack("<4H", node.port, 0, 0, 0)
+        return u8(node.number) + lstr(f"node-{node.number}") + address + u8(node.number != METADATA.primary) + u8(0)
+
+    def fails_inside(s, request):
+        key = request.target()[0].name, request.code
+        if BLANKS[key]:
+            BLANKS[key] -= 1
+            return True
+        return request.code == 100 and is_turn("poll", ARGS.blank)
+
+    def failed_read(s, request):
+        raise Err(11001)
+
+    def admit_read(s, partition):
+        partition.replicas.admit(s.node)
+
+    def held(s, partition):
+        count = partition.behind.get(s.node.number)
+        return partition.msgs if count is None or s.node.number == partition.replicas.primary else partition.msgs[:count]
+
+    def stamp(s):
+        return base.now() - SWITCHES["backdate"] * 10**6
 
     def need_majority(s):
         if not METADATA.has_quorum or clock() < s.node.ready_at:
@@ -393,7 +439,7 @@ class Connection(base.Conn):
         if kind == 2 and not s.owns(topic, consumer, number):
             raise Err(NOT_OWNED)
         if s.node.is_up:  # a frozen server notices nothing
-            base.part(topic, number).replicas.admit(s.node)
+            s.admit_read(base.part(topic, number))
         return super().read(topic, number, kind, consumer, *rest)
 
     async def sleep(s, number, end):
@@ -402,7 +448,7 @@ class Connection(base.Conn):
 
     def known(s, partition):
         """How many messages this server counts: a backup learns of a batch with the next one, or after --lag."""
-        messages, replicas, lag = partition.msgs, partition.replicas, ARGS.lag * 1e6
+        messages, replicas, lag = s.held(partition), partition.replicas, ARGS.lag * 1e6
         if not messages or s.node.number == replicas.primary:
             return len(messages)
         seen = max(base.now() - lag, messages[-1][2] - 1) if s.node.number in replicas.members else base.now() - 2 * lag
@@ -411,14 +457,15 @@ class Connection(base.Conn):
     def r_topic(s, topic):
         place(topic)
         record = super().r_topic(topic)
-        return record[:24] + u64(sum(map(s.known, topic.parts))) + record[32:]
+        return record[:24] + u64(sum(max(0, s.known(p) - p.first) for p in topic.parts)) + record[32:]
 
     def r_parts(s, topic):
         records = b""
         for number, p in enumerate(topic.parts):
             count, members = s.known(p), p.replicas.members
             in_sync = [m for m in members if NODES[m].is_up]
-            records += u32(number) + u64(p.created) + u32(1) + u64(max(0, count - 1)) + u64(p.size) + u64(count) + s.ctx(p)
+            records += u32(number) + u64(p.created) + u32(1 + len(p.closed)) + u64(max(0, count - 1))
+            records += u64(p.size) + u64(max(0, count - p.first)) + s.ctx(p)
             if s.pv >= base.V122:
                 records += bytes([len(members), *members, len(in_sync), *in_sync])
         return records
@@ -575,6 +622,99 @@ class Connection(base.Conn):
             raise Err(2022)
 
 
+class Connection09(Connection):
+    """Protocol 0.11.0: a session ends with its connection, backups answer reads, and a repeated send is stored again."""
+
+    async def serve(s, reader):
+        await super().serve(reader)
+        if s.sess:
+            end_session(s.sess)
+
+    def version(s, r):
+        version, _, _ = r.u32(), r.name(), r.name()
+        if version != VERSION:
+            raise Evict(14)
+        return version
+
+    def register(s, body, client, checksum):
+        r = R(body)
+        s.version(r)
+        return super().register(body[: r.p] + bytes(32) + r.rest(), client, checksum)  # there is no secret for binding
+
+    def binding(s):
+        return super().binding()[:16] + base.wname("0.9.0")
+
+    def ctx(s, partition, owner=0):
+        return b""
+
+    def fence(s, partition, incarnation):
+        pass
+
+    def admit_read(s, partition):
+        pass
+
+    def failed_read(s, request):
+        return u32(request.target()[1]) + bytes(12) if request.code == 100 else b""
+
+    def r_node(s, node):
+        return super().r_node(node)[1:]
+
+    def r_stream(s, stream):
+        return super().r_stream(stream).removesuffix(base.block(base.opts_out(stream.der)))
+
+    def r_topic(s, topic):
+        record = super().r_topic(topic)
+        return record[:16] + u64(topic.number("message_expiry")) + u8(1) + u64(topic.number("max_topic_size")) + record[16:]
+
+    async def query(s, request):
+        if request.code == 123 and ARGS.release == "0.9":
+            topic, number, _, _ = request.target()
+            return bytes(32) + s.r_node(NODES[base.part(topic, number).replicas.route(s.node)[1]])
+        return await super().query(request)
+
+    async def commit(s, request, topic, partition, apply):
+        # 0.9.0-edge.5 checks an offset against its own copy before it checks that it is the primary.
+        if request.code == 121 and U64.unpack(request.body[-9:-1])[0] >= len(s.held(partition)):
+            raise Err(4100)
+        if request.code == 122 and request.target()[2] == 1 and request.target()[3] not in partition.coff:
+            raise Err(3021)
+        partition.replicas.admit(s.node)
+        answer = apply()
+        if request.code == 101 and FAULTS["lose"]:
+            raise Err(FAULTS["lose"].pop())
+        return answer
+
+    async def handle(s, code, body, fields):
+        if code == 10:
+            return (await super().handle(code, body, fields))[:-16]
+        if code not in (304, 305):
+            return await super().handle(code, body, fields)
+        r = R(body)
+        topic = base.topic(r.ident(), r.ident())
+        if code == 305:
+            for p in topic.parts:
+                p.msgs, p.coff, p.goff, p.closed, p.first, p.size = [], {}, {}, [], 0, 0
+            return b""
+        name, options = r.name(), base.opts_in(r.rest())
+        if options.keys() - {"compression_algorithm", "message_expiry", "max_topic_size"}:
+            raise Err(4041)
+        topic.name = name
+        for key, value in options.items():
+            topic.exp[key] = base.canon(1, key, *value)
+            topic.der.pop(key, None)
+        return b""
+
+
+def clean():
+    for topic in topics():
+        topic.clean()
+
+
+def clean_every_minute():
+    clean()
+    later(60, clean_every_minute)
+
+
 async def expire_sessions():
     while True:
         await asyncio.sleep(0.5)
@@ -651,6 +791,17 @@ async def obey(words, background=set()):
             FAULTS["lose"] += [UNKNOWN] * int(*count or [1])
         case ["fail", code, status, *count]:
             FAULTS[int(code)] += [int(status)] * int(*count or [1])
+        case ["blank", name, count, *code]:
+            BLANKS[name, int(*code or [100])] = int(count)
+        case ["behind", server]:
+            for partition in (p for t in topics() for p in t.parts):
+                partition.behind[running(server).number] = len(partition.msgs)
+        case ["mute", "on" | "off" as state]:
+            SWITCHES["mute"] = state == "on"
+        case ["backdate", seconds]:
+            SWITCHES["backdate"] = int(seconds)
+        case ["clean"]:
+            clean()
         case ["stats"]:
             listed = {
                 t.name: {"primaries": [p.replicas.primary for p in t.parts], "messages": [len(p.msgs) for p in t.parts]} for t in topics()
@@ -680,6 +831,7 @@ async def main():
         await node.start()
     lines, loop, expiry = asyncio.Queue(), asyncio.get_running_loop(), asyncio.create_task(expire_sessions())
     threading.Thread(target=lambda: [loop.call_soon_threadsafe(lines.put_nowait, line) for line in sys.stdin], daemon=True).start()
+    clean_every_minute()
     print("listening on", *(node.port for node in NODES), flush=True)
     while not expiry.done():  # goes on after the end of standard input
         if words := (await lines.get()).split():

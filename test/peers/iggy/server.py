@@ -130,6 +130,8 @@ class Part:
         s.xoff = {}
         s.size = 0
         s.inc = OP
+        s.first = 0  # retention has removed the messages before this offset
+        s.closed = []  # the last offset and the size of each closed segment
 
     @property
     def cur(s):
@@ -145,6 +147,18 @@ class Topic:
         s.groups = Slab()
         s.exp = exp
         s.der = der
+
+    def number(s, key):
+        """The value of a numeric option; 0 stands for its default."""
+        return U64.unpack({**s.der, **s.exp}[key][1])[0] or U64.unpack(TOPIC[key][1])[0]
+
+    def clean(s):
+        """Removes closed segments that have expired, but none that ends after the lowest stored offset."""
+        for p in s.parts:
+            lowest = min([*p.coff.values(), *p.goff.values()], default=p.cur)
+            while p.closed and p.closed[0][0] <= lowest and p.msgs[p.closed[0][0]][2] + s.number("message_expiry") <= now():
+                last, size = p.closed.pop(0)
+                p.first, p.size = last + 1, p.size - size
 
 
 class Stream:
@@ -480,21 +494,28 @@ class Conn:
         if inc != p.inc and not LOOSE:
             raise Err(87)
 
+    def held(s, p):
+        """The messages that this server has ever had."""
+        return p.msgs
+
+    def stamp(s):
+        return now()
+
     def read(s, t, pid, kind, cid, sk, sv, cnt, ac, gen, maxb):
         p = part(t, pid)
         d, key, own = s.owner(t, kind, cid, pid, gen)
-        ms = p.msgs
+        ms = s.held(p)
         offs = getattr(p, d)
         if sk == 1:
-            out = ms[sv : sv + cnt]
+            out = ms[max(sv, p.first) : max(sv, p.first) + cnt]
         elif sk == 2:
-            out = [m for m in ms if m[2] >= sv][:cnt]
+            out = [m for m in ms[p.first :] if m[2] >= sv][:cnt]
         elif sk == 3:
-            out = ms[:cnt]
+            out = ms[p.first : p.first + cnt]
         elif sk == 4:
-            out = ms[-cnt:] if cnt else []
+            out = ms[max(p.first, len(ms) - cnt) :]
         elif sk == 5:
-            so = offs.get(key, -1)
+            so = max(offs.get(key, -1), p.first - 1)
             out = ms[so + 1 : so + 1 + cnt]
         else:
             raise Err(3)
@@ -565,7 +586,7 @@ class Conn:
             await s.sleep(hdr["req"], end)
         if ac:
             p, out, own = s.read(t, pid, kind, cid, sk, sv, cnt, 1, gen, mx)
-        return u32(pid) + u64(p.cur) + u32(len(out)) + s.ctx(p, own) + s.records(pid, out)
+        return u32(pid) + u64(max(0, len(s.held(p)) - 1)) + u32(len(out)) + s.ctx(p, own) + s.records(pid, out)
 
     async def sleep(s, req, end):
         e = asyncio.Event()
@@ -689,11 +710,14 @@ class Conn:
         (pid,) = U32.unpack(v)
         pt = part(t, pid)
         s.fence(pt, hdr["ctx"][0])
-        ts = now()
+        ts = s.stamp()
         base = len(pt.msgs)
         for mid, ots, hd, pl in msgs:
             pt.msgs.append((mid or int.from_bytes(os.urandom(16), "little"), len(pt.msgs), ts, ots, hd, pl))
             pt.size += 48 + len(hd) + len(pl)
+        open_size = pt.size - sum(size for _, size in pt.closed)
+        if open_size >= t.number("segment_size"):
+            pt.closed.append((pt.cur, open_size))
         wake()
         return u32(1) + u32(stream(si).id) + u32(t.id) + u32(pid) + u64(base)
 
@@ -892,6 +916,8 @@ class Conn:
             if n > 1000:
                 raise Err(2015)
             sz = lambda k: U64.unpack(e[k][1])[0] if k in e else U64.unpack(TOPIC[k][1])[0]
+            if sz("segment_size") % 512 or not 1 << 20 <= sz("segment_size") <= 1 << 30:
+                raise Err(4042)
             if sz("max_topic_size") < sz("segment_size"):
                 raise Err(4042)
             if any(x.name == name for x in st.topics.values()):
