@@ -21,7 +21,7 @@ internal sealed partial class ClientCore
 
     private readonly RouteTable _routes;
 
-    // Iggy 0.10 accepts one metadata change of a session at a time, and none with a lower number than the last.
+    // Since 0.9, Iggy accepts one metadata change of a session at a time, and none with a lower number than the last.
     private readonly SemaphoreSlim _changeLock = new(1);
 
     private long _nextLimitWarning = long.MinValue;
@@ -53,7 +53,7 @@ internal sealed partial class ClientCore
         var any = await Servers.ConnectionAsync(call.Deadline, call.FailsAtOnce, cancellationToken).ConfigureAwait(false);
         var (kind, traits, partition) = (call.Kind, Servers.TraitsOf(any), PartitionOf(call, any));
         var giveUpAt = call.FailsAtOnce && traits.IsReplicated ? Math.Min(call.Deadline, Options.Time.DeadlineIn(_moveTimeout)) : call.Deadline;
-        var gate = LockOf(kind, partition, traits);
+        var gate = LockOf(call, partition, traits);
         if (gate is not null)
         {
             await gate.EnterAsync(call.Command, Options.Time, giveUpAt, cancellationToken).ConfigureAwait(false);
@@ -61,6 +61,7 @@ internal sealed partial class ClientCore
 
         // A write that may have taken effect. A refusal concerns only one attempt, so it stays open until a repeat succeeds.
         WriteId? open = null;
+        var isOffsetOpen = false; // the same for an offset on Iggy 0.9, whose repeats have no identity
         try
         {
             var (server, isOutdated) = (Servers.Default, false);
@@ -106,6 +107,7 @@ internal sealed partial class ClientCore
                     open = failure.MayHaveTakenEffect ? write : null;
                 }
 
+                isOffsetOpen |= write is null && kind == RequestEffect.OffsetWrite && failure.MayHaveTakenEffect;
                 var pause = RetryPolicy.Pause(repeats);
                 var failsAtOnce = call.FailsAtOnce && open is null;
                 var isInactive = failure.Failure == IggyFailure.NotConnected && server.HasFailed;
@@ -122,7 +124,7 @@ internal sealed partial class ClientCore
                 (traits, partition, server) = (Servers.TraitsOf(any), PartitionOf(call, any), ServerToAsk(step, server));
             }
         }
-        catch (IggyException failure) when (open is not null && !failure.MayHaveTakenEffect)
+        catch (IggyException failure) when ((open is not null || isOffsetOpen) && !failure.MayHaveTakenEffect)
         {
             throw failure.WithEffect(true);
         }
@@ -141,8 +143,13 @@ internal sealed partial class ClientCore
             return earlier.Session == connection.Session ? earlier : throw IggyException.SessionEnded(command);
         }
 
-        var isWrite = kind is RequestEffect.PartitionWrite or RequestEffect.MetadataChange;
-        return isWrite && traits.KeepsSessions ? new WriteId(connection.Session, connection.Session.TakeRequestNumber()) : null;
+        var isRecognized = kind switch
+        {
+            RequestEffect.MetadataChange => traits.KeepsSessions || traits.IsIggy09,
+            RequestEffect.PartitionWrite or RequestEffect.OffsetWrite => traits.KeepsSessions,
+            _ => false,
+        };
+        return isRecognized ? new WriteId(connection.Session, connection.Session.TakeRequestNumber()) : null;
     }
 
     /// <summary>Whether a request without a route must go to the leader. Classic servers do not replicate, so all requests go to the same one.</summary>
@@ -156,9 +163,11 @@ internal sealed partial class ClientCore
         return needsRoute && call.Partition is { } target ? _routes.Of(target) : null;
     }
 
-    private SemaphoreSlim? LockOf(RequestEffect kind, PartitionEntry? partition, ServerTraits traits) => kind switch
+    /// <summary>Returns the lock that keeps later writes from passing one that is repeated.</summary>
+    private SemaphoreSlim? LockOf(in IggyCall call, PartitionEntry? partition, ServerTraits traits) => call.Kind switch
     {
-        RequestEffect.PartitionWrite => partition?.WriteLock,
+        RequestEffect.PartitionWrite or RequestEffect.OffsetWrite when traits.IsIggy09 && call.Partition is { } target => _routes.Of(target).WriteLock,
+        RequestEffect.PartitionWrite or RequestEffect.OffsetWrite => partition?.WriteLock,
         RequestEffect.MetadataChange when traits.IsReplicated => _changeLock,
         _ => null,
     };

@@ -24,7 +24,8 @@ internal readonly record struct IggyCall(IggyCommand Command, long Deadline)
     /// <summary>The effect of the request.</summary>
     public RequestEffect Kind => Command switch
     {
-        IggyCommand.SendMessages or IggyCommand.StoreConsumerOffset or IggyCommand.DeleteConsumerOffset => RequestEffect.PartitionWrite,
+        IggyCommand.SendMessages => RequestEffect.PartitionWrite,
+        IggyCommand.StoreConsumerOffset or IggyCommand.DeleteConsumerOffset => RequestEffect.OffsetWrite,
         _ when Commits => RequestEffect.CommittingPoll,
         _ when VsrOperation.Counts(VsrOperation.Of(Command)) => RequestEffect.MetadataChange,
         _ => RequestEffect.Read,
@@ -40,8 +41,11 @@ internal enum RequestEffect
     /// <summary>A poll that stores an offset. A repeat would skip the messages of the lost response.</summary>
     CommittingPoll,
 
-    /// <summary>It stores messages or an offset.</summary>
+    /// <summary>It stores messages.</summary>
     PartitionWrite,
+
+    /// <summary>It stores or deletes an offset.</summary>
+    OffsetWrite,
 
     /// <summary>It changes streams, topics, groups or users.</summary>
     MetadataChange,

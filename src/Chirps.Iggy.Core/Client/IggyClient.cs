@@ -11,7 +11,8 @@ namespace Chirps.Iggy.Client;
 /// <remarks>
 /// Every call throws <see cref="IggyException"/> if the server rejects it or does not respond. Without a response,
 /// <see cref="IggyException.MayHaveTakenEffect"/> tells whether the request may have been executed. The client repeats such a
-/// write only with Iggy 0.10, which executes it once. A request that certainly had no effect, because it was not sent or a cluster
+/// write only where it takes effect once: with Iggy 0.10, and with 0.9 if the server asks for it and it is not a send.
+/// A request that certainly had no effect, because it was not sent or the server
 /// was not ready for it, is repeated until its deadline.
 /// </remarks>
 public sealed partial class IggyClient : IAsyncDisposable

@@ -23,6 +23,12 @@ internal static class RetryPolicy
             return RetryStep.Fail;
         }
 
+        // Iggy 0.9 recognizes a repeated change only on its connection. An offset can be written twice without harm.
+        if (failure.Status == IggyStatus.TransientNotCommitted && servers.IsIggy09 && kind is RequestEffect.MetadataChange or RequestEffect.OffsetWrite)
+        {
+            return RetryStep.AskSameServer;
+        }
+
         if (failure.MayHaveTakenEffect)
         {
             var isUnanswered = failure.Failure == IggyFailure.ConnectionLost || failure.Status is IggyStatus.TransientNotCommitted or IggyStatus.PollTimedOut;
@@ -70,7 +76,7 @@ internal enum RetryStep
     /// <summary>The caller gets the error.</summary>
     Fail,
 
-    /// <summary>The server is no longer responsible, and knows which one is.</summary>
+    /// <summary>The server knows which one is responsible: another one, or still itself.</summary>
     AskSameServer,
 
     /// <summary>The server is away, behind or in an election.</summary>
@@ -86,8 +92,9 @@ internal enum RetryStep
 /// <summary>The properties of servers that determine how requests are routed and repeated.</summary>
 /// <param name="IsCluster">Whether there are several servers.</param>
 /// <param name="KeepsSessions">Whether a session outlives its connections, and a write that is repeated under its number is executed once (Iggy 0.10).</param>
-internal readonly record struct ServerTraits(bool IsCluster, bool KeepsSessions)
+/// <param name="IsIggy09">Whether they are servers of Iggy 0.9, and not an embedded one that speaks its protocol.</param>
+internal readonly record struct ServerTraits(bool IsCluster, bool KeepsSessions, bool IsIggy09 = false)
 {
-    /// <summary>Whether requests pass through a consensus protocol that refuses them for a moment in normal operation. A single server of 0.10 does that too.</summary>
-    public bool IsReplicated => IsCluster || KeepsSessions;
+    /// <summary>Whether requests pass through a consensus protocol that refuses them for a moment in normal operation. A single server does that too, since Iggy 0.9.</summary>
+    public bool IsReplicated => IsCluster || IsIggy09 || KeepsSessions;
 }

@@ -63,7 +63,7 @@ internal sealed partial class ServerLink(ServerSet servers, IggyClientOptions op
             }
 
             var response = connection.Dialect.Messages.SendsOneAtATime
-                ? await CallExclusivelyAsync(connection, command, body, deadline, cancellationToken).ConfigureAwait(false)
+                ? await CallExclusivelyAsync(connection, command, body, number, deadline, cancellationToken).ConfigureAwait(false)
                 : await connection.CallAsync(command, body, number, deadline, cancellationToken).ConfigureAwait(false);
             return response.OrThrow(command);
         }
@@ -78,7 +78,7 @@ internal sealed partial class ServerLink(ServerSet servers, IggyClientOptions op
     /// same number: with two outstanding sends, the client could confirm the wrong one. If a response does not arrive, the
     /// connection is closed, so that a late response is not matched to the next send.
     /// </summary>
-    private async ValueTask<ResponseLease> CallExclusivelyAsync<TBody>(IggyConnection connection, IggyCommand command, TBody body, long deadline, CancellationToken cancellationToken)
+    private async ValueTask<ResponseLease> CallExclusivelyAsync<TBody>(IggyConnection connection, IggyCommand command, TBody body, ulong number, long deadline, CancellationToken cancellationToken)
         where TBody : struct, IRequestBody
     {
         var isSend = command == IggyCommand.SendMessages;
@@ -86,7 +86,7 @@ internal sealed partial class ServerLink(ServerSet servers, IggyClientOptions op
         await limit.EnterAsync(command, options.Time, deadline, cancellationToken).ConfigureAwait(false);
         try
         {
-            return await connection.CallAsync(command, body, 0, deadline, cancellationToken).ConfigureAwait(false);
+            return await connection.CallAsync(command, body, number, deadline, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception failure) when (isSend && failure is OperationCanceledException or IggyException { Failure: IggyFailure.DeadlinePassed, MayHaveTakenEffect: true })
         {

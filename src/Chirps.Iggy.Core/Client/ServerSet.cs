@@ -90,7 +90,7 @@ internal sealed partial class ServerSet : IAsyncDisposable
     public ServerTraits TraitsOf(IggyConnection connection)
     {
         var view = _view;
-        return new ServerTraits(view.IsCluster, connection.Dialect.Messages.HasContext && !view.IsEmbedded);
+        return new ServerTraits(view.IsCluster, connection.Dialect.Messages.HasContext && !view.IsEmbedded, connection.Dialect.Version == VsrDialect.ProtocolVersion && !view.IsEmbedded);
     }
 
     /// <summary>Returns <see cref="Current"/>, or waits for the next connection to any server.</summary>

@@ -69,9 +69,9 @@ public sealed class DialectTests
         var first = client.DeleteStreamAsync("a").AsTask();
         var one = await peer.ReceiveAsync(IggyCommand.DeleteStream);
         var second = client.DeleteStreamAsync("b").AsTask();
+        await peer.AnswerAsync(one);
         var two = await peer.ReceiveAsync(IggyCommand.DeleteStream);
         await peer.AnswerAsync(two, IggyStatus.StreamNotFound);
-        await peer.AnswerAsync(one);
 
         await first;
         Assert.Equal(IggyStatus.StreamNotFound, (await Assert.ThrowsAsync<IggyException>(() => second)).Status);
@@ -80,7 +80,7 @@ public sealed class DialectTests
 
     [Theory]
     [InlineData(IggyStatus.TransientNotCommitted, true)]
-    [InlineData(IggyStatus.TransientNotAccepted, false)]
+    [InlineData(IggyStatus.Unauthorized, false)]
     public async Task A_request_accepted_but_not_committed_yet_may_still_take_effect(IggyStatus status, bool mayHaveTakenEffect)
     {
         await using var server = new ScriptedServer(VsrDialect.Instance);
