@@ -86,7 +86,8 @@ internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, S
     {
         try
         {
-            using var polled = await client.PollAsync(_reader, options.Server.Stream, headers.Channel, (uint)headers.Partition, PollingStrategy.FromOffset(headers.Offset), 1);
+            using var polled = await client.PollConfirmedAsync(
+                _reader, options.Server.Stream, headers.Channel, (uint)headers.Partition, PollingStrategy.FromOffset(headers.Offset), 1, CancellationToken.None);
             return polled.TryGetFirst(out var message) && message.Offset == headers.Offset ? headers.ToIggy(message) : null;
         }
         catch (IggyException exception) when (PartitionCursor.IsMissing(exception) || DamageFinder.IsCorrupt(exception))

@@ -43,6 +43,9 @@ internal sealed partial class ClientCore
     /// <summary>Returns the primary in the last route of a partition.</summary>
     public ServerLink? LastPrimaryOf(RouteRequest partition) => _routes.Of(partition).Route?.Primary;
 
+    /// <inheritdoc cref="Route.Doubt"/>
+    public void DoubtPrimaryOf(RouteRequest partition) => _routes.Of(partition).Route?.Doubt();
+
     /// <summary>Sends a request.</summary>
     /// <returns>A successful response, which the caller must return.</returns>
     /// <exception cref="IggyException">The servers rejected the request or did not respond.</exception>
@@ -75,7 +78,7 @@ internal sealed partial class ClientCore
                     var deadline = open is null ? giveUpAt : call.Deadline;
                     if (partition is not null)
                     {
-                        route = await _routes.FindAsync(partition, server, deadline, cancellationToken).ConfigureAwait(false);
+                        route = await _routes.FindAsync(partition, server, mayGuess: kind == RequestEffect.PartitionWrite, deadline, cancellationToken).ConfigureAwait(false);
                         server = route.Primary;
                     }
                     else if (traits.IsCluster && NeedsLeader(call, any))
@@ -85,7 +88,8 @@ internal sealed partial class ClientCore
 
                     var connection = server.Connection();
                     write = IdOf(call.Command, kind, traits, connection, open);
-                    var response = server.CallAsync(connection, call.Command, new RoutedBody<TBody>(body, route?.Answer.Context ?? default), write?.Number ?? 0, call.Deadline, cancellationToken);
+                    var context = route is null || call.Command == IggyCommand.GetTopic ? default : route.Answer.Context;
+                    var response = server.CallAsync(connection, call.Command, new RoutedBody<TBody>(body, context), write?.Number ?? 0, call.Deadline, cancellationToken);
                     if (!traits.IsReplicated)
                     {
                         // These servers execute overlapping writes in order.
@@ -93,7 +97,13 @@ internal sealed partial class ClientCore
                         gate = null;
                     }
 
-                    return await response.ConfigureAwait(false);
+                    var answer = await response.ConfigureAwait(false);
+                    if (traits.IsIggy09 && kind is RequestEffect.PartitionWrite or RequestEffect.OffsetWrite)
+                    {
+                        route?.Confirm(Options.Time);
+                    }
+
+                    return answer;
                 }
                 catch (IggyException thrown)
                 {

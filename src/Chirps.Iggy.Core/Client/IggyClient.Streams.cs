@@ -110,15 +110,19 @@ public sealed partial class IggyClient
 
         async Task<PartitionInfo> WithEndAsync(PartitionInfo partition)
         {
-            // A poll after the end reports it without a message. Only a message shows whether offset 0 is in use.
+            // A poll after the end reports it without a message, and finds the primary.
+            _core.DoubtPrimaryOf(new RouteRequest(stream, topic, partition.Id));
             using var after = await PollAsync(_endFinder, stream, topic, partition.Id, PollingStrategy.FromOffset(long.MaxValue), 1, false, cancellationToken).ConfigureAwait(false);
-            if (after.CurrentOffset > 0 || partition.Messages > 0)
+            if (after.CurrentOffset > 0 && after.CurrentOffset >= partition.CurrentOffset)
             {
                 return partition.WithNewest(after.CurrentOffset);
             }
 
-            using var first = await PollAsync(_endFinder, stream, topic, partition.Id, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false);
-            return first.Count > 0 ? partition.WithNewest(first.CurrentOffset) : partition;
+            // The partition has at most one message, or has lost some, or the read has failed. Only the primary's own record tells which.
+            var call = ConsumerCall(IggyCommand.GetTopic, stream, topic, partition.Id);
+            var response = await _core.CallAsync(call, new RequestBody<TopicTarget>(new TopicTarget(stream, topic)), cancellationToken).ConfigureAwait(false);
+            return response.Read<TopicDetails?>(call.Command, Answers.TopicOrNone)?.Partitions.ElementAtOrDefault((int)partition.Id)
+                ?? throw IggyException.Refused(call.Command, IggyStatus.PartitionNotFound);
         }
     }
 

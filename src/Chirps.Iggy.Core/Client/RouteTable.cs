@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Chirps.Iggy.Protocol;
-using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Records;
 using Chirps.Iggy.Protocol.Requests;
 
@@ -10,11 +9,6 @@ namespace Chirps.Iggy.Client;
 /// <summary>The primary of each partition that the client uses. A route is kept until a request on it fails, or a connection was replaced. Thread-safe.</summary>
 internal sealed class RouteTable(ServerSet servers, TimeProvider time)
 {
-    /// <summary>The bytes before the primary in a response to <see cref="IggyCommand.GetOffsetRoute"/>: client id, session and metadata number.</summary>
-    private const uint SessionBytes = 32;
-
-    private static readonly IggyConsumer _anyConsumer = IggyConsumer.Of("chirps.route");
-
     /// <summary>Entries that were not used for this long are removed when another is added. Inboxes of nodes with changing names would accumulate otherwise.</summary>
     private static readonly TimeSpan _sweepInterval = TimeSpan.FromMinutes(10);
 
@@ -40,11 +34,12 @@ internal sealed class RouteTable(ServerSet servers, TimeProvider time)
     /// <summary>Returns the route of a partition.</summary>
     /// <param name="partition">The partition.</param>
     /// <param name="source">The server to ask if no usable route is known.</param>
+    /// <param name="mayGuess">Whether a backup refuses the request, so that it may be sent to one.</param>
     /// <param name="deadline">The deadline, in clock ticks.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="IggyException">The server refused, did not respond, or knows only an older route.</exception>
-    public ValueTask<Route> FindAsync(PartitionEntry partition, ServerLink source, long deadline, CancellationToken cancellationToken)
-        => Usable(partition) is { } route ? new(route) : LookUpAsync(partition, source, deadline, cancellationToken);
+    public ValueTask<Route> FindAsync(PartitionEntry partition, ServerLink source, bool mayGuess, long deadline, CancellationToken cancellationToken)
+        => Usable(partition, mayGuess) is { } route ? new(route) : LookUpAsync(partition, source, mayGuess, deadline, cancellationToken);
 
     private void SweepIfDue()
     {
@@ -65,15 +60,15 @@ internal sealed class RouteTable(ServerSet servers, TimeProvider time)
         }
     }
 
-    private Route? Usable(PartitionEntry partition)
-        => partition.Route is { HasFailed: false, Primary.Current: not null } route && route.Logins == servers.Logins ? route : null;
+    private Route? Usable(PartitionEntry partition, bool mayGuess)
+        => partition.Route is { HasFailed: false, Primary.Current: not null } route && route.Logins == servers.Logins && (mayGuess || route.IsCertain(time)) ? route : null;
 
-    private async ValueTask<Route> LookUpAsync(PartitionEntry partition, ServerLink source, long deadline, CancellationToken cancellationToken)
+    private async ValueTask<Route> LookUpAsync(PartitionEntry partition, ServerLink source, bool mayGuess, long deadline, CancellationToken cancellationToken)
     {
         await partition.LookupLock.EnterAsync(IggyCommand.GetRoute, time, deadline, cancellationToken).ConfigureAwait(false);
         try
         {
-            if (Usable(partition) is { } found)
+            if (Usable(partition, mayGuess) is { } found)
             {
                 return found;
             }
@@ -82,7 +77,7 @@ internal sealed class RouteTable(ServerSet servers, TimeProvider time)
             var connection = source.Connection();
             var route = connection.Dialect.Messages.HasContext
                 ? await AskAsync(partition.Target, source, connection, logins, deadline, cancellationToken).ConfigureAwait(false)
-                : new Route(await GuessAsync(partition.Target, source, connection, deadline, cancellationToken).ConfigureAwait(false), default, logins);
+                : await SearchAsync(partition, source, mayGuess, logins, deadline, cancellationToken).ConfigureAwait(false);
 
             // After a reconnect, the servers may have new data, whose numbers start again.
             if (partition.Route is { } former && former.Logins == logins && route.Answer.IsOlderThan(former.Answer))
@@ -122,28 +117,30 @@ internal sealed class RouteTable(ServerSet servers, TimeProvider time)
         return new Route(primary, answer, logins);
     }
 
-    /// <summary>
-    /// Finds the primary on servers 0.9, which have no route for sends. Release 0.9.0 names it for offsets. With its previews, the
-    /// asked server is the guess, so that refused requests try all servers in turn.
-    /// </summary>
-    private async Task<ServerLink> GuessAsync(RouteRequest target, ServerLink source, IggyConnection connection, long deadline, CancellationToken cancellationToken)
+    /// <summary>Finds the primary on servers 0.9. If they do not name it, a send goes to the asked server, so that refused ones try all servers in turn.</summary>
+    private async Task<Route> SearchAsync(PartitionEntry partition, ServerLink source, bool mayGuess, long logins, long deadline, CancellationToken cancellationToken)
     {
-        var body = new RequestBody<GetOffsetRequest>(new GetOffsetRequest(_anyConsumer, target.Stream, target.Topic, target.Partition));
-        try
+        var search = new PrimarySearch(servers.View, partition.Target, deadline);
+        var primary = await search.AskAsync(source, cancellationToken).ConfigureAwait(false);
+        if (primary is null && !mayGuess)
         {
-            var response = await source.CallAsync(connection, IggyCommand.GetOffsetRoute, body, 0, deadline, cancellationToken).ConfigureAwait(false);
-            return servers.View.At(response.Read<ClusterNode>(IggyCommand.GetOffsetRoute, ReadPrimary)) ?? source;
+            // In an empty partition, the first server is the result. It must not be the one that has just refused a send.
+            var first = partition.Route switch
+            {
+                null => source,
+                { HasFailed: true } failed => servers.After(failed.Primary),
+                var former => former.Primary,
+            };
+            primary = await search.ProbeAsync(first, cancellationToken).ConfigureAwait(false);
         }
-        catch (IggyException failure) when (failure.Failure is IggyFailure.Refused or IggyFailure.Malformed && !RetryPolicy.IsTransient(failure.Status))
-        {
-            return source;
-        }
-    }
 
-    private static bool ReadPrimary(ref WireReader reader, IBodyCodec bodies, out ClusterNode primary)
-    {
-        primary = null!;
-        return reader.TryReadBytes(SessionBytes, out _) && ClusterNode.TryRead(ref reader, out primary!);
+        var route = new Route(primary ?? source, default, logins) { BackupsAnswer = true };
+        if (primary is not null)
+        {
+            route.Confirm(time);
+        }
+
+        return route;
     }
 }
 
@@ -175,7 +172,11 @@ internal sealed class PartitionEntry(RouteRequest target)
 /// <param name="logins">The value of <see cref="ServerSet.Logins"/> before the lookup.</param>
 internal sealed class Route(ServerLink primary, PartitionRoute answer, long logins)
 {
+    /// <summary>How long a reader can wait at a former primary that gets no more messages.</summary>
+    private static readonly TimeSpan _certainFor = TimeSpan.FromSeconds(10);
+
     private volatile bool _hasFailed;
+    private long _certainUntil = long.MinValue;
 
     public ServerLink Primary { get; } = primary;
 
@@ -185,6 +186,18 @@ internal sealed class Route(ServerLink primary, PartitionRoute answer, long logi
 
     /// <summary>Whether a request on this route has failed, so that it must be looked up again.</summary>
     public bool HasFailed => _hasFailed;
+
+    /// <summary>Whether backups answer reads (Iggy 0.9), so that no failure shows when the primary has changed.</summary>
+    public bool BackupsAnswer { get; init; }
+
+    /// <summary>Whether an answer on this route counts as that of the primary.</summary>
+    public bool IsCertain(TimeProvider time) => !BackupsAnswer || time.GetTimestamp() < Volatile.Read(ref _certainUntil);
+
+    /// <summary>Records that the server was named as the primary, or has accepted a write.</summary>
+    public void Confirm(TimeProvider time) => Volatile.Write(ref _certainUntil, time.DeadlineIn(_certainFor));
+
+    /// <summary>Makes the next read find the primary again, if a backup would answer it.</summary>
+    public void Doubt() => Volatile.Write(ref _certainUntil, long.MinValue);
 
     /// <summary>Records that a request on this route has failed.</summary>
     public void Fail() => _hasFailed = true;

@@ -98,11 +98,15 @@ internal sealed class TopicCheck(IggyClient client, string stream, string topic)
         await client.CreateGroupAsync(stream, topic, Name, cancellationToken).ConfigureAwait(false);
         Require(await client.GetGroupsAsync(stream, topic, cancellationToken).ConfigureAwait(false) is [{ Name: Name }], "The server does not list the group that was created.");
         await client.JoinGroupAsync(stream, topic, Name, cancellationToken).ConfigureAwait(false);
-        using (var polled = await client.PollAsync(group, stream, topic, null, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false))
+        var hasReceived = false;
+        for (var polls = 0; polls < _sent.Length && !hasReceived; polls++)
         {
-            Require(polled.Count == 1, "The only member of a group received no message.");
+            // Each poll goes to the member's next partition. A failed read can look like an empty one.
+            using var polled = await client.PollAsync(group, stream, topic, null, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false);
+            hasReceived = polled.Count == 1;
         }
 
+        Require(hasReceived, "The only member of a group received no message.");
         for (var partition = 0u; partition < _sent.Length; partition++)
         {
             await client.StoreOffsetAsync(group, stream, topic, partition, 0, cancellationToken).ConfigureAwait(false);
@@ -129,7 +133,7 @@ internal sealed class TopicCheck(IggyClient client, string stream, string topic)
 
     private async Task ExpectAsync(uint partition, PollingStrategy strategy, int from, CancellationToken cancellationToken)
     {
-        using var polled = await client.PollAsync(_reader, stream, topic, partition, strategy, MessagesPerPartition, false, cancellationToken).ConfigureAwait(false);
+        using var polled = await client.PollConfirmedAsync(_reader, stream, topic, partition, strategy, MessagesPerPartition, cancellationToken).ConfigureAwait(false);
         Require(polled.Count == MessagesPerPartition - from, $"A poll of partition {partition} ({strategy.Kind}) returned {polled.Count} messages instead of {MessagesPerPartition - from}.");
         var offset = from;
         foreach (var message in polled)

@@ -40,7 +40,7 @@ internal sealed class SourcePartition(IggyClient client, string stream, string c
 
     private async Task<List<(ulong Offset, IggyMessage Message)>> ReadAsync(ulong from, int count, CancellationToken cancellationToken)
     {
-        using var polled = await client.PollAsync(_reader, stream, channel, partition, PollingStrategy.FromOffset(from), count, false, cancellationToken).ConfigureAwait(false);
+        using var polled = await client.PollConfirmedAsync(_reader, stream, channel, partition, PollingStrategy.FromOffset(from), count, cancellationToken).ConfigureAwait(false);
         var messages = new List<(ulong, IggyMessage)>(polled.Count);
         foreach (var message in polled)
         {

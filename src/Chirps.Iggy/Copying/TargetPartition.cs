@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
@@ -56,7 +57,7 @@ internal sealed class TargetPartition(IggyClient client, string stream, string c
 
     private async Task<TargetMessage?> FindAsync(PollingStrategy strategy, CancellationToken cancellationToken)
     {
-        using var polled = await client.PollAsync(_reader, stream, channel, partition, strategy, 1, false, cancellationToken).ConfigureAwait(false);
+        using var polled = await client.PollConfirmedAsync(_reader, stream, channel, partition, strategy, 1, cancellationToken).ConfigureAwait(false);
         if (!polled.TryGetFirst(out var message))
         {
             return null;

@@ -173,7 +173,7 @@ public sealed partial class ChannelFeed
     private async Task<bool> ReadAsync(IggyClient client, int partition, PartitionCursor cursor, CancellationToken cancellationToken)
     {
         var hasMoved = await cursor.CheckAsync(client, _next[partition], cancellationToken).ConfigureAwait(false) is { } first && GoBack(partition, first);
-        var mayHaveMore = _partitions[partition].End != _next[partition] || HasHeldMessages(partition);
+        var mayHaveMore = _partitions[partition].End != _next[partition] || HasHeldMessages(partition) || cursor.IsPollOverdue(client);
         hasMoved = hasMoved || (mayHaveMore && await PollAsync(client, partition, cursor, cancellationToken).ConfigureAwait(false));
         cursor.Succeed();
         return hasMoved;

@@ -30,7 +30,7 @@ internal static class GroupLog
     {
         try
         {
-            using var polled = await client.PollAsync(Reader, stream, DurableChannels.GroupLog, 0, strategy, 1, false, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollConfirmedAsync(Reader, stream, DurableChannels.GroupLog, 0, strategy, 1, cancellationToken).ConfigureAwait(false);
             return polled.TryGetFirst(out var message) ? (message.Offset, GroupEntry.Parse(message.Payload)) : default;
         }
         catch (IggyException exception) when (DamageFinder.IsCorrupt(exception))

@@ -67,7 +67,7 @@ internal sealed class OlderRetries(IggyClient client, string stream, string chan
     {
         try
         {
-            using var polled = await client.PollAsync(GroupLog.Reader, stream, topic, number, strategy, 1, false, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollConfirmedAsync(GroupLog.Reader, stream, topic, number, strategy, 1, cancellationToken).ConfigureAwait(false);
             return ConsumedMessage.AllOf((int)number, polled).FirstOrDefault();
         }
         catch (IggyException exception) when (DamageFinder.IsCorrupt(exception))

@@ -155,7 +155,7 @@ public sealed record ChannelStart
     private static async ValueTask<(ulong Offset, DateTimeOffset StoredAt)?> FindAsync(
         IggyClient client, string stream, string channel, uint partition, PollingStrategy strategy, CancellationToken cancellationToken)
     {
-        using var polled = await client.PollAsync(_finder, stream, channel, partition, strategy, 1, false, cancellationToken).ConfigureAwait(false);
+        using var polled = await client.PollConfirmedAsync(_finder, stream, channel, partition, strategy, 1, cancellationToken).ConfigureAwait(false);
         return polled.TryGetFirst(out var message) ? (message.Offset, IggyTime.ToInstant(message.BrokerMicroseconds)) : null;
     }
 }

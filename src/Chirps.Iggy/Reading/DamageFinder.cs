@@ -51,7 +51,7 @@ internal sealed class DamageFinder(string channel, uint partition, IggyConsumer 
     {
         try
         {
-            using var polled = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(offset), 1, false, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollConfirmedAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(offset), 1, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (IggyException exception) when (IsCorrupt(exception))

@@ -24,6 +24,9 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <summary>How long no poll is held after the server has refused one.</summary>
     private static readonly TimeSpan _refusalPause = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long the counts of a server that may be behind can keep a reader from polling.</summary>
+    private static readonly TimeSpan _unpolledMax = TimeSpan.FromSeconds(5);
+
     private readonly Lock _gate = new();
     private readonly PartitionPoller _poller = new(channel, partition, consumer);
     private readonly PartitionPause _pause = new();
@@ -61,6 +64,12 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
 
     /// <inheritdoc cref="PartitionPoller.IsChecked"/>
     public bool IsChecked(IggyClient client) => _poller.IsChecked(client);
+
+    /// <summary>Whether to poll although the record of the topic shows nothing new. In a cluster, it may come from a backup that stays behind.</summary>
+    public bool IsPollOverdue(IggyClient client) => client.IsCluster && Clock.GetElapsedTime(_answeredAt) >= _unpolledMax;
+
+    /// <inheritdoc cref="PartitionPoller.Expect"/>
+    public void Expect(ulong end) => _poller.Expect(end);
 
     /// <inheritdoc cref="PartitionPoller.Begin"/>
     public void Begin()

@@ -20,9 +20,6 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
 
     private static readonly TimeSpan _lostPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a server of a cluster may answer from an outdated copy. A primary that is cut off from the others does so for up to 8 s.</summary>
-    private static readonly TimeSpan _staleMax = TimeSpan.FromSeconds(10);
-
     private readonly Lock _gate = new();
     private readonly DamageFinder _finder = new(channel, partition, consumer);
 
@@ -35,7 +32,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     private long _checkedAt;
     private long _end;
     private bool _isMarked; // whether the message before the start position was requested
-    private long? _shortSince; // since when a cluster reports an end before the newest message that was read
+    private long _confirmedAt = Environment.TickCount64; // when an empty answer was last confirmed
 
     /// <summary>The offset after the newest message, as of the last answer.</summary>
     public ulong End => (ulong)Interlocked.Read(ref _end);
@@ -54,9 +51,12 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     {
         lock (_gate)
         {
-            (_newest, _earlier, _client, _shortSince, _isMarked) = (null, null, null, null, false);
+            (_newest, _earlier, _client, _isMarked) = (null, null, null, false);
         }
     }
+
+    /// <summary>Sets an end that is known from elsewhere, so that an empty answer before it is not believed.</summary>
+    public void Expect(ulong end) => Interlocked.Exchange(ref _end, (long)end);
 
     /// <summary>Makes the next check treat the partition as it does on a new connection.</summary>
     public void Invalidate()
@@ -91,7 +91,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     {
         try
         {
-            using var polled = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(offset), 1, false, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollConfirmedAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(offset), 1, cancellationToken).ConfigureAwait(false);
             return LastOf(polled) is { } mark && mark.Offset == offset ? mark : null;
         }
         catch (IggyException exception) when (DamageFinder.IsDamage(exception))
@@ -133,6 +133,13 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
             try
             {
                 var polled = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(from), count, false, cancellationToken).ConfigureAwait(false);
+                if (polled.Count == 0 && NeedsConfirmation(from, polled.CurrentOffset))
+                {
+                    polled.Dispose();
+                    polled = await client.PollConfirmedAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(from), count, cancellationToken).ConfigureAwait(false);
+                    Interlocked.Exchange(ref _confirmedAt, Environment.TickCount64);
+                }
+
                 if (polled.Count > 0 && IsChecked(client))
                 {
                     return await VerifyAsync(client, stream, from, polled, cancellationToken).ConfigureAwait(false);
@@ -173,6 +180,9 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
         return end;
     }
 
+    /// <summary>Returns the end according to an empty answer. The server reports 0 both for an empty partition and for one with a single message.</summary>
+    private static ulong EndOf(ulong from, ulong currentOffset) => currentOffset == 0 ? Math.Min(from, 1) : currentOffset + 1;
+
     private static ReadMark? LastOf(PolledMessages polled)
     {
         var (offset, storedAt, bytes) = (0ul, 0ul, 0);
@@ -182,6 +192,18 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
         }
 
         return polled.Count == 0 ? null : new ReadMark(offset, storedAt, bytes);
+    }
+
+    /// <summary>Whether an empty answer says more than that the reader is at the end, where it only waits.</summary>
+    private bool NeedsConfirmation(ulong from, ulong currentOffset)
+    {
+        if (End > from || EndOf(from, currentOffset) != from)
+        {
+            return true;
+        }
+
+        // Otherwise, a reader at the start would never learn that all its reads fail.
+        return currentOffset == 0 && Environment.TickCount64 - Interlocked.Read(ref _confirmedAt) >= _checkInterval.TotalMilliseconds;
     }
 
     /// <summary>Accepts polled messages if they continue those that were read. Between two polls, the partition may have been replaced and filled beyond the position.</summary>
@@ -207,18 +229,11 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
 
     private async Task<PartitionAnswer> WithoutMessagesAsync(IggyClient client, string stream, ulong from, ulong currentOffset, CancellationToken cancellationToken)
     {
-        // The server reports 0 both for an empty partition and for one with a single message.
-        var end = currentOffset == 0 ? Math.Min(from, 1) : currentOffset + 1;
+        var end = EndOf(from, currentOffset);
         // The partition ends before the requested offset: it was emptied, or has lost its newest messages.
         if (end < from)
         {
             var first = await CheckAsync(client, stream, _newest, cancellationToken).ConfigureAwait(false);
-            if (first is null && client.IsCluster && await FetchEndAsync(client, stream, cancellationToken).ConfigureAwait(false) >= from)
-            {
-                // The answer came from a server that was behind.
-                return new PartitionAnswer(null, from);
-            }
-
             return PartitionAnswer.Restart(first ?? await SinceStartAsync(client, stream, end, cancellationToken).ConfigureAwait(false));
         }
 
@@ -236,14 +251,22 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
         }
 
         var oldest = await ChannelStart.FirstAsync(client, stream, channel, partition, end, cancellationToken).ConfigureAwait(false);
-        return new PartitionAnswer(null, oldest)
+        if (oldest <= from)
         {
-            IsRestart = oldest < from,
-            IsLost = oldest >= end
-                && await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) is { } topic
-                && topic.Partitions.Count > partition
-                && topic.Partitions[(int)partition].Messages > 0,
-        };
+            var first = await CheckAsync(client, stream, _newest, cancellationToken).ConfigureAwait(false);
+            return PartitionAnswer.Restart(first ?? throw ConfirmedPolls.Doubt(channel, partition));
+        }
+
+        var topic = oldest < end ? null : await client.GetTopicFromPrimariesAsync(stream, channel, partition, cancellationToken).ConfigureAwait(false);
+        var isCounted = topic?.Partitions.ElementAtOrDefault((int)partition)?.Messages > 0;
+
+        // Iggy 0.8 never returns such messages again. Later versions are not known to lose them.
+        if (isCounted && client is { Dialect: not IggyDialect.Classic, IsEmbedded: false })
+        {
+            throw ConfirmedPolls.Doubt(channel, partition);
+        }
+
+        return new PartitionAnswer(null, oldest) { IsLost = isCounted };
     }
 
     /// <returns>Where to continue if a message that was read no longer exists.</returns>
@@ -262,7 +285,11 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
         lock (_gate)
         {
             (_client, _logins, _earlier) = (client, logins, first is null ? newest : null);
-            (_newest, _shortSince, _isMarked) = (first is null ? _newest : null, null, _isMarked && first is null);
+            if (first is not null)
+            {
+                (_newest, _isMarked) = (null, false);
+            }
+
             Interlocked.Exchange(ref _checkedAt, Environment.TickCount64);
         }
 
@@ -291,7 +318,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     {
         try
         {
-            using var later = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromTime(IggyTime.ToInstant(microseconds)), 1, false, cancellationToken)
+            using var later = await client.PollConfirmedAsync(consumer, stream, channel, partition, PollingStrategy.FromTime(IggyTime.ToInstant(microseconds)), 1, cancellationToken)
                 .ConfigureAwait(false);
             return later.TryGetFirst(out var message) ? message.Offset : end;
         }
@@ -306,44 +333,19 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     {
         try
         {
-            using var polled = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(mark.Offset), 1, false, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollConfirmedAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(mark.Offset), 1, cancellationToken).ConfigureAwait(false);
             if (polled.TryGetFirst(out var message))
             {
                 // If retention has removed the message, the next one is at least as new.
                 return message.Offset == mark.Offset ? message.BrokerMicroseconds == mark.StoredAt : message.BrokerMicroseconds >= mark.StoredAt;
             }
 
-            var isThere = polled.CurrentOffset >= mark.Offset && polled.CurrentOffset > 0;
-            if (!isThere && client.IsCluster)
-            {
-                await ThrowIfBehindAsync(client, stream, mark, cancellationToken).ConfigureAwait(false);
-            }
-
-            return isThere;
+            return polled.CurrentOffset >= mark.Offset && polled.CurrentOffset > 0;
         }
         catch (IggyException exception) when (DamageFinder.IsDamage(exception))
         {
             // The message exists but is damaged, so it is still the same partition.
             return true;
-        }
-    }
-
-    /// <summary>In a cluster, an early end may come from a server that is behind. It counts only if the partition was created again, or if it lasts.</summary>
-    /// <exception cref="IggyException">It is too early to tell. The partition is checked again before anything is read.</exception>
-    private async Task ThrowIfBehindAsync(IggyClient client, string stream, ReadMark mark, CancellationToken cancellationToken)
-    {
-        long since;
-        lock (_gate)
-        {
-            _client = null;
-            since = _shortSince ??= Environment.TickCount64;
-        }
-
-        var topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
-        var isNew = topic?.Partitions.ElementAtOrDefault((int)partition)?.CreatedMicroseconds > mark.StoredAt;
-        if (!isNew && Environment.TickCount64 - since < _staleMax.TotalMilliseconds)
-        {
-            throw IggyException.NotConnected($"The server that answers for partition {partition} of channel {channel} does not have offset {mark.Offset}, which was read before. It may be behind.");
         }
     }
 

@@ -2,6 +2,7 @@ using System.Text;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
+using Chirps.Iggy.Protocol.Dialects;
 
 namespace Chirps.Iggy.Channels;
 
@@ -16,6 +17,25 @@ internal readonly struct ProgressStore(IggyClient client, string stream, string 
 
     /// <inheritdoc cref="LoadAsync(string, uint, CancellationToken)"/>
     public async ValueTask<ulong?> LoadAsync(IggyConsumer reader, uint partition, CancellationToken cancellationToken)
+    {
+        var done = await LoadOffsetAsync(reader, partition, cancellationToken).ConfigureAwait(false);
+        if (done is not null || client.IsEmbedded)
+        {
+            return done;
+        }
+
+        // Iggy 0.9 answers a failed read as if no offset were stored, and has no record to compare with. So the request is repeated once the partition can be read.
+        if (client.ProtocolVersion == VsrDialect.ProtocolVersion)
+        {
+            await CheckReadableAsync(reader, partition, cancellationToken).ConfigureAwait(false);
+            done = await LoadOffsetAsync(reader, partition, cancellationToken).ConfigureAwait(false);
+        }
+
+        return done;
+    }
+
+    /// <summary>Returns the progress according to one request for the stored offset.</summary>
+    public async ValueTask<ulong?> LoadOffsetAsync(IggyConsumer reader, uint partition, CancellationToken cancellationToken)
         => (await client.GetOffsetAsync(reader, stream, channel, partition, cancellationToken).ConfigureAwait(false))?.StoredOffset + 1;
 
     /// <summary>Returns the progress of a group. If it has none, returns that of the reader with the same name.</summary>
@@ -59,6 +79,19 @@ internal readonly struct ProgressStore(IggyClient client, string stream, string 
         catch (IggyException exception) when (exception.Failure == IggyFailure.Refused)
         {
             // The record already exists, or this user may not create groups. The reader can then be found only by its name.
+        }
+    }
+
+    private async Task CheckReadableAsync(IggyConsumer reader, uint partition, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var afterEnd = PollingStrategy.FromOffset(long.MaxValue);
+            (await client.PollConfirmedAsync(IggyConsumer.Of(reader.Id), stream, channel, partition, afterEnd, 1, cancellationToken).ConfigureAwait(false)).Dispose();
+        }
+        catch (IggyException exception) when (PartitionCursor.IsMissing(exception))
+        {
+            // A missing partition has no offsets.
         }
     }
 }

@@ -13,7 +13,7 @@ namespace Chirps.Iggy.Durable;
 /// <param name="channel">The channel.</param>
 /// <param name="partition">The partition.</param>
 /// <param name="next">The offset to start at.</param>
-/// <param name="end">The offset before which the replay ends.</param>
+/// <param name="end">The offset before which the replay ends; the maximum if it follows.</param>
 /// <param name="messageBytes">The average size of the messages.</param>
 internal sealed class ReplayCursor(ReadServices services, string channel, uint partition, ulong next, ulong end, long messageBytes) : IDisposable
 {
@@ -21,6 +21,7 @@ internal sealed class ReplayCursor(ReadServices services, string channel, uint p
 
     private readonly PartitionCursor _cursor = new(services, channel, partition, _reader);
     private ulong _next = next;
+    private bool _hasGoneBack; // whether a gap has reported that the offsets started again
 
     /// <summary>The average size of the messages in bytes. At least 1.</summary>
     public long MessageBytes { get; private set; } = messageBytes;
@@ -37,11 +38,32 @@ internal sealed class ReplayCursor(ReadServices services, string channel, uint p
     /// <summary>Requests the next messages.</summary>
     public async Task PollAsync(IggyClient client, int count, CancellationToken cancellationToken)
     {
-        do
+        var hasEnd = end < ulong.MaxValue;
+        if (hasEnd)
         {
-            await PollOnceAsync(client, count, cancellationToken).ConfigureAwait(false);
+            _cursor.Expect(end);
         }
-        while (Read.Count == 0 && !_cursor.IsChecked(client));
+
+        try
+        {
+            do
+            {
+                await PollOnceAsync(client, count, cancellationToken).ConfigureAwait(false);
+            }
+            while (Read.Count == 0 && !_cursor.IsChecked(client));
+        }
+        catch (IggyException exception) when (!hasEnd && exception.Failure == IggyFailure.NotConnected)
+        {
+            // A replay that follows waits, so only the status can tell why.
+            _cursor.Fail(exception);
+            throw;
+        }
+
+        if (hasEnd && HasMore && Read.Count == 0 && !_hasGoneBack)
+        {
+            // The primary has confirmed that it no longer has the rest.
+            Skip(end);
+        }
 
         IsAtEnd = Read.Count == 0;
     }
@@ -77,16 +99,16 @@ internal sealed class ReplayCursor(ReadServices services, string channel, uint p
         {
             bytes += message.Payload.Length + message.UserHeaders.Length;
             MessageBytes = Math.Max(1, bytes / messages.Count);
+            var first = Math.Min(message.Offset, end);
+            if (first > _next)
+            {
+                Skip(first);
+            }
+
             if (message.Offset >= end)
             {
                 // This message was stored after the replay started.
-                _next = end;
                 return;
-            }
-
-            if (message.Offset > _next)
-            {
-                Skip(message.Offset);
             }
 
             _next = message.Offset + 1;
@@ -123,6 +145,7 @@ internal sealed class ReplayCursor(ReadServices services, string channel, uint p
     private void Skip(ulong first)
     {
         Read.Enqueue(new ReplayItem((int)partition, first, default, null, [], new ReplayGap(_next, first, Math.Max(first, _cursor.End))));
+        _hasGoneBack |= first < _next;
         _next = first;
     }
 }

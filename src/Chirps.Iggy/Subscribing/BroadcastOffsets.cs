@@ -40,7 +40,7 @@ internal static class BroadcastOffsets
         {
             for (var scanned = 0; scanned < ScannedMax;)
             {
-                using var polled = await client.PollAsync(reader, stream, channel, partition, PollingStrategy.FromOffset(next), BatchMessages, false, cancellationToken).ConfigureAwait(false);
+                using var polled = await client.PollConfirmedAsync(reader, stream, channel, partition, PollingStrategy.FromOffset(next), BatchMessages, cancellationToken).ConfigureAwait(false);
                 if (polled.Count == 0)
                 {
                     break;
