@@ -23,6 +23,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     private Outbox? _outbox;
     private RefusedMessages? _refused;
     private OutboxSender? _sender;
+    private OutboxWatch? _outboxWatch;
     private ChannelReader? _reader;
     private ReaderNameWatch? _names;
     private StoreNotifications? _notifications;
@@ -200,7 +201,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
         // The order matters: readers and sender store their progress, so the server must still be running. The end of the link fails the messages that wait for
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
-        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, _reader, _sender, _notifications, link, _publisher, _outbox, _host };
+        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, _reader, _outboxWatch, _sender, _notifications, link, _publisher, _outbox, _host };
         await Cleanup.RunAsync(loggers.CreateLogger<IggyBackend>(), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
         feeds.Close();
     }
@@ -257,6 +258,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             var held = new HeldPartitions();
             _refused = new RefusedMessages(Path.Combine(OutboxDirectory, "refused"), time);
             _sender = new OutboxSender(_outbox, _refused, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
+            _outboxWatch = new OutboxWatch(_outbox, link, reading.Health, time, Log);
             _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log));
             Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);
             // Last, because it accepts messages as soon as it exists.

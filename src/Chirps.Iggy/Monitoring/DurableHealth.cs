@@ -13,6 +13,7 @@ internal enum ProblemKind
     Claims,
     DeadLetter,
     Handler,
+    Outbox,
 }
 
 /// <summary>The current problems of all readers. The status, the health check and a metric show them. Each is logged once, however many readers have it. Thread-safe.</summary>
@@ -67,6 +68,7 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
             ProblemKind.Progress => $"the progress in partition {partition} of channel {channel} cannot be stored",
             ProblemKind.Claims => $"groups get no messages, because their claims in channel {DurableChannels.GroupLog} cannot be renewed",
             ProblemKind.DeadLetter => $"a dead letter of {channel} cannot be stored, and later messages wait for it",
+            ProblemKind.Outbox => "the outbox does not move",
             _ => $"a handler of partition {partition} of channel {channel} does not end although its token is canceled",
         };
         var text = $"{what}: {why.TrimEnd('.')}";

@@ -77,6 +77,9 @@ internal sealed partial class Outbox : IAsyncDisposable
         }
     }
 
+    /// <summary>The position of the oldest message; <see langword="null"/> if there is none.</summary>
+    public ulong? Oldest => Count > 0 ? _removed.Next : null;
+
     /// <summary>The content and the limits of the outbox.</summary>
     public OutboxReport Report => new(Count, Bytes, _messagesMax, _bytesMax);
 
