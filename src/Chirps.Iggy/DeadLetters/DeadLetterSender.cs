@@ -10,6 +10,9 @@ namespace Chirps.Iggy.Durable;
 /// <summary>Resends dead letters to the consumer group or the node that could not handle them. The progress is stored at the server.</summary>
 internal static class DeadLetterSender
 {
+    /// <summary>How many dead letters of earlier calls are read again to recognize a second copy. Iggy stores one if a consumer fails between its dead letter and its progress.</summary>
+    private const ulong ComparedMax = 10_000;
+
     private static readonly IggyConsumer _self = IggyConsumer.Of("chirps.resent");
 
     /// <summary>Resends the dead letters that were not resent before.</summary>
@@ -28,15 +31,35 @@ internal static class DeadLetterSender
         var sent = 0;
         foreach (var partition in topic.Partitions)
         {
-            var next = await progress.LoadAsync(_self, partition.Id, cancellationToken).ConfigureAwait(false) ?? 0;
-            var settings = new ReplaySettings { Partition = (int)partition.Id, From = ReplayStart.Offset(next > ChannelStart.EndOf(partition) ? 0 : next) };
+            var stored = await progress.LoadAsync(_self, partition.Id, cancellationToken).ConfigureAwait(false) ?? 0;
+            var next = stored > ChannelStart.EndOf(partition) ? 0 : stored;
+            if (next == ChannelStart.EndOf(partition))
+            {
+                continue;
+            }
+
+            var seen = new HashSet<Guid>();
+            var settings = new ReplaySettings { Partition = (int)partition.Id, From = ReplayStart.Offset(next - Math.Min(next, ComparedMax)) };
             var replay = new Replay(backend, backend.Link.Client ?? client, channel, settings);
             await replay.StartAsync(cancellationToken).ConfigureAwait(false);
             await foreach (var item in replay.ReadAsync(cancellationToken).ConfigureAwait(false))
             {
                 if (item.Gap is null && item.Header is { } header)
                 {
-                    var result = await SendAsync(backend, header, item).ConfigureAwait(false);
+                    var id = IdOf(header, item);
+                    var isFirstCopy = seen.Add(id);
+                    if (item.Offset < next)
+                    {
+                        continue;
+                    }
+
+                    if (!isFirstCopy)
+                    {
+                        await progress.StoreAsync(_self, partition.Id, item.Offset + 1, cancellationToken).ConfigureAwait(false);
+                        continue;
+                    }
+
+                    var result = await SendAsync(backend, header, item, id).ConfigureAwait(false);
                     if (result.Outcome is not (Outcome.Persisted or Outcome.Queued))
                     {
                         throw new ChannelException(
@@ -56,10 +79,11 @@ internal static class DeadLetterSender
         return sent;
     }
 
-    private static ValueTask<SendResult> SendAsync(IggyBackend backend, DurableHeader header, ReplayItem item)
+    /// <summary>Returns the id of the resent message. It is derived from the dead letter, so that it is the same for each copy and each call.</summary>
+    private static Guid IdOf(DurableHeader header, ReplayItem item) => item.Dead is { } dead ? DurableCodec.MessageIdOf(dead.IdOf(DurableCodec.IdOf(header.StoredId))) : Guid.NewGuid();
+
+    private static ValueTask<SendResult> SendAsync(IggyBackend backend, DurableHeader header, ReplayItem item, Guid id)
     {
-        // The new id is derived from the dead letter, so that a repeated call stores the message only once.
-        var id = item.Dead is { } dead ? DurableCodec.MessageIdOf(dead.IdOf(DurableCodec.IdOf(header.StoredId))) : Guid.NewGuid();
         var hasNoKey = header.OrderingKey == DurableChannels.SingleKey(header.StoredId);
         var next = header with { ResentId = id, OrderingKey = hasNoKey ? DurableChannels.SingleKey(id) : header.OrderingKey };
         if (item.Dead is { Partition: not DeadLetterHeaders.NoPartition } from)

@@ -1,0 +1,204 @@
+using Chirps.Engine.Membership;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+using Chirps.Iggy.Client;
+using Chirps.Iggy.Durable;
+using Chirps.Iggy.Protocol;
+using Chirps.Node;
+using Chirps.Tests.Iggy.Client;
+using Chirps.Tests.Iggy.Embedded;
+using Chirps.Tests.Node;
+
+namespace Chirps.Tests.Iggy.Backend;
+
+/// <summary>Servers that refuse for a moment, hide a failed read, stay behind or do not answer, as Iggy 0.9.0-edge.5 does.</summary>
+public sealed class DoubtfulAnswerTests : IAsyncLifetime
+{
+    private const string OneServer = "--release 0.9-edge --servers 1";
+    private const string Stream = ImitatedMesh.Stream;
+
+    private readonly ImitatedMesh _mesh = new();
+    private readonly PartitionPoller _poller = new("orders", 0, IggyConsumer.Of("reader"));
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
+
+    [IndependentServerTheory]
+    [InlineData(OneServer)]
+    [InlineData("--release 0.9-edge")]
+    [InlineData("--release 0.10 --servers 1")]
+    public async Task A_passing_refusal_reaches_no_caller_and_each_request_takes_effect_once(string servers)
+    {
+        await using var cluster = await ImitatedCluster.StartAsync(["--busy", "2", .. servers.Split(' ')]);
+        await using var client = new IggyClient(cluster.Options);
+        await client.CreateStreamAsync("s");
+
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(number => client.CreateTopicAsync("s", $"t{number}", 1).AsTask()));
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(number => client.SendAsync("s", "t0", Partitioning.To(0), ServerKit.Message(number)).AsTask()));
+        await cluster.RunAsync("fail 121 57");
+        await client.StoreOffsetAsync(IggyConsumer.Of("reader"), "s", "t0", 0, 2);
+        await client.DeleteTopicAsync("s", "t1");
+
+        Assert.Equal(["0", "1", "2"], await cluster.StoredAsync("t0"));
+    }
+
+    [IndependentServerTheory]
+    [InlineData(1)]
+    [InlineData(5)]
+    public async Task Failed_reads_do_not_set_a_reader_back(int count)
+    {
+        await _mesh.StartAsync(OneServer);
+        await ReadAllAsync(count);
+
+        await _mesh.Cluster.RunAsync("blank orders 2");
+
+        Assert.Equal(new PartitionAnswer(null, (ulong)count), await PollAsync((ulong)count));
+    }
+
+    [IndependentServerFact]
+    public async Task A_failed_read_of_an_offset_is_not_taken_for_a_new_reader()
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.PublishAsync(3);
+        var store = new ProgressStore(_mesh.Client, Stream, "orders");
+        await store.StoreAsync("reader", 0, 2, default);
+
+        await _mesh.Cluster.RunAsync("blank orders 1 120");
+
+        Assert.Equal(2ul, await store.LoadAsync("reader", 0, default));
+    }
+
+    [IndependentServerTheory]
+    [InlineData(1)]
+    [InlineData(5)]
+    public async Task A_replay_outlasts_a_few_failed_reads_and_throws_if_they_go_on(int count)
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.PublishAsync(count);
+
+        await _mesh.Cluster.RunAsync("blank orders 2");
+        Assert.Equal(count, (await _mesh.ReplayAsync()).Length);
+
+        var started = await _mesh.Channels.ReplayAsync("orders", new ReplaySettings());
+        await _mesh.Cluster.RunAsync("blank orders 1000000");
+        await Assert.ThrowsAsync<ChannelException>(() => started.ToArrayAsync().AsTask());
+    }
+
+    [IndependentServerTheory]
+    [InlineData("0.9-edge", 0)]
+    [InlineData("0.9-edge", 2)]
+    [InlineData("0.9", 2)]
+    [InlineData("0.10", 2)]
+    public async Task A_replay_reaches_the_end_of_the_primary_although_the_leader_stays_behind(string release, int before)
+    {
+        await _mesh.StartAsync($"--release {release} --primaries leader");
+        await _mesh.Backend.Link.PartitionsAsync("orders");
+        await _mesh.PublishAsync(before);
+        await _mesh.Cluster.RunAsync("behind 0");
+        await _mesh.PublishAsync(3);
+
+        await _mesh.Cluster.RunAsync("move orders * 2");
+
+        Assert.Equal(before + 3, (await _mesh.ReplayAsync()).Count(static item => item.Gap is null));
+    }
+
+    [IndependentServerFact]
+    public async Task A_reader_leaves_a_backup_that_stays_behind_and_keeps_its_position()
+    {
+        await _mesh.StartAsync("--release 0.9-edge");
+        await _mesh.PublishAsync(2);
+        await _mesh.Cluster.RunAsync("behind 0");
+        await ReadAllAsync(3);
+
+        await _mesh.Cluster.RunAsync("move orders * 2");
+
+        Assert.Equal(new PartitionAnswer(null, 5), await PollAsync(5));
+    }
+
+    [IndependentServerFact]
+    public async Task A_feed_gets_messages_that_the_leader_never_counts()
+    {
+        await _mesh.StartAsync("--release 0.9-edge --lag 0");
+        await _mesh.PublishAsync(1);
+        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
+        await using var feed = new ChannelFeed(_mesh.Backend.Link, "orders", new ChannelStart(), new ChannelFeedOptions());
+        await feed.TakeAsync(timeout.Token);
+
+        await _mesh.Cluster.RunAsync("behind 0");
+        await _mesh.Cluster.RunAsync("move orders * 2");
+        await _mesh.PublishAsync(1);
+
+        Assert.Equal(1ul, (await feed.TakeAsync(timeout.Token)).Offset);
+    }
+
+    [IndependentServerFact]
+    [Expects(3002, 3003, 3276)]
+    public async Task Without_a_primary_the_end_of_a_backup_is_not_believed()
+    {
+        await _mesh.StartAsync("--release 0.9-edge --election 3600");
+        await _mesh.PublishAsync(2);
+
+        await _mesh.Cluster.RunAsync("stop 0");
+
+        await Assert.ThrowsAsync<IggyException>(() => _poller.FetchEndAsync(_mesh.Client.WithTimeout(TimeSpan.FromMilliseconds(500)), Stream, default));
+    }
+
+    [IndependentServerFact]
+    public async Task A_reader_goes_back_at_once_when_a_channel_of_a_cluster_is_emptied()
+    {
+        await _mesh.StartAsync("--release 0.9-edge");
+        await ReadAllAsync(3);
+
+        await _mesh.Channels.EmptyAsync("orders");
+
+        Assert.Equal(PartitionAnswer.Restart(0), await PollAsync(3));
+    }
+
+    [IndependentServerFact]
+    [Expects(3002, 3003, 3276)]
+    public async Task An_outbox_that_does_not_move_is_a_problem_until_it_does()
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.Cluster.RunAsync("stop 0");
+        await MeshFixture.Eventually("the loss is noticed", () => !_mesh.Channels.Status.IsConnected);
+        Assert.Equal(Outcome.Queued, (await _mesh.Channels.PublishAsync("orders", "x"u8.ToArray())).Outcome);
+
+        await _mesh.Cluster.RunAsync("mute on");
+        await _mesh.Cluster.RunAsync("resume 0");
+        await MeshFixture.Eventually("the status says it", () => _mesh.Channels.Status.Problem?.Contains("the outbox does not move", StringComparison.Ordinal) == true);
+
+        await _mesh.Cluster.RunAsync("mute off");
+        await _mesh.Cluster.RunAsync("stop 0");
+        await _mesh.Cluster.RunAsync("resume 0");
+        await MeshFixture.Eventually("the problem has ended", () => _mesh.Channels.Status is { Problem: null, Outbox.Messages: 0 });
+    }
+
+    [IndependentServerFact]
+    public async Task A_dead_letter_that_was_stored_twice_is_resent_once()
+    {
+        await _mesh.StartAsync(OneServer);
+        var dead = new DeadLetterHeaders("refused", "orders", 0, 7, "billing") { Consumer = "a" };
+        var header = new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "orders", default) { Dead = dead };
+        await StoreAsync(header);
+        await StoreAsync(header);
+        await StoreAsync(header with { Dead = dead with { Subscription = "shipping" } });
+
+        var first = await _mesh.Channels.ResendAsync("orders.dead");
+        await StoreAsync(header);
+
+        Assert.Equal((2, 0), (first, await _mesh.Channels.ResendAsync("orders.dead")));
+
+        async Task StoreAsync(DurableHeader letter) => Assert.Equal(Outcome.Persisted, (await _mesh.Backend.StoreAsync("orders.dead", letter, "x"u8.ToArray())).Outcome);
+    }
+
+    /// <summary>Publishes messages, and reads the partition to its end.</summary>
+    private async Task ReadAllAsync(int count)
+    {
+        await _mesh.PublishAsync(count);
+        await _poller.CheckAsync(_mesh.Client, Stream, default);
+        (await PollAsync(0)).Messages!.Dispose();
+    }
+
+    private Task<PartitionAnswer> PollAsync(ulong from) => _poller.PollAsync(_mesh.Client, Stream, from, 100, default);
+}
