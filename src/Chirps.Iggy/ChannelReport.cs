@@ -7,8 +7,14 @@ namespace Chirps.Iggy.Durable;
 /// <param name="Partitions">The partitions, by number.</param>
 public sealed record ChannelReport(string Name, ulong Messages, ulong SizeBytes, IReadOnlyList<PartitionReport> Partitions)
 {
-    /// <summary>How long messages are kept; <see langword="null"/> if there is no limit, or only that of the server.</summary>
+    /// <summary>How long messages are kept at least; <see langword="null"/> if there is no limit, or only that of the server.</summary>
     public TimeSpan? Retention { get; init; }
+
+    /// <summary>When the oldest message was stored; <see langword="null"/> if there is none, and in a list of channels.</summary>
+    public DateTimeOffset? OldestStoredAt { get; init; }
+
+    /// <summary>Whether the server keeps a segment that expired minutes ago, usually because of the stored offset of another program. An estimate.</summary>
+    public bool KeepsExpired { get; init; }
 }
 
 /// <summary>A partition of a channel.</summary>

@@ -63,6 +63,14 @@ public interface IDurableChannels
     /// <exception cref="ChannelException">The server is not available, or refused the request.</exception>
     Task RetainAsync(string channel, TimeSpan retention, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
+    /// <summary>Deletes the progress of a group or reader that no longer runs, so that it has no lag any longer. Offsets of other programs are never deleted.</summary>
+    /// <param name="channel">The channel.</param>
+    /// <param name="reader">The name, as <see cref="LagAsync"/> reports it. Stop the reader first, or it stores its progress again.</param>
+    /// <param name="cancellationToken">Stops waiting. The next call continues.</param>
+    /// <returns><see langword="false"/> if the channel has no such reader of Chirps.</returns>
+    /// <exception cref="ChannelException">The server or the channel is not available, or the server refused the request.</exception>
+    Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
     /// <summary>
     /// Resends the messages of a dead-letter channel to the consumer group or the node that could not handle them. Each message is resent only once, even if this method is called again. The dead letters are not deleted.
     /// </summary>

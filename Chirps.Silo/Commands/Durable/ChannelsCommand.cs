@@ -20,11 +20,13 @@ internal static class ChannelsCommand
         var retain = new DurationOption("--retain", "Set how long the channel keeps its messages: 30d, 12h; 0s for no limit") { RefusesCapitalM = true };
         var resend = new Option<bool>("--resend") { Description = "Resend each dead letter, once, to the consumer that failed to process it" };
         var limit = StreamOptions.Count("resent messages");
+        var reader = new Option<string?>("--remove-reader") { Description = "Delete the progress of a group or reader that no longer runs", HelpName = "name" };
         var accept = new Option<bool>("--accept-server") { Description = "Accept an Iggy server that was replaced by another version and has no messages of this mesh" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation" };
-        return access.Serve(new Command("channels", "Show the durable channels, the server and the outbox") { name, retain, resend, limit, empty, delete, accept, yes, CopyCommand.Make() }, async (call, cancellationToken) =>
+        var command = new Command("channels", "Show the durable channels, the server and the outbox") { name, retain, resend, limit, reader, empty, delete, accept, yes, CopyCommand.Make() };
+        return access.Serve(command, async (call, cancellationToken) =>
         {
-            Option[] byPrecedence = [accept, retain, resend, delete, empty];
+            Option[] byPrecedence = [accept, retain, resend, reader, delete, empty];
             var actions = Array.FindAll(byPrecedence, call.IsGiven);
             foreach (var ignored in actions.Skip(1))
             {
@@ -46,7 +48,9 @@ internal static class ChannelsCommand
 
             if (call.Get(resend))
             {
-                var resent = await call.Node.PostAsync<ResendReply>($"/api/channels/resend?name={Uri.EscapeDataString(wanted ?? throw new CommandException(ExitCode.Usage, "specify the channel of dead letters"))}{(call.Get(limit) is { } most ? $"&limit={most}" : "")}", null, cancellationToken);
+                var letters = Uri.EscapeDataString(wanted ?? throw new CommandException(ExitCode.Usage, "specify the channel of dead letters"));
+                var count = call.Get(limit) is { } most ? $"&limit={most}" : "";
+                var resent = await call.Node.PostAsync<ResendReply>($"/api/channels/resend?name={letters}{count}", null, cancellationToken);
                 if (call.Json)
                 {
                     call.WriteJson(resent);
@@ -56,6 +60,12 @@ internal static class ChannelsCommand
                     call.WriteLine($"Resent {DisplayFormat.Count(resent.Messages, "message")}.");
                 }
 
+                return ExitCode.Ok;
+            }
+
+            if (call.Get(reader) is { } retired)
+            {
+                await RemoveReaderAsync(call, wanted ?? throw new CommandException(ExitCode.Usage, "specify the channel"), retired, cancellationToken);
                 return ExitCode.Ok;
             }
 
@@ -82,6 +92,15 @@ internal static class ChannelsCommand
         {
             var limit = time == TimeSpan.Zero ? "without a time limit" : $"for {DurationText.InWords(time)}";
             call.WriteLine($"{DisplayFormat.Line(channel)} keeps its messages {limit}.");
+        }
+    }
+
+    private static async Task RemoveReaderAsync(NodeCall call, string channel, string reader, CancellationToken cancellationToken)
+    {
+        await call.Node.PostAsync<object?>($"/api/channels/remove-reader?name={Uri.EscapeDataString(channel)}&reader={Uri.EscapeDataString(reader)}", null, cancellationToken);
+        if (!call.Json)
+        {
+            call.WriteLine($"Removed the reader {DisplayFormat.Line(reader)} from {DisplayFormat.Line(channel)}.");
         }
     }
 
@@ -159,10 +178,21 @@ internal static class ChannelsCommand
         table.Print(output);
         if (byPartition && answer.Channels[0].Retention is { } retention)
         {
-            output.WriteLine($"Messages are kept for {DisplayFormat.Age(retention)}.");
+            output.WriteLine($"Messages are kept for {DisplayFormat.Age(retention)}. That is the least time: the server deletes only whole segments.");
+        }
+
+        if (byPartition && answer.Channels[0].OldestStoredAt is { } oldest)
+        {
+            var age = DateTimeOffset.UtcNow - oldest;
+            output.WriteLine($"The oldest message is {DisplayFormat.Age(age > TimeSpan.Zero ? age : TimeSpan.Zero)} old.");
         }
 
         PrintServer(output, answer);
+        foreach (var channel in answer.Channels.Where(static channel => channel.KeepsExpired))
+        {
+            output.WriteLine($"Warning: the server keeps expired segments of {DisplayFormat.Line(channel.Name)}. A stored offset holds them, which its log names, or its cleaner is off.");
+        }
+
         if ((server.Problem ?? server.Caveat) is { } trouble)
         {
             output.WriteLine($"Warning: {trouble}.");

@@ -97,6 +97,27 @@ public sealed class RetentionTests : IAsyncLifetime
         Assert.Equal(Microseconds(7), await ExpiryAsync(first, DurableChannels.Inbox(MemberId.Parse("c"))));
     }
 
+    [Fact]
+    public async Task Only_a_channel_that_is_created_with_a_retention_gets_the_configured_segments()
+    {
+        var options = _mesh.Options("a");
+        (options.Backends.Iggy.SegmentBytes, options.Backends.Iggy.Partitions, options.Backends.Iggy.SendTimeout) = (1 << 20, 1, MeshFixture.WaitTimeout);
+        var node = await _mesh.StartAsync(options);
+        await _mesh.ReachesServer(node);
+
+        await _mesh.Channels(node).RetainAsync("limited", TimeSpan.FromDays(1));
+        await _mesh.Channels(node).RetainAsync("limited", TimeSpan.FromDays(2));
+
+        Assert.Equal((2u, 1u), (await FillAsync("limited"), await FillAsync("unlimited")));
+
+        async Task<uint> FillAsync(string channel)
+        {
+            await _mesh.Channels(node).PublishAsync(channel, new byte[600_000]);
+            await _mesh.Channels(node).PublishAsync(channel, new byte[600_000]);
+            return (await _mesh.Link(node).Client!.GetTopicAsync(Cluster, channel))!.Partitions[0].Segments;
+        }
+    }
+
     private static ulong Microseconds(int days) => (ulong)TimeSpan.FromDays(days).TotalMicroseconds;
 
     private async Task<MeshNode> StartAsync(TimeSpan retention)

@@ -3,6 +3,7 @@ using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Copying;
 using Chirps.Iggy.Protocol;
@@ -92,7 +93,7 @@ public sealed class CopyCommandTests : IAsyncLifetime
         Assert.Equal(await ReadAsync(_source, "orders", 1), await ReadAsync(_target.Client, "orders", 1));
         Assert.Equal(48 * Hour, (await _target.Client.GetTopicAsync(Stream, "orders"))!.Topic.Settings.ExpiryMicroseconds);
         Assert.Null(await _target.Client.GetTopicAsync(Stream, "chirps.groups"));
-        Assert.Equal(["billing", "chirps.reader/audit", "foreign"], (await _target.Client.GetGroupsAsync(Stream, "orders")).Select(group => group.Name).Order());
+        Assert.Equal(["billing", "chirps.reader/audit", "foreign"], (await ReaderRecords.LoadAsync(_target.Client, Stream, "orders", default)).Readers.Order());
         foreach (var (channel, reader, _, next) in readers)
         {
             Assert.Equal(next, await NextAsync(_target.Client, channel, reader));

@@ -22,6 +22,7 @@ internal static class ChannelEndpoints
         routes.MapPost("/channels/resend", async (string name, IDurableChannels channels, CancellationToken cancellationToken, int? limit = null) => limit < 1
             ? throw new BadHttpRequestException("limit: must be 1 or more")
             : new ResendReply(await channels.ResendAsync(name, limit, cancellationToken)));
+        routes.MapPost("/channels/remove-reader", RemoveReader);
         routes.MapPost("/channels/accept-server", (IDurableChannels channels) => channels.AcceptServer());
         routes.MapPost("/publish", Publish);
         routes.MapGet("/replay", Replay).AsStream();
@@ -36,6 +37,14 @@ internal static class ChannelEndpoints
             : [await channels.FindAsync(name, cancellationToken) ?? throw new BadHttpRequestException($"channel '{name}' does not exist", StatusCodes.Status404NotFound)];
         var status = channels.Status;
         return new ChannelsReply(ServerReply.Of(status), OutboxReply.Of(status.Outbox), reports);
+    }
+
+    private static async Task RemoveReader(string name, string reader, IDurableChannels channels, CancellationToken cancellationToken)
+    {
+        if (!await channels.RemoveReaderAsync(name, reader, cancellationToken))
+        {
+            throw new BadHttpRequestException($"channel '{name}' has no reader '{reader}' that belongs to Chirps", StatusCodes.Status404NotFound);
+        }
     }
 
     private static async Task<IResult> Retain(string name, string time, IDurableChannels channels, CancellationToken cancellationToken)

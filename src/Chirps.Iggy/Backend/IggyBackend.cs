@@ -61,6 +61,9 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     /// <summary>Removes inboxes of nodes that are gone. Exposed for tests.</summary>
     internal InboxCleaner? Cleaner { get; private set; }
 
+    /// <summary>Lets retention pass the offsets of readers. Exposed for tests.</summary>
+    internal OffsetReleaser? Releaser { get; private set; }
+
     /// <summary>Measures the lag of readers. Exposed for tests.</summary>
     internal ReaderLagWatch? Lags { get; private set; }
 
@@ -201,7 +204,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
         // The order matters: readers and sender store their progress, so the server must still be running. The end of the link fails the messages that wait for
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
-        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, _reader, _outboxWatch, _sender, _notifications, link, _publisher, _outbox, _host };
+        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, Releaser, _reader, _outboxWatch, _sender, _notifications, link, _publisher, _outbox, _host };
         await Cleanup.RunAsync(loggers.CreateLogger<IggyBackend>(), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
         feeds.Close();
     }
@@ -212,6 +215,10 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
         var space = outbox.HasRoom ? "has space left" : "is full";
         return link.Problem is { } why ? $"{why.TrimEnd('.')}; {waiting} in the outbox, which {space}" : null;
     }
+
+    /// <summary>Nodes of version 0.4 and older would take a reader with a released offset for a new one.</summary>
+    private bool MayReleaseOffsets()
+        => MeshHosting.IsCaretaker(node) && !HasOlderNodes && !MeshHosting.StatesOf(node).Any(static state => MemberVersion.Of(state).StartsWith("0.4.", StringComparison.Ordinal));
 
     private DurablePublisher? Publisher()
     {
@@ -260,6 +267,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             _sender = new OutboxSender(_outbox, _refused, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
             _outboxWatch = new OutboxWatch(_outbox, link, reading.Health, time, Log);
             _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log));
+            Releaser = iggy.Url.Length > 0 ? new OffsetReleaser(link, MayReleaseOffsets, time, Log) : null;
             Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);
             // Last, because it accepts messages as soon as it exists.
             _publisher = new DurablePublisher(node, link, _outbox, held, _clock, _metrics!, _notifications.Notify, time, loggers.CreateLogger<DurablePublisher>());

@@ -14,8 +14,6 @@ namespace Chirps.Iggy.Durable;
 /// <param name="feeds">The watchers of the outbox.</param>
 internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) : IDurableChannels
 {
-    private const string StreamConsumerPrefix = "chirps.stream.";
-
     public DurableStatus Status => find() is { } backend ? backend.Status : new DurableStatus(false, null, default, "", new OutboxReport(0, 0, 0, 0));
 
     /// <summary>Whether no node in the mesh uses durable messages, so that there are no channels. Checking this does not start a server.</summary>
@@ -35,7 +33,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
                 // The counts of one server are enough here, so that the list does not depend on every primary of a cluster.
                 if (await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) is { } topic)
                 {
-                    reports.Add(await ReportAsync(client, backend.Link.Stream, channel, topic, cancellationToken).ConfigureAwait(false));
+                    reports.Add(await DescribeAsync(backend, client, channel, topic, withOldest: false, cancellationToken).ConfigureAwait(false));
                 }
             }
 
@@ -45,7 +43,13 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     public Task<ChannelReport?> FindAsync(string channel, CancellationToken cancellationToken)
     {
         CheckName(channel, "channel");
-        return IsUnused ? Task.FromResult<ChannelReport?>(null) : RequestAsync((backend, client) => ReportAsync(client, backend.Link.Stream, channel, cancellationToken));
+        return IsUnused ? Task.FromResult<ChannelReport?>(null) : RequestAsync(FindOneAsync);
+
+        async Task<ChannelReport?> FindOneAsync(IggyBackend backend, IggyClient client)
+        {
+            var topic = await client.GetTopicFromPrimariesAsync(backend.Link.Stream, channel, null, cancellationToken).ConfigureAwait(false);
+            return topic is null ? null : await DescribeAsync(backend, client, channel, topic, withOldest: true, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     public async ValueTask<ChannelReceipt> PublishAsync(string channel, ReadOnlyMemory<byte> payload, PublishSettings settings, CancellationToken cancellationToken)
@@ -95,30 +99,33 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         return RequestAsync<IReadOnlyList<ConsumerLag>>(async (backend, client) =>
         {
             var stream = backend.Link.Stream;
-            var report = await ReportAsync(client, stream, channel, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
+            var topic = await client.GetTopicFromPrimariesAsync(stream, channel, null, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
+            var report = await ReportAsync(client, stream, channel, topic, cancellationToken).ConfigureAwait(false);
+            var store = new ProgressStore(client, stream, channel);
+            var records = await ReaderRecords.LoadAsync(client, stream, channel, cancellationToken).ConfigureAwait(false);
             var lags = new List<ConsumerLag>();
             foreach (var consumer in consumers is { Count: > 0 } ? consumers.Select(name => IggyConsumer.Of(name)) : Readers(backend))
             {
-                var lag = await LagAsync(client, stream, report, consumer, cancellationToken).ConfigureAwait(false);
+                var lag = await LagAsync(store, records, report, consumer, cancellationToken).ConfigureAwait(false);
                 if (consumers is { Count: > 0 } || lag.Partitions.Any(partition => partition.StoredOffset is not null))
                 {
                     lags.Add(lag);
                 }
             }
 
-            foreach (var group in consumers is { Count: > 0 } ? [] : await client.GetGroupsAsync(stream, channel, cancellationToken).ConfigureAwait(false))
+            foreach (var group in consumers is { Count: > 0 } ? [] : records.Readers)
             {
-                if (group.Name.StartsWith(DurableChannels.ReaderRecordPrefix, StringComparison.Ordinal))
+                if (group.StartsWith(DurableChannels.ReaderRecordPrefix, StringComparison.Ordinal))
                 {
-                    lags.Add(await LagAsync(client, stream, report, IggyConsumer.Of(group.Name[DurableChannels.ReaderRecordPrefix.Length..]), cancellationToken).ConfigureAwait(false));
+                    lags.Add(await LagAsync(store, records, report, IggyConsumer.Of(group[DurableChannels.ReaderRecordPrefix.Length..]), cancellationToken).ConfigureAwait(false));
                     continue;
                 }
 
                 // Chirps' own groups are recorded as consumer groups of the server, but store their progress as readers do.
-                var own = await LagAsync(client, stream, report, IggyConsumer.Of(DurableChannels.GroupPrefix + group.Name), cancellationToken).ConfigureAwait(false);
+                var own = await LagAsync(store, records, report, IggyConsumer.Of(DurableChannels.GroupPrefix + group), cancellationToken).ConfigureAwait(false);
                 lags.Add(own.Partitions.Any(partition => partition.StoredOffset is not null)
-                    ? own with { Consumer = group.Name, IsGroup = true }
-                    : await LagAsync(client, stream, report, IggyConsumer.Group(group.Name), cancellationToken).ConfigureAwait(false));
+                    ? own with { Consumer = group, IsGroup = true }
+                    : await LagAsync(store, records, report, IggyConsumer.Group(group), cancellationToken).ConfigureAwait(false));
             }
 
             return lags;
@@ -154,10 +161,22 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         await (find()?.UseAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
         _ = await RequestAsync(async (backend, client) =>
         {
-            _ = await backend.Link.PartitionsAsync(channel, cancellationToken).ConfigureAwait(false); // creates a missing channel
+            _ = await backend.Link.PartitionsAsync(channel, (ulong)retention.TotalMicroseconds, cancellationToken).ConfigureAwait(false); // creates a missing channel, with small segments
             await ChannelMaker.RetainAsync(client, backend.Link.Stream, channel, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
             return true;
         }).ConfigureAwait(false);
+    }
+
+    public Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken)
+    {
+        CheckName(channel, "channel");
+        CheckName(reader, "reader");
+        return RequestAsync(async (backend, client) =>
+        {
+            var topic = await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
+            var records = await ReaderRecords.LoadAsync(client, backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false);
+            return await records.RemoveAsync(reader, topic.Partitions.Count, cancellationToken).ConfigureAwait(false);
+        });
     }
 
     public Task<int> ResendAsync(string channel, int? limit, CancellationToken cancellationToken)
@@ -236,12 +255,18 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     }
 
     private static IEnumerable<IggyConsumer> Readers(IggyBackend backend)
-        => backend.Members.SelectMany(member => new[] { DurableChannels.Reader(member), IggyConsumer.Of(StreamConsumerPrefix + member) });
+        => backend.Members.SelectMany(member => new[] { DurableChannels.Reader(member), IggyConsumer.Of(DurableChannels.SiloPrefix + member) });
 
-    private static async Task<ChannelReport?> ReportAsync(IggyClient client, string stream, string channel, CancellationToken cancellationToken)
+    /// <summary>Returns the counts of a channel, and what the age of its messages shows.</summary>
+    private static async Task<ChannelReport> DescribeAsync(IggyBackend backend, IggyClient client, string channel, TopicDetails topic, bool withOldest, CancellationToken cancellationToken)
     {
-        var topic = await client.GetTopicFromPrimariesAsync(stream, channel, null, cancellationToken).ConfigureAwait(false);
-        return topic is null ? null : await ReportAsync(client, stream, channel, topic, cancellationToken).ConfigureAwait(false);
+        var report = await ReportAsync(client, backend.Link.Stream, channel, topic, cancellationToken).ConfigureAwait(false);
+        var age = new ChannelAge(client, backend.Link.Stream, topic, backend.Reading.Time.GetUtcNow());
+        return report with
+        {
+            OldestStoredAt = withOldest ? await age.OldestAsync(cancellationToken).ConfigureAwait(false) : null,
+            KeepsExpired = report.Retention is not null && !client.IsEmbedded && await age.KeepsExpiredAsync(cancellationToken).ConfigureAwait(false),
+        };
     }
 
     private static async Task<ChannelReport> ReportAsync(IggyClient client, string stream, string channel, TopicDetails topic, CancellationToken cancellationToken)
@@ -258,18 +283,19 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         }
 
         var expiry = topic.Topic.Settings.ExpiryMicroseconds;
-        return new ChannelReport(channel, topic.Topic.Messages, topic.Topic.SizeBytes, partitions) { Retention = expiry is 0 or IggyLimits.Unlimited ? null : TimeSpan.FromMicroseconds(expiry) };
+        return new ChannelReport(channel, topic.Topic.Messages, topic.Topic.SizeBytes, partitions) { Retention = ChannelAge.RetentionOf(expiry) };
     }
 
-    private static async Task<ConsumerLag> LagAsync(IggyClient client, string stream, ChannelReport channel, IggyConsumer consumer, CancellationToken cancellationToken)
+    private static async Task<ConsumerLag> LagAsync(ProgressStore store, ReaderRecords records, ChannelReport channel, IggyConsumer consumer, CancellationToken cancellationToken)
     {
         var partitions = new List<PartitionLag>(channel.Partitions.Count);
         foreach (var partition in channel.Partitions)
         {
-            var stored = await client.GetOffsetAsync(consumer, stream, channel.Name, (uint)partition.Partition, cancellationToken).ConfigureAwait(false);
+            var done = await store.LoadOffsetAsync(consumer, (uint)partition.Partition, cancellationToken).ConfigureAwait(false)
+                ?? await records.FindReleasedAsync(consumer, (uint)partition.Partition, cancellationToken).ConfigureAwait(false);
             // Messages removed by retention do not count as lag. A stored offset can be after the end of a partition that was emptied.
-            var from = Math.Clamp(stored?.StoredOffset + 1 ?? 0, partition.FirstOffset, partition.NextOffset);
-            partitions.Add(new PartitionLag(partition.Partition, stored?.StoredOffset, partition.NextOffset, partition.NextOffset - from));
+            var from = Math.Clamp(done ?? 0, partition.FirstOffset, partition.NextOffset);
+            partitions.Add(new PartitionLag(partition.Partition, done - 1, partition.NextOffset, partition.NextOffset - from));
         }
 
         return new ConsumerLag(consumer.Id.Name!, consumer.IsGroup, partitions.Aggregate(0ul, (sum, partition) => sum + partition.Lag), partitions);

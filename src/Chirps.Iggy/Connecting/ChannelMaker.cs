@@ -1,8 +1,10 @@
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Iggy.Protocol.Records;
+using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
 
@@ -12,7 +14,10 @@ namespace Chirps.Iggy.Backend;
 /// </summary>
 internal static class ChannelMaker
 {
-    private const ulong GroupLogSegmentBytes = 16 * 1024 * 1024;
+    private const int GroupLogSegmentBytes = 16 * 1024 * 1024;
+
+    /// <summary>Iggy accepts only multiples of this as the size of a segment.</summary>
+    private const int SegmentStep = 512;
 
     /// <summary>The counts of attempts are forgotten if no group has a member for this long.</summary>
     private static readonly TimeSpan _groupLogRetention = TimeSpan.FromDays(1);
@@ -34,15 +39,19 @@ internal static class ChannelMaker
     /// <param name="beginning">Called before the stream is created. Throws if it must not be created.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <param name="copies">On how many servers a new channel is stored; 0 for the cluster's default. Only servers of Iggy 0.10 have this option.</param>
+    /// <param name="segmentBytes">The size of the segments of a new channel with a retention.</param>
     /// <exception cref="IggyException">The server refused the request or did not answer.</exception>
     public static async ValueTask<int> PartitionsAsync(
-        IggyClient client, string stream, string channel, int partitions, ulong expiry, Action<string>? onCaveat, Action? beginning, CancellationToken cancellationToken, int copies = 0)
+        IggyClient client, string stream, string channel, int partitions, ulong expiry, Action<string>? onCaveat, Action? beginning, CancellationToken cancellationToken,
+        int copies = 0, int segmentBytes = IggyOptions.DefaultSegmentBytes)
     {
         var topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
         if (topic is null)
         {
             var count = DurableChannels.PartitionsOf(channel, partitions);
-            var settings = channel == DurableChannels.GroupLog ? GroupLogSettings(client, copies) : new TopicSettings { ExpiryMicroseconds = expiry, Options = CopiesOption(client, copies) };
+            var settings = channel == DurableChannels.GroupLog
+                ? SettingsOf(client, (ulong)_groupLogRetention.TotalMicroseconds, GroupLogSegmentBytes, copies)
+                : SettingsOf(client, expiry, segmentBytes, copies);
             try
             {
                 await CreateAsync(client, stream, channel, count, settings, onCaveat, cancellationToken).ConfigureAwait(false);
@@ -100,11 +109,12 @@ internal static class ChannelMaker
         => (UserHeaders.TryFind(options, "durability"u8, out var durability) && durability.Value.SequenceEqual("persisted"u8))
             || (UserHeaders.TryFind(options, "enforce_fsync"u8, out var sync) && IsTrue(sync) && UserHeaders.TryFind(options, "messages_required_to_save"u8, out var count) && IsOne(count));
 
-    /// <summary>Retention removes whole segments, so the group log gets small ones where the server has that option.</summary>
-    private static TopicSettings GroupLogSettings(IggyClient client, int copies)
+    /// <summary>Retention removes whole segments, so a channel that has one gets small ones where the server has that option.</summary>
+    private static TopicSettings SettingsOf(IggyClient client, ulong expiry, int segmentBytes, int copies)
     {
-        var segments = client.Dialect == IggyDialect.Vsr ? new UserHeadersBuilder().Add(KnownOptions.SegmentSize, GroupLogSegmentBytes).ToArray() : [];
-        return new TopicSettings { ExpiryMicroseconds = (ulong)_groupLogRetention.TotalMicroseconds, Options = (byte[])[.. segments, .. CopiesOption(client, copies)] };
+        var isSmall = client.Dialect == IggyDialect.Vsr && ChannelAge.RetentionOf(expiry) is not null;
+        var segments = isSmall ? new UserHeadersBuilder().Add(KnownOptions.SegmentSize, (ulong)(segmentBytes / SegmentStep * SegmentStep)).ToArray() : [];
+        return new TopicSettings { ExpiryMicroseconds = expiry, Options = (byte[])[.. segments, .. CopiesOption(client, copies)] };
     }
 
     private static byte[] CopiesOption(IggyClient client, int copies)

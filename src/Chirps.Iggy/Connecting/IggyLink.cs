@@ -180,7 +180,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             ReportCaveat,
             () => CheckNotReplaced(server),
             cancellationToken,
-            Options.Copies).ConfigureAwait(false);
+            Options.Copies, Options.SegmentBytes).ConfigureAwait(false);
         RecordProtocol(server);
         // The configured retention also applies to existing channels: the broadcast channel and this node's own inbox.
         if (layout.ReplacesRetention || isOwnInbox || (retention > TimeSpan.Zero && channel == DurableChannels.Broadcast))

@@ -69,6 +69,7 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
         var partitions = await CreateAsync(channel, topic, cancellationToken).ConfigureAwait(false);
         var mark = ChannelProgress.CopyMark((await target.Client.GetStreamAsync(_stream, cancellationToken).ConfigureAwait(false))?.Stream.CreatedMicroseconds ?? 0);
         var marks = new ProgressStore(source.Client, _stream, channel);
+        await marks.RecordOffsetAsync(mark, cancellationToken).ConfigureAwait(false);
         var starts = new ulong[ends.Length];
         for (var partition = 0u; partition < ends.Length; partition++)
         {

@@ -13,10 +13,6 @@ internal sealed class ChannelProgress
     private const string CopyPrefix = "chirps.copy/";
     private const string HandoverPrefix = "chirps.handover";
 
-    /// <summary>The readers of Chirps that are not recorded as groups: those of silos, by the name of the node, and the one that resends dead letters.</summary>
-    private const string SiloPrefix = "chirps.stream.";
-    private const string Resender = "chirps.resent";
-
     private readonly Dictionary<IggyConsumer, ulong[]> _done = [];
     private readonly string _stream;
     private readonly string _channel;
@@ -42,11 +38,11 @@ internal sealed class ChannelProgress
         CopyEndpoint source, string stream, string channel, int partitions, IReadOnlyList<MemberId> nodes, IReadOnlyList<string> named, CancellationToken cancellationToken)
     {
         var client = source.Client;
-        var groups = await client.GetGroupsAsync(stream, channel, cancellationToken).ConfigureAwait(false);
-        var progress = new ChannelProgress(stream, channel, [.. groups.Select(static group => group.Name)]);
-        var consumers = source.ListConsumers(stream, channel).Concat(named.Append(Resender).Select(static name => IggyConsumer.Of(name))).ToHashSet();
+        var records = await ReaderRecords.LoadAsync(client, stream, channel, cancellationToken).ConfigureAwait(false);
+        var progress = new ChannelProgress(stream, channel, [.. records.Readers]);
+        var consumers = source.ListConsumers(stream, channel).Concat(named.Concat(records.Consumers).Append(DurableChannels.Resender).Select(static name => IggyConsumer.Of(name))).ToHashSet();
         consumers.UnionWith(progress._groups.SelectMany(ConsumersOf));
-        consumers.UnionWith(nodes.Select(static node => IggyConsumer.Of(SiloPrefix + node)));
+        consumers.UnionWith(nodes.Select(static node => IggyConsumer.Of(DurableChannels.SiloPrefix + node)));
         var subscribers = nodes.Where(node => channel == DurableChannels.Broadcast || channel == DurableChannels.Inbox(node)).ToArray();
         foreach (var node in subscribers)
         {
@@ -111,6 +107,10 @@ internal sealed class ChannelProgress
             if (consumer.IsGroup)
             {
                 await target.LeaveGroupAsync(_stream, _channel, consumer.Id, cancellationToken).ConfigureAwait(false);
+            }
+            else if (HasPrefix(consumer, DurableChannels.SiloPrefix) || !ReadsAll(consumer))
+            {
+                await new ProgressStore(target, _stream, _channel).RecordOffsetAsync(consumer, cancellationToken).ConfigureAwait(false);
             }
         }
     }

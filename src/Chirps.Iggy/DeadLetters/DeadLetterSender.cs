@@ -13,7 +13,7 @@ internal static class DeadLetterSender
     /// <summary>How many dead letters of earlier calls are read again to recognize a second copy. Iggy stores one if a consumer fails between its dead letter and its progress.</summary>
     private const ulong ComparedMax = 10_000;
 
-    private static readonly IggyConsumer _self = IggyConsumer.Of("chirps.resent");
+    private static readonly IggyConsumer _self = IggyConsumer.Of(DurableChannels.Resender);
 
     /// <summary>Resends the dead letters that were not resent before.</summary>
     /// <param name="backend">The backend of the node.</param>

@@ -34,6 +34,15 @@ public static class DurableChannels
     /// </summary>
     internal const string ReaderRecordPrefix = "chirps.reader/";
 
+    /// <summary>The prefix of the same kind of record for a stored offset that is not listed as a reader, and whose name cannot be derived.</summary>
+    internal const string OffsetRecordPrefix = "chirps.offset/";
+
+    /// <summary>The prefix of the consumer of a silo's subscriptions without a token, followed by the name of the node.</summary>
+    internal const string SiloPrefix = "chirps.stream.";
+
+    /// <summary>The consumer whose offset records which dead letters were resent.</summary>
+    internal const string Resender = "chirps.resent";
+
     /// <summary>The prefix of inboxes that are being removed, followed by the name of the node.</summary>
     internal const string RemovedPrefix = "chirps.removed.";
 

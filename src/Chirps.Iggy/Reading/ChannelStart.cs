@@ -152,7 +152,8 @@ public sealed record ChannelStart
         }
     }
 
-    private static async ValueTask<(ulong Offset, DateTimeOffset StoredAt)?> FindAsync(
+    /// <summary>Returns the first message that a poll selects; <see langword="null"/> if there is none.</summary>
+    internal static async ValueTask<(ulong Offset, DateTimeOffset StoredAt)?> FindAsync(
         IggyClient client, string stream, string channel, uint partition, PollingStrategy strategy, CancellationToken cancellationToken)
     {
         using var polled = await client.PollConfirmedAsync(_finder, stream, channel, partition, strategy, 1, cancellationToken).ConfigureAwait(false);

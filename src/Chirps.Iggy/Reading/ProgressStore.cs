@@ -31,7 +31,27 @@ internal readonly struct ProgressStore(IggyClient client, string stream, string 
             done = await LoadOffsetAsync(reader, partition, cancellationToken).ConfigureAwait(false);
         }
 
-        return done;
+        if (done is not null)
+        {
+            return done;
+        }
+
+        var records = await ReaderRecords.LoadAsync(client, stream, channel, cancellationToken).ConfigureAwait(false);
+        return await records.FindReleasedAsync(reader, partition, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Whether a consumer has a stored offset in any partition.</summary>
+    public async Task<bool> HasOffsetAsync(IggyConsumer reader, int partitions, CancellationToken cancellationToken)
+    {
+        for (var partition = 0u; partition < partitions; partition++)
+        {
+            if (await LoadOffsetAsync(reader, partition, cancellationToken).ConfigureAwait(false) is not null)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Returns the progress according to one request for the stored offset.</summary>
@@ -81,6 +101,10 @@ internal readonly struct ProgressStore(IggyClient client, string stream, string 
             // The record already exists, or this user may not create groups. The reader can then be found only by its name.
         }
     }
+
+    /// <summary>Records the name of an offset for the <see cref="OffsetReleaser"/>. On the embedded server, offsets do not hold up retention.</summary>
+    public Task RecordOffsetAsync(IggyConsumer consumer, CancellationToken cancellationToken)
+        => client.IsEmbedded ? Task.CompletedTask : RegisterAsync(DurableChannels.OffsetRecordPrefix + consumer.Id.Name, cancellationToken);
 
     private async Task CheckReadableAsync(IggyConsumer reader, uint partition, CancellationToken cancellationToken)
     {

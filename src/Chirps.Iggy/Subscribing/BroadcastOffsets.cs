@@ -21,13 +21,16 @@ internal static class BroadcastOffsets
         var channel = await client.GetTopicAsync(stream, DurableChannels.Broadcast, cancellationToken).ConfigureAwait(false);
         foreach (var partition in channel?.Partitions ?? [])
         {
-            // The common offset is deleted last, because the search for topics starts at it.
             var topics = await FindTopicsAsync(client, stream, DurableChannels.Broadcast, partition.Id, node, cancellationToken).ConfigureAwait(false);
-            foreach (var consumer in topics.SelectMany(topic => DurableChannels.TopicReaders(node, topic)).Append(DurableChannels.Reader(node)))
+            foreach (var consumer in topics.SelectMany(topic => DurableChannels.TopicReaders(node, topic)))
             {
                 await new ProgressStore(client, stream, DurableChannels.Broadcast).StoreAsync(consumer, partition.Id, done: 0, cancellationToken).ConfigureAwait(false);
             }
         }
+
+        // The common offset is deleted last, because the search for topics starts at it.
+        var records = await ReaderRecords.LoadAsync(client, stream, DurableChannels.Broadcast, cancellationToken).ConfigureAwait(false);
+        await records.RemoveAsync(DurableChannels.Reader(node).Id.Name!, channel?.Partitions.Count ?? 0, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Servers do not list offsets. A topic has its own only if it is ahead of the common one, so its messages follow that offset.</summary>
@@ -35,7 +38,7 @@ internal static class BroadcastOffsets
     {
         var reader = DurableChannels.Reader(node);
         var topics = new HashSet<string>(StringComparer.Ordinal) { MeshSubscription.AllTopics, "" }; // the names of subscriptions to several topics
-        var next = (await client.GetOffsetAsync(reader, stream, channel, partition, cancellationToken).ConfigureAwait(false))?.StoredOffset + 1 ?? 0;
+        var next = await new ProgressStore(client, stream, channel).LoadAsync(reader, partition, cancellationToken).ConfigureAwait(false) ?? 0;
         try
         {
             for (var scanned = 0; scanned < ScannedMax;)

@@ -112,13 +112,13 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         var limit = _node.Options.Backends.Iggy.DeleteInboxesAfter;
         if (unread > 0 && limit > TimeSpan.Zero && _time.GetUtcNow() - oldest >= limit)
         {
-            await BroadcastOffsets.DeleteAsync(client, _link.Stream, owner, cancellationToken).ConfigureAwait(false);
+            await RetireOffsetsAsync(client, owner, cancellationToken).ConfigureAwait(false);
             await client.DeleteTopicAsync(_link.Stream, topic.Name, cancellationToken).ConfigureAwait(false);
             LogDeleted(_log, unread, owner.ToString(), limit);
         }
         else if (unread == 0 && await IsReadAsync(client, topic.Name, next, cancellationToken).ConfigureAwait(false))
         {
-            await BroadcastOffsets.DeleteAsync(client, _link.Stream, owner, cancellationToken).ConfigureAwait(false);
+            await RetireOffsetsAsync(client, owner, cancellationToken).ConfigureAwait(false);
 
             // A message that arrives at this moment must not be deleted. After renaming, the channel receives no more messages, so that the remaining ones can be moved.
             var removed = DurableChannels.RemovedPrefix + owner;
@@ -129,6 +129,22 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
 
         _link.Forget(topic.Name);
         _awaySince.Remove(owner);
+    }
+
+    /// <summary>Deletes a node's offsets in the broadcasts, and records those of its silo in other channels. After its inbox, nothing else has its name.</summary>
+    private async Task RetireOffsetsAsync(IggyClient client, MemberId owner, CancellationToken cancellationToken)
+    {
+        await BroadcastOffsets.DeleteAsync(client, _link.Stream, owner, cancellationToken).ConfigureAwait(false);
+        var silo = IggyConsumer.Of(DurableChannels.SiloPrefix + owner);
+        var topics = client.IsEmbedded ? [] : await client.GetTopicsAsync(_link.Stream, cancellationToken).ConfigureAwait(false);
+        foreach (var topic in topics.Where(static topic => !DurableChannels.IsInbox(topic.Name)))
+        {
+            var store = new ProgressStore(client, _link.Stream, topic.Name);
+            if (await store.HasOffsetAsync(silo, (int)topic.Partitions, cancellationToken).ConfigureAwait(false))
+            {
+                await store.RecordOffsetAsync(silo, cancellationToken).ConfigureAwait(false);
+            }
+        }
     }
 
     /// <summary>Moves unread messages back to the inbox, then deletes the removed topic.</summary>
@@ -189,7 +205,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     }
 
     private async Task<ulong> FirstUnreadAsync(IggyClient client, string channel, MemberId owner, CancellationToken cancellationToken)
-        => (await client.GetOffsetAsync(DurableChannels.Reader(owner), _link.Stream, channel, 0, cancellationToken).ConfigureAwait(false))?.StoredOffset + 1 ?? 0;
+        => await new ProgressStore(client, _link.Stream, channel).LoadAsync(DurableChannels.Reader(owner), 0, cancellationToken).ConfigureAwait(false) ?? 0;
 
     [LoggerMessage(3260, LogLevel.Information, "Removed the inbox of node {Node}, which is gone and has read all its messages")]
     private static partial void LogRemoved(ILogger logger, string node);

@@ -19,6 +19,10 @@ internal sealed partial class PartitionReader
     private const int StoresAtOnce = 256;
     private const int StoreRestFactor = 3; // storing takes at most a quarter of the time
 
+    /// <summary>At this many, the recorded topics are forgotten, and recorded again when needed.</summary>
+    private const int RecordedTopicsMax = 4096;
+
+    private readonly HashSet<string> _recordedTopics = new(StringComparer.Ordinal);
     private ulong? _storedMark;
 
     /// <summary>The number of offsets that this node has stored in the partition: the common one, and two for each topic that is ahead.</summary>
@@ -89,6 +93,7 @@ internal sealed partial class PartitionReader
 
             // Delete offsets of topics last, because only now the common one covers them.
             await StoreProgressAsync(client, ahead.Where(one => one.Done == 0)).ConfigureAwait(false);
+            await RecordTopicsAsync(client, ahead.Where(one => one.Done > 0).Select(one => one.Topic)).ConfigureAwait(false);
             _positions.Stored(ahead);
             problem.Clear();
             return true;
@@ -100,6 +105,27 @@ internal sealed partial class PartitionReader
             ChannelReader.LogNotKept(_context.Log, _partition, Channel, exception.Message);
             _context.Reading.Report(problem, exception);
             return false;
+        }
+    }
+
+    /// <summary>Records which topics have offsets of their own, if these could hold up retention. Other nodes cannot derive their names.</summary>
+    private async Task RecordTopicsAsync(IggyClient client, IEnumerable<string> topics)
+    {
+        if (client.IsEmbedded || _node.Options.Backends.Iggy.Retention == TimeSpan.Zero)
+        {
+            return;
+        }
+
+        if (_recordedTopics.Count >= RecordedTopicsMax)
+        {
+            _recordedTopics.Clear();
+        }
+
+        var store = new ProgressStore(client, _link.Stream, Channel);
+        foreach (var topic in topics.Where(topic => !_recordedTopics.Contains(topic)))
+        {
+            await Task.WhenAll(NamesOf(topic).Select(name => store.RecordOffsetAsync(name, CancellationToken.None))).ConfigureAwait(false);
+            _recordedTopics.Add(topic);
         }
     }
 

@@ -6,6 +6,8 @@ public sealed class IggyOptions
     /// <summary>The name of the backend in the routes.</summary>
     public const string BackendName = "iggy";
 
+    internal const int DefaultSegmentBytes = 64 * 1024 * 1024;
+
     /// <summary>The URL of the Iggy server: <c>iggy://user:password@host:8090</c>, or <c>iggy+tls://…</c> for TLS. Servers of a cluster are separated by commas.</summary>
     /// <remarks><c>?password-file=…</c> or <c>?password-env=…</c> keeps the password out of the URL. If empty, one node hosts an embedded server for all: the one that was started
     /// without seeds, or the first seed if all nodes have the same seeds. Its messages are lost if its disk is lost.</remarks>
@@ -36,13 +38,20 @@ public sealed class IggyOptions
     [Between(0, 32)]
     public int Copies { get; set; }
 
-    /// <summary>How long stored messages are kept, processed or not. 0 keeps them forever.</summary>
+    /// <summary>How long stored messages are kept at least. Afterward they may be deleted, processed or not. 0 keeps them forever.</summary>
     /// <remarks>Set a time if the disk of the server could fill up. It applies to channels that nodes create, and to the existing channels of broadcasts and of this node's inbox. Use
     /// the same value on all nodes. A node that was offline for longer misses messages, and reports it. Until a node has connected to the server once, its inbox has
     /// the retention of the first sender.</remarks>
     /// <value>0 by default; up to 36,500 days.</value>
     [Between("0ms", "36500d"), Retention]
     public TimeSpan Retention { get; set; }
+
+    /// <summary>The size of the files in which a new channel with a retention is stored. Only whole files are deleted.</summary>
+    /// <remarks>Each partition can keep this much of expired messages. An Iggy cluster cannot move a partition with very many files, so choose more for large channels. Existing channels keep
+    /// their size, Iggy 0.8 ignores it, and the embedded server uses at most 256 MiB.</remarks>
+    /// <value>64 MiB by default; 1 MiB to 1 GiB.</value>
+    [Between(1 << 20, 1 << 30)]
+    public int SegmentBytes { get; set; } = DefaultSegmentBytes;
 
     /// <summary>Whether this node may host the embedded server if there is no <see cref="Url"/>.</summary>
     /// <remarks>Set <c>false</c> on nodes whose disk is lost when they stop.</remarks>

@@ -1,0 +1,142 @@
+using Chirps.Engine.Membership;
+using Chirps.Iggy.Channels;
+using Chirps.Iggy.Client;
+using Chirps.Iggy.Protocol;
+using Microsoft.Extensions.Logging;
+
+namespace Chirps.Iggy.Backend;
+
+/// <summary>
+/// Iggy deletes no segment after the lowest stored offset. This class turns Chirps' offsets that stand still before expired messages into <see cref="ReleasedOffset"/>s.
+/// The progress stays the same, so a wrong clock skips nothing, and a reader that returns learns what it has missed. One node does it for the whole mesh.
+/// </summary>
+internal sealed partial class OffsetReleaser : IAsyncDisposable
+{
+    private static readonly TimeSpan _period = TimeSpan.FromMinutes(1);
+
+    private readonly IChannelServer _server;
+    private readonly Func<bool> _isResponsible;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Task _running;
+    private HashSet<StoredOffset> _lastRound = [];
+
+    public OffsetReleaser(IChannelServer server, Func<bool> isResponsible, TimeProvider time, ILogger log)
+    {
+        (_server, _isResponsible, _time, _log) = (server, isResponsible, time, log);
+        _running = Task.Run(() => LoopGuard.RunAsync("Releasing offsets that hold expired messages", RunAsync, log, time, _stopping.Token));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _running.ConfigureAwait(false);
+        _stopping.Dispose();
+    }
+
+    /// <summary>Checks all channels with a retention, and releases the offsets that are the same as in the last round. What fails is left to the next one.</summary>
+    internal Task RunRoundAsync(IggyClient client, CancellationToken cancellationToken) => TryAsync(async () =>
+    {
+        var topics = await client.GetTopicsAsync(_server.Stream, cancellationToken).ConfigureAwait(false);
+        var nodes = topics.Select(static topic => DurableChannels.NodeOf(topic.Name)).OfType<MemberId>().ToArray();
+        var seen = new HashSet<StoredOffset>();
+        foreach (var topic in topics.Where(static topic => topic.Messages > 0 && ChannelAge.RetentionOf(topic.Settings.ExpiryMicroseconds) is not null))
+        {
+            await TryAsync(() => ReleaseAsync(client, topic.Name, nodes, seen, cancellationToken)).ConfigureAwait(false);
+        }
+
+        _lastRound = seen;
+    });
+
+    private async Task RunAsync(CancellationToken stopping)
+    {
+        using var timer = new PeriodicTimer(_period, _time);
+        while (await timer.WaitForNextTickAsync(stopping).ConfigureAwait(false))
+        {
+            if (_server.Client is { IsConnected: true, IsEmbedded: false } client && _isResponsible())
+            {
+                await RunRoundAsync(client, stopping).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task TryAsync(Func<Task> requests)
+    {
+        try
+        {
+            await requests().ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is IggyException or ObjectDisposedException)
+        {
+            ChannelReader.LogWaiting(_log, exception.Message);
+        }
+    }
+
+    private async Task ReleaseAsync(IggyClient client, string channel, MemberId[] nodes, HashSet<StoredOffset> seen, CancellationToken cancellationToken)
+    {
+        var stream = _server.Stream;
+        if (await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) is not { } topic)
+        {
+            return;
+        }
+
+        var age = new ChannelAge(client, stream, topic, _time.GetUtcNow());
+        var store = new ProgressStore(client, stream, channel);
+        var subscribers = nodes.Where(node => channel == DurableChannels.Broadcast || channel == DurableChannels.Inbox(node)).ToDictionary(static node => DurableChannels.Reader(node).Id.Name!);
+        string[] derived = [DurableChannels.Resender, .. subscribers.Keys, .. nodes.Select(static node => DurableChannels.SiloPrefix + node)];
+        ReaderRecords? records = null;
+        foreach (var partition in age.WithClosedSegments)
+        {
+            if (await age.FindExpiredAsync(partition, 0, cancellationToken).ConfigureAwait(false) is null)
+            {
+                continue;
+            }
+
+            records ??= await ReaderRecords.LoadAsync(client, stream, channel, cancellationToken).ConfigureAwait(false);
+            foreach (var reader in records.Consumers.Union(derived))
+            {
+                if (await store.LoadOffsetAsync(IggyConsumer.Of(reader), partition.Id, cancellationToken).ConfigureAwait(false) is not { } done)
+                {
+                    continue;
+                }
+
+                var offset = new StoredOffset(channel, partition.Id, reader, done);
+                seen.Add(offset);
+                if (!_lastRound.Contains(offset) || await age.FindExpiredAsync(partition, done, cancellationToken).ConfigureAwait(false) is not { } storedAt)
+                {
+                    continue;
+                }
+
+                if (subscribers.TryGetValue(reader, out var node))
+                {
+                    await RecordTopicsAsync(client, offset, node, cancellationToken).ConfigureAwait(false);
+                }
+
+                if (await records.ReleaseAsync(reader, partition.Id, done, IggyTime.ToMicroseconds(storedAt), cancellationToken).ConfigureAwait(false))
+                {
+                    LogReleased(_log, reader, done, partition.Id, channel);
+                }
+            }
+        }
+    }
+
+    /// <summary>Records a node's offsets for single topics that it has not recorded itself. Their names are found only in the messages that are about to be deleted.</summary>
+    private async Task RecordTopicsAsync(IggyClient client, StoredOffset common, MemberId node, CancellationToken cancellationToken)
+    {
+        var store = new ProgressStore(client, _server.Stream, common.Channel);
+        var topics = await BroadcastOffsets.FindTopicsAsync(client, _server.Stream, common.Channel, common.Partition, node, cancellationToken).ConfigureAwait(false);
+        foreach (var consumer in topics.SelectMany(topic => DurableChannels.TopicReaders(node, topic)))
+        {
+            if (await store.LoadOffsetAsync(consumer, common.Partition, cancellationToken).ConfigureAwait(false) is not null)
+            {
+                await store.RecordOffsetAsync(consumer, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    [LoggerMessage(3264, LogLevel.Information, "Reader {Reader} stands still at offset {Offset} of partition {Partition} of channel {Channel}. The server may now delete its expired messages")]
+    private static partial void LogReleased(ILogger logger, string reader, ulong offset, uint partition, string channel);
+
+    private sealed record StoredOffset(string Channel, uint Partition, string Reader, ulong Done);
+}
