@@ -7,7 +7,7 @@ using Chirps.Node.Tracing;
 
 namespace Chirps.Iggy.Backend;
 
-/// <summary>Converts durable messages to Iggy messages: the payload is unchanged, everything else is in user headers. The format is documented in <c>docs/operations/durable-server.md</c>.</summary>
+/// <summary>Converts durable messages to Iggy messages: the payload is unchanged, everything else is in user headers. The format is documented in <c>docs/reference/durable-format.md</c>.</summary>
 public static class DurableCodec
 {
     /// <summary>The header of the message id: 16 bytes in the order of its text.</summary>
