@@ -72,7 +72,8 @@ public interface IDurableChannels
     Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
     /// <summary>
-    /// Resends the messages of a dead-letter channel to the consumer group or the node that could not handle them. Each message is resent only once, even if this method is called again. The dead letters are not deleted.
+    /// Resends the messages of a dead-letter channel to the consumer group or the node that could not handle them.
+    /// Each message is resent only once, even if this method is called again. The dead letters are not deleted.
     /// </summary>
     /// <param name="channel">The dead-letter channel, whose name ends with <c>.dead</c>.</param>
     /// <param name="limit">The maximum number of messages to resend, for example to try a correction with one of them; <see langword="null"/> for all.</param>
@@ -81,7 +82,10 @@ public interface IDurableChannels
     /// <exception cref="ChannelException">The server or the channel is not available, or a message was not accepted. The next call continues with it.</exception>
     Task<int> ResendAsync(string channel, int? limit = null, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
-    /// <summary>Confirms that the server at <c>Backends:Iggy:Url</c> may be used although it was replaced by another version and has no messages of this mesh. Until then, messages wait in the outbox.</summary>
+    /// <summary>
+    /// Confirms that the server at <c>Backends:Iggy:Url</c> may be used although it was replaced by another version and has no messages of this mesh.
+    /// Until then, messages wait in the outbox.
+    /// </summary>
     void AcceptServer() => throw new NotSupportedException();
 
     /// <summary>Reports what happens to messages whose receipt said <see cref="Node.Outcome.Queued"/>, including those of earlier processes of this node. Dispose the feed to stop.</summary>

@@ -139,14 +139,17 @@ internal static class ChannelsCommand
             }
 
             var known = await call.Node.GetAsync<ChannelsReply>(path, cancellationToken);
-            call.Error.Write($"{DisplayFormat.Line(channel)} has {DisplayFormat.Count(known.Channels[0].Messages, "message")}. This deletes them for all readers. Type the channel's name to confirm: ");
+            call.Error.Write($"{DisplayFormat.Line(channel)} has {DisplayFormat.Count(known.Channels[0].Messages, "message")}. "
+                + "This deletes them for all readers. Type the channel's name to confirm: ");
             if (Console.ReadLine() != channel)
             {
                 throw new CommandException(ExitCode.Negative, "nothing was deleted");
             }
         }
 
-        _ = isDeleted ? await call.Node.DeleteAsync<object?>(path, cancellationToken) : await call.Node.PostAsync<object?>($"/api/channels/empty?name={Uri.EscapeDataString(channel)}", null, cancellationToken);
+        _ = isDeleted
+            ? await call.Node.DeleteAsync<object?>(path, cancellationToken)
+            : await call.Node.PostAsync<object?>($"/api/channels/empty?name={Uri.EscapeDataString(channel)}", null, cancellationToken);
     }
 
     private static void Print(TextWriter output, ChannelsReply answer, bool byPartition)
@@ -159,7 +162,8 @@ internal static class ChannelsCommand
             {
                 foreach (var one in channel.Partitions)
                 {
-                    table.Add(channel.Name, Number(one.Partition), DisplayFormat.Count(one.Messages), DisplayFormat.Bytes(one.SizeBytes), one.Messages == 0 ? $"next {one.NextOffset}" : $"{one.FirstOffset} to {one.NextOffset - 1}");
+                    table.Add(channel.Name, Number(one.Partition), DisplayFormat.Count(one.Messages), DisplayFormat.Bytes(one.SizeBytes),
+                        one.Messages == 0 ? $"next {one.NextOffset}" : $"{one.FirstOffset} to {one.NextOffset - 1}");
                 }
             }
             else
@@ -209,7 +213,8 @@ internal static class ChannelsCommand
         var (server, outbox) = (answer.Server, answer.Outbox);
         var host = server.Host is null ? "" : $", hosted by {server.Host}";
         var state = server.Connected ? "connected" : "NOT connected";
-        output.WriteLine($"Server {server.Url ?? "unknown"}, stream {server.Stream}{host}: {state}. Outbox: {DisplayFormat.Count(outbox.Messages)} of {DisplayFormat.Count(outbox.MessagesMax)} messages, {DisplayFormat.Bytes(outbox.Bytes)}.");
+        output.WriteLine($"Server {server.Url ?? "unknown"}, stream {server.Stream}{host}: {state}. "
+            + $"Outbox: {DisplayFormat.Count(outbox.Messages)} of {DisplayFormat.Count(outbox.MessagesMax)} messages, {DisplayFormat.Bytes(outbox.Bytes)}.");
     }
 
     private static string Number(int number) => number.ToString(CultureInfo.InvariantCulture);

@@ -24,7 +24,8 @@ internal static partial class CopyCommand
     public static ParseResult Parse(Command root, IReadOnlyList<string> args, ParserConfiguration configuration)
     {
         var parsed = root.Parse(args, configuration);
-        if (parsed.CommandResult is not { Command: { Name: Name } copy, Parent: CommandResult channels } || parsed.Action is HelpText || parsed.GetResult(From) is not null || parsed.GetResult(To) is not null)
+        if (parsed.CommandResult is not { Command: { Name: Name } copy, Parent: CommandResult channels }
+            || parsed.Action is HelpText || parsed.GetResult(From) is not null || parsed.GetResult(To) is not null)
         {
             return parsed;
         }
@@ -52,12 +53,18 @@ internal static partial class CopyCommand
                 throw new CommandException(ExitCode.Usage, "specify --from and --to");
             }
 
-            var settings = new CopySettings(parsed.GetRequiredValue(stream)) { Channels = parsed.GetRequiredValue(channels), Readers = parsed.GetRequiredValue(readers), AppendsUnread = parsed.GetValue(unread) };
+            var settings = new CopySettings(parsed.GetRequiredValue(stream))
+            {
+                Channels = parsed.GetRequiredValue(channels),
+                Readers = parsed.GetRequiredValue(readers),
+                AppendsUnread = parsed.GetValue(unread),
+            };
             await using var source = await OpenAsync(from.Name, sourceLocation, isSource: true, cancellationToken);
             await using var target = await OpenAsync(to.Name, targetLocation, isSource: false, cancellationToken);
             try
             {
-                return await CopyAsync(new ChannelCopy(source, target, settings, ProgressPrinter(parsed.InvocationConfiguration.Error)), parsed.InvocationConfiguration, parsed.GetValue(json), cancellationToken);
+                return await CopyAsync(new ChannelCopy(source, target, settings, ProgressPrinter(parsed.InvocationConfiguration.Error)),
+                    parsed.InvocationConfiguration, parsed.GetValue(json), cancellationToken);
             }
             catch (ChannelException exception)
             {
@@ -101,7 +108,8 @@ internal static partial class CopyCommand
             else
             {
                 var damage = report.Damaged == 0 ? "" : $". Skipped {DisplayFormat.Count(report.Damaged, "message")}: damaged in the source";
-                await console.Output.WriteLineAsync(DisplayFormat.Line($"{channel}: copied {DisplayFormat.Count(report.Copied, "message")}, and the progress of {DisplayFormat.Count(report.Readers, "reader")}{damage}"));
+                await console.Output.WriteLineAsync(
+                    DisplayFormat.Line($"{channel}: copied {DisplayFormat.Count(report.Copied, "message")}, and the progress of {DisplayFormat.Count(report.Readers, "reader")}{damage}"));
             }
         }
 

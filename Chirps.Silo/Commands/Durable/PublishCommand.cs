@@ -45,16 +45,19 @@ internal static class PublishCommand
         var receipt = reply.Receipt!.Value.ToReceipt();
         if (call.Json)
         {
-            call.WriteJson(new PublishedMessage(channel, receipt.Outcome, receipt.Reason, receipt.MessageId, receipt.Partition, receipt.Offset, Math.Round(milliseconds, 3), reply.Outcomes, reply.Problem));
+            call.WriteJson(new PublishedMessage(channel, receipt.Outcome, receipt.Reason, receipt.MessageId, receipt.Partition, receipt.Offset,
+                Math.Round(milliseconds, 3), reply.Outcomes, reply.Problem));
         }
         else if (count == 1)
         {
             var place = receipt.Offset is { } offset ? $", partition {receipt.Partition}, offset {offset}" : "";
-            Terminal.WriteLine(call.Output, "", MessageOptions.Name(receipt), Outcomes.Color(receipt.Outcome), $" in {DisplayFormat.Milliseconds(milliseconds)}: {Outcomes.Meaning(receipt)}{place} [{receipt.MessageId}]");
+            Terminal.WriteLine(call.Output, "", MessageOptions.Name(receipt), Outcomes.Color(receipt.Outcome),
+                $" in {DisplayFormat.Milliseconds(milliseconds)}: {Outcomes.Meaning(receipt)}{place} [{receipt.MessageId}]");
         }
         else
         {
-            call.WriteLine($"{string.Join(", ", reply.Outcomes.OrderByDescending(one => one.Value).Select(one => $"{DisplayFormat.Count(one.Value)} {one.Key}"))} in {DisplayFormat.Milliseconds(milliseconds)}");
+            var counts = reply.Outcomes.OrderByDescending(one => one.Value).Select(one => $"{DisplayFormat.Count(one.Value)} {one.Key}");
+            call.WriteLine($"{string.Join(", ", counts)} in {DisplayFormat.Milliseconds(milliseconds)}");
         }
 
         if (reply.Problem is { } problem && !call.Json)

@@ -15,7 +15,12 @@ internal static class ReplayCommand
     public static Command Make(NodeAccess access)
     {
         var channel = new Argument<string>("channel") { Description = "The channel" };
-        var from = new Option<string>("--from") { Description = "Where to start: beginning, now (which follows), an offset, or a time (2026-01-31T12:00:00Z)", DefaultValueFactory = _ => "beginning", HelpName = "where" };
+        var from = new Option<string>("--from")
+        {
+            Description = "Where to start: beginning, now (which follows), an offset, or a time (2026-01-31T12:00:00Z)",
+            DefaultValueFactory = _ => "beginning",
+            HelpName = "where",
+        };
         from.Validators.Add(static result =>
         {
             if (result.Tokens is [{ Value: { Length: > 0 } text }] && ReplayFrom.Parse(text) is null)
@@ -103,6 +108,7 @@ internal static class ReplayCommand
         // The topic of an event of an Orleans stream is its type, which its binary payload does not show.
         var topic = message.Topic is null || Utf8.IsValid(payload.Span) ? "" : $"{DisplayFormat.Line(message.Topic)} ";
         var failure = message.Dead is { } dead ? $"  ({DisplayFormat.Line(dead.Error ?? dead.Reason)}; {DisplayFormat.Line(dead.Consumer ?? dead.Subscription)})" : "";
-        MessageOutput.WriteText(call.Output, $"{$"{message.Partition}:{message.Offset}",-10}  {Time(message.StoredAt)}  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}{topic}", payload.Span, HeaderOption.Text(message.Headers) + failure);
+        MessageOutput.WriteText(call.Output, $"{$"{message.Partition}:{message.Offset}",-10}  {Time(message.StoredAt)}  {DisplayFormat.Line(message.From ?? "-"),-12}  {key}{topic}",
+            payload.Span, HeaderOption.Text(message.Headers) + failure);
     }
 }

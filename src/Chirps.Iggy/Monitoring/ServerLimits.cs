@@ -17,7 +17,10 @@ internal sealed partial class ServerLimits(ILogger log)
     /// <summary>Checks the use.</summary>
     /// <param name="stream">The stream of the mesh.</param>
     /// <param name="channels">The names of its topics.</param>
-    /// <param name="offsetsOfNode">How many offsets this node has stored in one partition of the broadcasts. Servers do not list offsets, so each node with an inbox is assumed to have as many.</param>
+    /// <param name="offsetsOfNode">
+    /// How many offsets this node has stored in one partition of the broadcasts.
+    /// Servers do not list offsets, so each node with an inbox is assumed to have as many.
+    /// </param>
     public void Check(string stream, IReadOnlyCollection<string> channels, int offsetsOfNode)
     {
         var inboxes = channels.Count(DurableChannels.IsInbox);

@@ -1,7 +1,8 @@
 namespace Chirps.Iggy.Backend;
 
 /// <summary>
-/// Tracks the partitions that currently accept no messages, and the messages in the outbox that wait for them. Messages to other partitions overtake these. Only the sender of the outbox modifies it; reading is thread-safe.
+/// Tracks the partitions that currently accept no messages, and the messages in the outbox that wait for them.
+/// Messages to other partitions overtake these. Only the sender of the outbox modifies it; reading is thread-safe.
 /// </summary>
 internal sealed class HeldPartitions
 {

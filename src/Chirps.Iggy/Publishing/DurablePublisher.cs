@@ -18,7 +18,10 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
     /// <summary>The maximum size of messages that wait for an answer of the server, in bytes. Further messages are rejected with <c>QueueFull</c>.</summary>
     private static readonly long _waitingBytesMax = MemoryShare.AtMost(128 * 1024 * 1024);
 
-    /// <summary>If the outbox has fewer messages than this and the server can be reached, new messages wait until it is empty. Under load, it would never become empty if they were added to it.</summary>
+    /// <summary>
+    /// If the outbox has fewer messages than this and the server can be reached, new messages wait until it is empty.
+    /// Under load, it would never become empty if they were added to it.
+    /// </summary>
     private const int NearlyEmpty = 1024;
 
     /// <summary>The longest timeout that the platform supports.</summary>

@@ -85,7 +85,8 @@ internal readonly struct ProgressStore(IggyClient client, string stream, string 
     }
 
     /// <summary>
-    /// Records a name as a consumer group without members, because servers list groups but not offsets. Pass the name of a group, or that of a reader after <see cref="DurableChannels.ReaderRecordPrefix"/>.
+    /// Records a name as a consumer group without members, because servers list groups but not offsets.
+    /// Pass the name of a group, or that of a reader after <see cref="DurableChannels.ReaderRecordPrefix"/>.
     /// </summary>
     public async Task RegisterAsync(string name, CancellationToken cancellationToken)
     {
