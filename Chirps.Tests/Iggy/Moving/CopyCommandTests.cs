@@ -266,7 +266,7 @@ public sealed class CopyCommandTests : IAsyncLifetime
 
     private async Task<List<(int Number, UInt128 Id, DurableHeader Header, ulong Origin)>> ReadAsync(IggyClient client, string channel, uint partition, ulong from = 0)
     {
-        using var polled = await client.PollAsync(IggyConsumer.Of("test"), Stream, channel, partition, PollingStrategy.FromOffset(from), 1000);
+        using var polled = await client.PollConfirmedAsync(IggyConsumer.Of("test"), Stream, channel, partition, PollingStrategy.FromOffset(from), 1000, default);
         var messages = new List<(int, UInt128, DurableHeader, ulong)>();
         foreach (var message in polled)
         {
