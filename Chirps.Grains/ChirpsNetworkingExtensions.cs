@@ -9,8 +9,8 @@ namespace Chirps.Grains;
 public static class ChirpsNetworkingExtensions
 {
     /// <summary>
-    /// Sends the traffic between silos, and from clients that are nodes of the mesh, over byte streams of the mesh, which mutual TLS protects. Silos and clients without this are still reached over TCP, until the
-    /// options close the ports.
+    /// Sends the traffic between silos, and from clients that are nodes of the mesh, over byte streams of the mesh, which mutual TLS protects. Silos and clients without this are still
+    /// reached over TCP, until the options close the ports.
     /// </summary>
     /// <param name="silo">A silo with <see cref="ChirpsSiloBuilderExtensions.AddChirps(ISiloBuilder)"/>.</param>
     /// <param name="configure">Changes the options.</param>

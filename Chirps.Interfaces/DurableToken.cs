@@ -78,7 +78,8 @@ public sealed class DurableToken : StreamSequenceToken
 
     /// <summary>
     /// Shares the messages among all subscriptions that name the same group, on any nodes: each message is processed by one of them. The partitions of the channel are distributed
-    /// among them, and again whenever one starts or ends. Messages in progress are processed twice only after a failure. A new group starts where the reader of its name is, or with the oldest message.
+    /// among them, and again whenever one starts or ends. Messages in progress are processed twice only after a failure.
+    /// A new group starts where the reader of its name is, or with the oldest message.
     /// </summary>
     /// <param name="group">1 to 200 bytes of UTF-8.</param>
     public static DurableToken Share(string group)

@@ -28,7 +28,10 @@ public interface IMeshGrain : IGrainWithStringKey
 
     /// <summary>Sends a message to one member.</summary>
     /// <param name="target">The member; this node itself is allowed.</param>
-    /// <param name="payload">At most 4 MiB with <see cref="MessageProfile.Control"/>, 64 KiB with <see cref="MessageProfile.Ephemeral"/>, 16 MiB with <see cref="MessageProfile.Durable"/> (all configurable). Do not modify it until the call has ended.</param>
+    /// <param name="payload">
+    /// At most 4 MiB with <see cref="MessageProfile.Control"/>, 64 KiB with <see cref="MessageProfile.Ephemeral"/>,
+    /// 16 MiB with <see cref="MessageProfile.Durable"/> (all configurable). Do not modify it until the call has ended.
+    /// </param>
     /// <param name="profile">How the message is delivered.</param>
     /// <param name="topic">The topic, whose subscribers get the message: 1 to 255 bytes of UTF-8.</param>
     /// <param name="options">Deadline, waiting, lane and id; <see langword="null"/> for the node's defaults.</param>

@@ -12,8 +12,8 @@ internal sealed class HttpOptions
     private const int TokenLengthMin = 16;
 
     /// <summary>The token that every request must carry as <c>Authorization: Bearer</c>, at least 16 characters.</summary>
-    /// <remarks>Without it, only <c>/healthz</c>, <c>/readyz</c> and the form to sign in are served. Empty: no token is required, which is possible on loopback only. A client with the token can send messages as this
-    /// node. Prefer <see cref="TokenFile"/>: other users can see command lines and environments.</remarks>
+    /// <remarks>Without it, only <c>/healthz</c>, <c>/readyz</c> and the form to sign in are served. Empty: no token is required, which is possible on loopback only. A client with the token
+    /// can send messages as this node. Prefer <see cref="TokenFile"/>: other users can see command lines and environments.</remarks>
     /// <value>Empty.</value>
     public string Token { get; set; } = "";
 
@@ -71,7 +71,9 @@ internal sealed class HttpOptions
     /// <value>32.</value>
     public int LivePagesMax { get; set; } = 32;
 
-    /// <summary>Maximum number of streams open at the same time, for all callers together: <c>/api/events</c>, <c>/api/subscribe</c>, <c>/api/state/events</c>, <c>/api/replay</c>, <c>/api/leases/hold</c>.</summary>
+    /// <summary>
+    /// Maximum number of streams open at the same time, for all callers together: <c>/api/events</c>, <c>/api/subscribe</c>, <c>/api/state/events</c>, <c>/api/replay</c>, <c>/api/leases/hold</c>.
+    /// </summary>
     /// <remarks>The next one is answered with 503. Each stream holds a connection and a queue of up to 4,096 events. Leave room in <see cref="ConnectionsMax"/> for other requests. Pages have a
     /// separate limit: <see cref="LivePagesMax"/>.</remarks>
     /// <value>128.</value>
@@ -144,7 +146,10 @@ internal sealed class HttpOptions
     {
         if (!HasToken && IPEndPoint.TryParse(address, out var http) && !IPAddress.IsLoopback(http.Address))
         {
-            yield return (Key(nameof(Token)), $"is missing: Chirps:Silo:HttpAddress '{address}' can be reached from other machines, so a token is required ({Key(nameof(Token))} or {Key(nameof(TokenFile))}), or an address on loopback");
+            yield return (
+                Key(nameof(Token)),
+                $"is missing: Chirps:Silo:HttpAddress '{address}' can be reached from other machines, "
+                    + $"so a token is required ({Key(nameof(Token))} or {Key(nameof(TokenFile))}), or an address on loopback");
         }
     }
 

@@ -70,7 +70,9 @@ internal sealed class PortClaims : IDisposable
         }
         catch (SocketException exception)
         {
-            throw new MeshConfigurationException($"{MeshOptions.Section}:{SiloOptions.Name}:{nameof(SiloOptions.HttpAddress)}", $"cannot listen on {address}: {exception.Message} (another address: --http 127.0.0.1:8081)");
+            throw new MeshConfigurationException(
+                $"{MeshOptions.Section}:{SiloOptions.Name}:{nameof(SiloOptions.HttpAddress)}",
+                $"cannot listen on {address}: {exception.Message} (another address: --http 127.0.0.1:8081)");
         }
     }
 

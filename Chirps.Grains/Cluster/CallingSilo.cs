@@ -1,7 +1,10 @@
 namespace Chirps.Grains.Cluster;
 
 /// <summary>Names the silo that sends subscriptions to another one, because Orleans still delivers the calls of a silo that it has declared dead.</summary>
-/// <remarks>Such a silo runs for a moment after a pause, with outdated subscriptions, and its changes would replace the newer ones. The name is in the request context, which silos of 0.3.0 ignore and do not set.</remarks>
+/// <remarks>
+/// Such a silo runs for a moment after a pause, with outdated subscriptions, and its changes would replace the newer ones.
+/// The name is in the request context, which silos of 0.3.0 ignore and do not set.
+/// </remarks>
 internal static class CallingSilo
 {
     private const string Key = "chirps.silo";

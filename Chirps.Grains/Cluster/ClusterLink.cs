@@ -22,7 +22,8 @@ internal sealed partial class ClusterLink(
     private static readonly TimeSpan _alonePeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The entries that silos have missed, by key, and whether the subscriptions changed. If so, Orleans did not ask that silo to start delivery to a new subscriber, although the silo may have the entry, if its answer was only late.
+    /// The entries that silos have missed, by key, and whether the subscriptions changed.
+    /// If so, Orleans did not ask that silo to start delivery to a new subscriber, although the silo may have the entry, if its answer was only late.
     /// </summary>
     private readonly ConcurrentDictionary<SiloAddress, ConcurrentDictionary<string, bool>> _missed = new();
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -2,7 +2,9 @@ using System.Threading.Channels;
 
 namespace Chirps.Grains.Cluster;
 
-/// <summary>Publishes what all nodes see, membership and key-values, on one silo. The others keep the last events, and a new observer starts with them, so that none is missed and some are repeated.</summary>
+/// <summary>
+/// Publishes what all nodes see, membership and key-values, on one silo. The others keep the last events, and a new observer starts with them, so that none is missed and some are repeated.
+/// </summary>
 internal static class SharedFeed
 {
     private const int TermShift = 40; // 2^40 events in a term, 2^24 terms
@@ -10,7 +12,9 @@ internal static class SharedFeed
     /// <summary>The mesh detects a dead node within two seconds; this is twice as long, to be safe.</summary>
     private static readonly TimeSpan _age = TimeSpan.FromSeconds(4);
 
-    /// <summary>Returns the number of an event in the cluster's one sequence. It also grows when another node takes over, which counts its own events. The first observer's numbers are those of its node.</summary>
+    /// <summary>
+    /// Returns the number of an event in the cluster's one sequence. It also grows when another node takes over, which counts its own events. The first observer's numbers are those of its node.
+    /// </summary>
     public static ulong Number(uint term, ulong number) => ((ulong)term << TermShift) | number;
 
     public static async Task RunAsync<TChange, TEvent>(ClusterView view, ChannelReader<TChange> changes, Func<TChange, TEvent> map, Func<List<TEvent>, Task> publish, CancellationToken stopping)
@@ -52,8 +56,15 @@ internal static class SharedFeed
                 }
 
                 // Only one pending wait of each kind, because abandoned ones would accumulate.
-                change = change.IsCompleted ? changes.WaitToReadAsync(stopping).AsTask() : change;
-                orderChange = orderChange.IsCompleted ? orderChanges.Reader.WaitToReadAsync(stopping).AsTask() : orderChange;
+                if (change.IsCompleted)
+                {
+                    change = changes.WaitToReadAsync(stopping).AsTask();
+                }
+
+                if (orderChange.IsCompleted)
+                {
+                    orderChange = orderChanges.Reader.WaitToReadAsync(stopping).AsTask();
+                }
             }
         }
         finally

@@ -7,7 +7,12 @@ namespace Chirps.Grains.Cluster;
 /// <param name="State">The stored state of the rendezvous grain; null once it was cleared.</param>
 /// <param name="Tag">The tag of the same state in <c>PubSubStore</c>.</param>
 [GenerateSerializer, Immutable, Alias("Chirps.SubscriptionEntry")]
-internal sealed record SubscriptionEntry([property: Id(0)] string Key, [property: Id(1)] long Version, [property: Id(2)] int Consumers, [property: Id(3)] byte[]? State, [property: Id(4)] string? Tag = null)
+internal sealed record SubscriptionEntry(
+    [property: Id(0)] string Key,
+    [property: Id(1)] long Version,
+    [property: Id(2)] int Consumers,
+    [property: Id(3)] byte[]? State,
+    [property: Id(4)] string? Tag = null)
 {
     /// <summary>When the first silo learned that the state was cleared. Silos of 0.3.0 do not set it.</summary>
     [Id(5)]

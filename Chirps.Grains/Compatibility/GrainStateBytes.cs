@@ -3,7 +3,9 @@ using Newtonsoft.Json.Linq;
 
 namespace Chirps.Grains;
 
-/// <summary>Keeps the payloads of messages in grain state. Json.NET stores only the length of a <see cref="ReadOnlyMemory{T}"/>. This writes an object too, which older silos read as empty, as before.</summary>
+/// <summary>
+/// Keeps the payloads of messages in grain state. Json.NET stores only the length of a <see cref="ReadOnlyMemory{T}"/>. This writes an object too, which older silos read as empty, as before.
+/// </summary>
 internal sealed class GrainStateBytes : JsonConverter<ReadOnlyMemory<byte>>
 {
     private const string Name = "Base64";

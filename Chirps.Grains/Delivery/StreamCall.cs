@@ -6,8 +6,8 @@ namespace Chirps.Grains.Delivery;
 
 /// <summary>Events that one call of Orleans delivers to one subscription.</summary>
 /// <remarks>
-/// A call costs far more than a quick handler, so it carries many events. Each event is still retried, and given up, alone. Within the silo, the subscriber's side enumerates this very object, one event at a
-/// time, so the call knows at which event a handler failed: the next attempt starts there, with that event alone. So a call may end earlier than planned.
+/// A call costs far more than a quick handler, so it carries many events. Each event is still retried, and given up, alone. Within the silo, the subscriber's side enumerates this very
+/// object, one event at a time, so the call knows at which event a handler failed: the next attempt starts there, with that event alone. So a call may end earlier than planned.
 /// </remarks>
 internal abstract class StreamCall : IBatchContainer
 {

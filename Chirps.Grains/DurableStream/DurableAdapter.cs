@@ -9,7 +9,8 @@ using Orleans.Streams;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>The adapter of durable streams: publishes, and creates the parts with which Orleans reads.</summary>
-internal sealed class DurableAdapter(string name, DurableStreamOptions options, DurableStreamMetrics metrics, IServiceProvider services, ILoggerFactory loggers) : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache
+internal sealed class DurableAdapter(string name, DurableStreamOptions options, DurableStreamMetrics metrics, IServiceProvider services, ILoggerFactory loggers)
+    : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache
 {
     private static readonly TimeSpan _firstCheckTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _firstCheckPause = TimeSpan.FromMilliseconds(5);

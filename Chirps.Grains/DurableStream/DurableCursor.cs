@@ -190,6 +190,9 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         return _messages.Length > 0;
     }
 
-    /// <summary>Returns the position behind the finished messages of the current call. Only for the end of delivery, when no call starts: for a subscriber that takes all events at once, it would be too high for a moment.</summary>
+    /// <summary>
+    /// Returns the position behind the finished messages of the current call.
+    /// Only for the end of delivery, when no call starts: for a subscriber that takes all events at once, it would be too high for a moment.
+    /// </summary>
     private ulong[]? DoneOfCurrent() => _current is { } call && call.Current > _next ? _messages[call.Current - 1].At.Positions : null;
 }

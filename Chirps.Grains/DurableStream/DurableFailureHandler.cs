@@ -9,7 +9,8 @@ using Orleans.Streams;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>Copies a message that could not be delivered to one subscription into the dead letters, and lets the subscription continue. Other subscriptions get the message.</summary>
-internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, SilentClients silentClients, DurableStreamOptions options, DurableStreamMetrics metrics, ILogger log) : IStreamFailureHandler
+internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, SilentClients silentClients, DurableStreamOptions options, DurableStreamMetrics metrics, ILogger log)
+    : IStreamFailureHandler
 {
     private static readonly IggyConsumer _reader = IggyConsumer.Of("chirps.dead-letters");
 
@@ -100,6 +101,9 @@ internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, S
     [LoggerMessage(4100, LogLevel.Error, "A message of channel {Channel}, partition {Partition}, offset {Offset}, could not be delivered ({Reason}) and was put into the dead letters")]
     private static partial void LogDead(ILogger logger, string channel, int partition, ulong offset, DeadLetterReason reason);
 
-    [LoggerMessage(4101, LogLevel.Error, "A message of channel {Channel}, partition {Partition}, offset {Offset}, could not be delivered ({Reason}) or put into the dead letters, because it was removed from its channel")]
+    [LoggerMessage(
+        4101,
+        LogLevel.Error,
+        "A message of channel {Channel}, partition {Partition}, offset {Offset}, could not be delivered ({Reason}) or put into the dead letters, because it was removed from its channel")]
     private static partial void LogLost(ILogger logger, string channel, int partition, ulong offset, DeadLetterReason reason);
 }

@@ -36,7 +36,10 @@ public static class DurableStreamExtensions
         });
     }
 
-    /// <summary>Adds provider <see cref="ChirpsStreams.DurableProvider"/> to a client, which publishes directly to the server and reads through the silo. <c>AddChirpsStreams</c> alone publishes through the silo, and needs no options.</summary>
+    /// <summary>
+    /// Adds provider <see cref="ChirpsStreams.DurableProvider"/> to a client, which publishes directly to the server and reads through the silo.
+    /// <c>AddChirpsStreams</c> alone publishes through the silo, and needs no options.
+    /// </summary>
     /// <param name="client">The client.</param>
     /// <param name="options">Creates the options when the provider starts.</param>
     public static IClientBuilder AddChirpsDurableStreams(this IClientBuilder client, Func<IServiceProvider, DurableStreamOptions> options)
@@ -74,5 +77,9 @@ public static class DurableStreamExtensions
     }
 
     private static DurableAdapter Create(IServiceProvider services, string name) => new(
-        name, services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>(), services, services.GetService<RepeatedWarnings>() ?? services.GetRequiredService<ILoggerFactory>().Guarded());
+        name,
+        services.GetRequiredService<DurableStreamOptions>(),
+        services.GetRequiredService<DurableStreamMetrics>(),
+        services,
+        services.GetService<RepeatedWarnings>() ?? services.GetRequiredService<ILoggerFactory>().Guarded());
 }

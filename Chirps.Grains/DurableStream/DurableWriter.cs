@@ -7,7 +7,9 @@ namespace Chirps.Grains.DurableStream;
 /// <summary>Publishes to channels through the same batcher as the node, but without an outbox, so that the caller learns whether the server has stored everything. Any thread.</summary>
 internal sealed class DurableWriter : IPublishRules
 {
-    /// <summary>How long to wait for the server: once for a channel's partitions, and once for its answer to a send. Together they end before Orleans gives up the publishing grain call, after 30 s.</summary>
+    /// <summary>
+    /// How long to wait for the server: once for a channel's partitions, and once for its answer to a send. Together they end before Orleans gives up the publishing grain call, after 30 s.
+    /// </summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     private readonly DurableStreamOptions _options;

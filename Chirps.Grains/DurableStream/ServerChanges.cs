@@ -24,6 +24,11 @@ internal sealed class ServerChanges
             return null;
         }
 
-        return _next = _next.IsCompletedSuccessfully ? client.WaitForChangeAsync(_next.Result, ChannelWatch.HoldTime).AsTask() : _next;
+        if (_next.IsCompletedSuccessfully)
+        {
+            _next = client.WaitForChangeAsync(_next.Result, ChannelWatch.HoldTime).AsTask();
+        }
+
+        return _next;
     }
 }

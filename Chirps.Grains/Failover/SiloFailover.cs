@@ -26,7 +26,8 @@ internal sealed partial class SiloFailover(IServiceProvider services, IOptions<C
 
     private Task Start(CancellationToken cancellationToken)
     {
-        var view = services.GetService<ClusterView>() ?? throw new InvalidOperationException($"{nameof(ChirpsSiloBuilderExtensions.UseChirpsFailover)} needs {nameof(ChirpsSiloBuilderExtensions.AddChirps)}: the silo has no mesh node.");
+        var view = services.GetService<ClusterView>()
+            ?? throw new InvalidOperationException($"{nameof(ChirpsSiloBuilderExtensions.UseChirpsFailover)} needs {nameof(ChirpsSiloBuilderExtensions.AddChirps)}: the silo has no mesh node.");
         var (node, orleans) = (services.GetRequiredService<IMeshNode>(), services.GetRequiredService<IClusterMembershipService>());
         var ownStatus = new OwnStatusCheck(node, orleans, clock, log, _stopping.Token);
         _running = Task.Run(() => Task.WhenAll(WatchAsync(view, node, orleans), ownStatus.RunAsync()), CancellationToken.None);
@@ -79,7 +80,8 @@ internal sealed partial class SiloFailover(IServiceProvider services, IOptions<C
             await ExecuteAsync(step, node, orleans);
         }
 
-        var results = await Task.WhenAll(steps.Where(static step => step.Action == FailoverAction.Probe).Select(async step => (step.Silo, LastResult: await probe.ProbeAsync(step.Silo, _policy.ProbeTimeout, _stopping.Token))));
+        var results = await Task.WhenAll(
+            steps.Where(static step => step.Action == FailoverAction.Probe).Select(async step => (step.Silo, LastResult: await probe.ProbeAsync(step.Silo, _policy.ProbeTimeout, _stopping.Token))));
         _stopping.Token.ThrowIfCancellationRequested();
         Array.ForEach(results, one => _policy.RecordProbe(Now(), one.Silo, one.LastResult));
         return results.Length > 0;

@@ -17,7 +17,9 @@ internal sealed partial class ClusterAnnouncer(
     private static readonly TimeSpan _pollPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
 
-    /// <summary>How many checks a returned node gets to publish its cluster, before it no longer counts as a former user of the name. Its key-values arrive after the member, and its silo starts even later.</summary>
+    /// <summary>
+    /// How many checks a returned node gets to publish its cluster, before it no longer counts as a former user of the name. Its key-values arrive after the member, and its silo starts even later.
+    /// </summary>
     private const int ChecksAfterReturn = 60;
 
     /// <summary>Nodes that used the name before this silo started and that may belong to another cluster, with the number of checks since they returned.</summary>

@@ -8,7 +8,9 @@ using Orleans.Serialization.WireProtocol;
 namespace Chirps.Grains.Federation;
 
 /// <summary>Keeps the type and the message of an exception without a serializer, on the way from the grain's silo to the silo that has received the call.</summary>
-/// <remarks>Orleans sends a <see cref="CodecNotFoundException"/> in place of such an exception. So does this codec, with both texts added, so callers within the cluster get the same type as without it.</remarks>
+/// <remarks>
+/// Orleans sends a <see cref="CodecNotFoundException"/> in place of such an exception. So does this codec, with both texts added, so callers within the cluster get the same type as without it.
+/// </remarks>
 internal sealed class UnserializableExceptionCodec(IServiceProvider services) : IGeneralizedCodec
 {
     private const string TypeKey = "Chirps.ExceptionType";

@@ -9,7 +9,9 @@ using Orleans.Serialization.Serializers;
 
 namespace Chirps.Grains;
 
-/// <summary>Gives callers inside the silo an <see cref="IMeshGrain"/> that calls the node directly. <see cref="MeshGrain"/> always runs on the caller's silo, so Orleans' messaging would only add cost.</summary>
+/// <summary>
+/// Gives callers inside the silo an <see cref="IMeshGrain"/> that calls the node directly. <see cref="MeshGrain"/> always runs on the caller's silo, so Orleans' messaging would only add cost.
+/// </summary>
 /// <remarks>If grain calls are filtered (the dashboard counts them with a filter, for example), all go through Orleans.</remarks>
 internal sealed class LocalMeshGrain(IServiceProvider services, IServiceCollection registrations) : IGrainReferenceActivatorProvider
 {

@@ -23,7 +23,11 @@ internal sealed partial class MeshFailureHandler(IServiceProvider services, ILog
 
         var missed = sequenceToken is null ? null : services.GetRequiredService<MeshStreamAdapter>().Find(streamIdentity, sequenceToken);
         services.GetRequiredService<MeshStreamMetrics>().Refused();
-        LogRefused(log, await NameAsync(subscriptionId.Guid, streamIdentity), missed is MeshMessage message ? $"{message.MessageId} from {message.From}" : $"{missed ?? sequenceToken}", streamIdentity);
+        LogRefused(
+            log,
+            await NameAsync(subscriptionId.Guid, streamIdentity),
+            missed is MeshMessage message ? $"{message.MessageId} from {message.From}" : $"{missed ?? sequenceToken}",
+            streamIdentity);
     }
 
     public Task OnSubscriptionFailure(GuidId subscriptionId, string streamProviderName, StreamId streamIdentity, StreamSequenceToken? sequenceToken) => Task.CompletedTask;

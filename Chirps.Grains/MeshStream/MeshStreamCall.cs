@@ -4,7 +4,9 @@ using Orleans.Streams;
 
 namespace Chirps.Grains.MeshStream;
 
-/// <summary>Events of one batch that one call delivers to one subscription. Another process gets a <see cref="MeshStreamBatch"/>, and <see cref="HandledEvents"/> counts there what was handled.</summary>
+/// <summary>
+/// Events of one batch that one call delivers to one subscription. Another process gets a <see cref="MeshStreamBatch"/>, and <see cref="HandledEvents"/> counts there what was handled.
+/// </summary>
 /// <param name="batch">The batch.</param>
 /// <param name="first">The first event that the call carries.</param>
 /// <param name="end">The index after the last.</param>

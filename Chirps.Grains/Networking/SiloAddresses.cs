@@ -15,7 +15,8 @@ internal sealed class SiloAddresses(IServiceProvider services)
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
 
     /// <exception cref="InvalidOperationException">The program has no node.</exception>
-    public MeshNode Node => services.GetService<MeshNode>() ?? throw new InvalidOperationException($"{nameof(ChirpsNetworkingExtensions.UseChirpsNetworking)} needs AddChirps: the program has no mesh node.");
+    public MeshNode Node
+        => services.GetService<MeshNode>() ?? throw new InvalidOperationException($"{nameof(ChirpsNetworkingExtensions.UseChirpsNetworking)} needs AddChirps: the program has no mesh node.");
 
     /// <summary>Returns the key of an address, which is also the name of its streams.</summary>
     public static string NameOf(EndPoint endpoint) => KeyPrefix + endpoint;

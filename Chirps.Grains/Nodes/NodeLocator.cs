@@ -5,7 +5,14 @@ using Orleans.Runtime.Services;
 namespace Chirps.Grains.Nodes;
 
 /// <summary>Finds the node that executes a call of <see cref="IMeshGrain"/> or <see cref="INodeGrain"/>, among the silos of this Orleans cluster. Any thread.</summary>
-internal sealed class NodeLocator(LocalNode local, ClusterView view, ClusterLink link, IClusterMembershipService silos, IClusterManifestProvider manifests, GrainInterfaceTypeResolver interfaces, IServiceProvider services)
+internal sealed class NodeLocator(
+    LocalNode local,
+    ClusterView view,
+    ClusterLink link,
+    IClusterMembershipService silos,
+    IClusterManifestProvider manifests,
+    GrainInterfaceTypeResolver interfaces,
+    IServiceProvider services)
     : GrainServiceClient<INodeService>(services)
 {
     private readonly GrainInterfaceType _service = interfaces.GetGrainInterfaceType(typeof(INodeService));

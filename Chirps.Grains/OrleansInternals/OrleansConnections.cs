@@ -17,12 +17,20 @@ internal static class OrleansConnections
             var one = services[index];
             if (one.IsKeyedService && one.ServiceType == typeof(IConnectionFactory))
             {
-                services[index] = new ServiceDescriptor(one.ServiceType, one.ServiceKey, (provider, key) => new MeshConnectionFactory(Create<IConnectionFactory>(one, provider, key), provider), ServiceLifetime.Singleton);
+                services[index] = new ServiceDescriptor(
+                    one.ServiceType,
+                    one.ServiceKey,
+                    (provider, key) => new MeshConnectionFactory(Create<IConnectionFactory>(one, provider, key), provider),
+                    ServiceLifetime.Singleton);
                 found++;
             }
             else if (one.IsKeyedService && one.ServiceType == typeof(IConnectionListenerFactory))
             {
-                services[index] = new ServiceDescriptor(one.ServiceType, one.ServiceKey, (provider, key) => new MeshConnectionListenerFactory(Create<IConnectionListenerFactory>(one, provider, key), provider), ServiceLifetime.Singleton);
+                services[index] = new ServiceDescriptor(
+                    one.ServiceType,
+                    one.ServiceKey,
+                    (provider, key) => new MeshConnectionListenerFactory(Create<IConnectionListenerFactory>(one, provider, key), provider),
+                    ServiceLifetime.Singleton);
             }
         }
 

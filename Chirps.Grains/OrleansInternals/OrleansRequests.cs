@@ -8,8 +8,8 @@ namespace Chirps.Grains.OrleansInternals;
 internal delegate void SendRequest(GrainReference target, IInvokable request, IResponseCompletionSource? context, InvokeMethodOptions options);
 
 /// <summary>
-/// Sends requests without the outgoing call filters of this silo. Calls from other clusters have already passed the filters of their caller; further filters would start a new trace. Orleans' interface
-/// for this is internal.
+/// Sends requests without the outgoing call filters of this silo. Calls from other clusters have already passed the filters of their caller; further filters would start a new trace.
+/// Orleans' interface for this is internal.
 /// </summary>
 internal static class OrleansRequests
 {

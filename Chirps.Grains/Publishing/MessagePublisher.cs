@@ -11,7 +11,8 @@ namespace Chirps.Grains;
 /// their senders get <see cref="SendFailure.NoSubscriber"/>. Each topic has its own queue and pump, from its first message on.
 /// </summary>
 internal sealed partial class MessagePublisher(
-    MeshNode node, ClusterView view, ClusterLink link, SubscriptionTable subscriptions, TopicAnnouncements announcements, MeshStreams streams, StreamStop stop, ILogger<MessagePublisher> logger) : IPublisher
+    MeshNode node, ClusterView view, ClusterLink link, SubscriptionTable subscriptions, TopicAnnouncements announcements, MeshStreams streams, StreamStop stop, ILogger<MessagePublisher> logger)
+        : IPublisher
 {
     private static readonly TimeSpan _sweepPeriod = TimeSpan.FromSeconds(5);
 
@@ -70,7 +71,10 @@ internal sealed partial class MessagePublisher(
         var left = streams.Adapter.Undelivered;
         if (left.Count > 0 || pumps.Any(static pump => pump.Waiting > 0))
         {
-            LogLeft(logger, left.Values.Sum() + pumps.Sum(static pump => pump.Waiting), string.Join(", ", left.Keys.Concat(pumps.Where(static pump => pump.Waiting > 0).Select(static pump => pump.Stream)).Distinct()));
+            LogLeft(
+                logger,
+                left.Values.Sum() + pumps.Sum(static pump => pump.Waiting),
+                string.Join(", ", left.Keys.Concat(pumps.Where(static pump => pump.Waiting > 0).Select(static pump => pump.Stream)).Distinct()));
         }
     }
 
@@ -78,7 +82,13 @@ internal sealed partial class MessagePublisher(
     /// <returns>Always <see langword="false"/>: the subscription that asks does not take the message.</returns>
     private bool Prepare(string topic)
     {
-        if (!_pumps.ContainsKey(topic) && ChirpsStreams.Messages(topic) is var stream && streams.MayBeWanted(stream))
+        if (_pumps.ContainsKey(topic))
+        {
+            return false;
+        }
+
+        var stream = ChirpsStreams.Messages(topic);
+        if (streams.MayBeWanted(stream))
         {
             lock (_gate)
             {
@@ -169,7 +179,9 @@ internal sealed partial class MessagePublisher(
         announcements.SetAll(streams.MayWantAnyTopic);
     }
 
-    /// <summary>Makes the pumps discard old messages. Removes those that are idle, and those whose topics have no subscribers left: a silo that might have had some has reported that it has none, or is gone.</summary>
+    /// <summary>
+    /// Makes the pumps discard old messages. Removes those that are idle, and those whose topics have no subscribers left: a silo that might have had some has reported that it has none, or is gone.
+    /// </summary>
     private async Task SweepAsync()
     {
         foreach (var (topic, pump) in _pumps)

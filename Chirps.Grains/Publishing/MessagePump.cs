@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Grains;
 
-/// <summary>Publishes the messages of one topic to one stream, in order. Those to all nodes only when this silo is responsible for them; otherwise they are kept for a while, in case the responsible one dies.</summary>
+/// <summary>
+/// Publishes the messages of one topic to one stream, in order. Those to all nodes only when this silo is responsible for them; otherwise they are kept for a while, in case the responsible one dies.
+/// </summary>
 internal sealed class MessagePump : IDisposable
 {
     /// <summary>Maximum messages taken from the queue before they are published.</summary>
@@ -138,8 +140,15 @@ internal sealed class MessagePump : IDisposable
                 Volatile.Write(ref _passedOn, _taken);
 
                 // Only one pending wait of each kind, because abandoned ones would accumulate.
-                message = message.IsCompleted ? messages.WaitToReadAsync(_stopping.Token).AsTask() : message;
-                turn = turn.IsCompleted ? _turns.Reader.WaitToReadAsync(_stopping.Token).AsTask() : turn;
+                if (message.IsCompleted)
+                {
+                    message = messages.WaitToReadAsync(_stopping.Token).AsTask();
+                }
+
+                if (turn.IsCompleted)
+                {
+                    turn = _turns.Reader.WaitToReadAsync(_stopping.Token).AsTask();
+                }
             }
         }
         catch (Exception exception) when (SiloShutdown.Explains(exception))
@@ -152,7 +161,8 @@ internal sealed class MessagePump : IDisposable
         try
         {
             InboundMessage[] stored = [.. batch.Select(static one => one.Stored).OfType<InboundMessage>()];
-            await _streams.AddAsync(Stream, [.. batch.Select(static one => one.Message)], stored.Length > 0 ? () => Array.ForEach(stored, static one => one.Dispose()) : null).WaitAsync(_stopping.Token);
+            await _streams.AddAsync(Stream, [.. batch.Select(static one => one.Message)], stored.Length > 0 ? () => Array.ForEach(stored, static one => one.Dispose()) : null)
+                .WaitAsync(_stopping.Token);
             foreach (var (message, _) in batch.Where(one => one.Message.IsBroadcast && !_isOwn))
             {
                 _link.PassedOn.Add(message.MessageId);

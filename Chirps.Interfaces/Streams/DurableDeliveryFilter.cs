@@ -16,7 +16,9 @@ internal interface IDurableDelivery
     bool StaysUnread(bool isSilo);
 }
 
-/// <summary>Corrects two things that Orleans does with a durable message on the side of the subscriber. That can be another process, where a call filter is the only code of Chirps in the call.</summary>
+/// <summary>
+/// Corrects two things that Orleans does with a durable message on the side of the subscriber. That can be another process, where a call filter is the only code of Chirps in the call.
+/// </summary>
 /// <remarks>
 /// <para>Orleans repeats a call that takes longer than its timeout, and a reentrant grain would handle the message a second time. So an attempt waits for the earlier one.</para>
 /// <para>
@@ -42,7 +44,8 @@ internal sealed class DurableDeliveryFilter(bool isSilo) : IIncomingGrainCallFil
     {
         var key = (context.Request.GetArgument(SubscriptionArgument), delivery.Identity);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        while (_running.GetOrAdd(key, ended.Task) is var earlier && earlier != ended.Task)
+        Task earlier;
+        while ((earlier = _running.GetOrAdd(key, ended.Task)) != ended.Task)
         {
             // If it succeeds, Orleans answers this attempt with the next position, and calls no handler.
             await earlier;

@@ -4,8 +4,8 @@ using Orleans.Providers.Streams.Common;
 namespace Chirps.Grains.MeshStream;
 
 /// <summary>
-/// Tracks which events subscribers of this process have handled in failed calls from another silo. That silo does not learn at which event a handler threw, so it sends the events again one by one; those
-/// that were handled are skipped here. Any thread.
+/// Tracks which events subscribers of this process have handled in failed calls from another silo. That silo does not learn at which event a handler threw, so it sends the events again one
+/// by one; those that were handled are skipped here. Any thread.
 /// </summary>
 /// <remarks>Static, because Orleans' serializer creates the batches and cannot pass a service to them.</remarks>
 internal static class HandledEvents

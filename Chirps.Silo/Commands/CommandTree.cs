@@ -147,5 +147,7 @@ internal static class CommandTree
     }
 
     private static IEnumerable<string> Words(Command command)
-        => command.Subcommands.Select(one => one.Name).Concat(command.Options.Select(one => one.Name)).Concat(command.Parents.OfType<Command>().SelectMany(parent => parent.Options.Where(one => one.Recursive)).Select(one => one.Name));
+        => command.Subcommands.Select(one => one.Name)
+            .Concat(command.Options.Select(one => one.Name))
+            .Concat(command.Parents.OfType<Command>().SelectMany(parent => parent.Options.Where(one => one.Recursive)).Select(one => one.Name));
 }

@@ -17,7 +17,8 @@ internal static class DemoCommand
             }
         });
         var keep = new Option<bool>("--keep") { Description = "Keep the mesh running at the end, until Ctrl-C" };
-        var command = new Command("demo", "Start a mesh on this machine and show messages, crashes, restarts and a leave (in a checkout also: ./chirps demo raft, ./chirps demo orleans)") { nodes, keep };
+        var command = new Command("demo", "Start a mesh on this machine and show messages, crashes, "
+            + "restarts and a leave (in a checkout also: ./chirps demo raft, ./chirps demo orleans)") { nodes, keep };
         command.SetAction((parsed, cancellationToken) => DemoRun.RunAsync(parsed.GetRequiredValue(nodes), parsed.GetValue(keep), cancellationToken));
         return command;
     }

@@ -109,7 +109,8 @@ internal static partial class RunCommand
     /// <summary>Returns a message for errors that the user can fix; <see langword="null"/> for defects of the program.</summary>
     private static string? Explain(Exception exception) => exception switch
     {
-        MeshConfigurationException configuration => string.Join(Environment.NewLine, configuration.Problems.Select(one => DisplayFormat.Line($"{one.Key}: {one.Problem}")).Prepend("The node cannot start:")),
+        MeshConfigurationException configuration
+            => string.Join(Environment.NewLine, configuration.Problems.Select(one => DisplayFormat.Line($"{one.Key}: {one.Problem}")).Prepend("The node cannot start:")),
         QuicUnavailableException unavailable => unavailable.Message,
         IOException { InnerException: Microsoft.AspNetCore.Connections.AddressInUseException } inUse => $"Chirps:Silo:HttpAddress: {inUse.Message} (another address: --http 127.0.0.1:8081)",
         _ => exception.InnerException is { } inner ? Explain(inner) : null,

@@ -27,7 +27,8 @@ internal sealed record CommandLineSettings(IReadOnlyList<string> Files, IReadOnl
     /// <returns>A function that returns the parsed options as settings, in order.</returns>
     public static Func<ParseResult, string[]> AddTo(Command command)
     {
-        var options = _short.Select(one => (one.Name, one.Help, one.Value)).Prepend((Name: Config, Help: "Configuration file, TOML or JSON; may be repeated, later files win", Value: Commands.ArgumentValidation.PathHelp))
+        var options = _short.Select(one => (one.Name, one.Help, one.Value))
+            .Prepend((Name: Config, Help: "Configuration file, TOML or JSON; may be repeated, later files win", Value: Commands.ArgumentValidation.PathHelp))
             .Select(one => new Option<string[]>(one.Name) { Description = one.Help, HelpName = one.Value, DefaultValueFactory = _ => [] }).ToList();
         options.ForEach(command.Options.Add);
         return parsed => [.. options.SelectMany(option => parsed.GetValue(option)!.Select(value => $"{option.Name}={value}")), .. parsed.UnmatchedTokens];

@@ -33,7 +33,8 @@ internal sealed class ConfigurationLayers
     {
         _commandLine = CommandLineSettings.Read(args);
         _environment = environment ?? Environment.GetEnvironmentVariables();
-        Files = [_ofProgram, .. Path.GetFullPath(FileName) is var local && File.Exists(local) && local != _ofProgram ? [local] : Array.Empty<string>(), .. _commandLine.Files.Select(Path.GetFullPath)];
+        var local = Path.GetFullPath(FileName);
+        Files = [_ofProgram, .. File.Exists(local) && local != _ofProgram ? [local] : Array.Empty<string>(), .. _commandLine.Files.Select(Path.GetFullPath)];
     }
 
     /// <summary>The files, in order of increasing precedence.</summary>
@@ -111,7 +112,8 @@ internal sealed class ConfigurationLayers
         try
         {
             return path.EndsWith(".toml", StringComparison.OrdinalIgnoreCase)
-                ? [.. TomlConfiguration.Read(SettingsText.Read(path), name, Options, problems).Select(one => (one.Key, new Setting(one.Value, string.Create(CultureInfo.InvariantCulture, $"{name}, line {one.Line}"))))]
+                ? [.. TomlConfiguration.Read(SettingsText.Read(path), name, Options, problems)
+                    .Select(one => (one.Key, new Setting(one.Value, string.Create(CultureInfo.InvariantCulture, $"{name}, line {one.Line}"))))]
                 : [.. ReadJson(path).Select(one => (one.Key, new Setting(one.Value!, name, path == _ofProgram)))];
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

@@ -84,7 +84,11 @@ internal static partial class ConfigurationReference
         return row is null ? "" : Columns().Split(row)[5].Trim().Replace("\\|", "|", StringComparison.Ordinal);
     }
 
-    private static string SectionOf(OptionEntry option) => option.Key.Split($":{OptionCatalog.Number}")[0] is var list && list != option.Key ? list : option.Key[..option.Key.LastIndexOf(':')];
+    private static string SectionOf(OptionEntry option)
+    {
+        var list = option.Key.Split($":{OptionCatalog.Number}")[0];
+        return list != option.Key ? list : option.Key[..option.Key.LastIndexOf(':')];
+    }
 
     private static string TypeOf(OptionEntry option)
     {

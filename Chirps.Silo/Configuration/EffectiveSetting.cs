@@ -55,10 +55,14 @@ internal sealed record EffectiveSetting(string Key, string Value, string Origin,
     private static HashSet<string> UntouchedLists(NodeSettings read)
     {
         var defaults = ConfigurationLayers.OfProgram();
-        return [.. ConfigurationLayers.Options.Where(option => option.IsList).Select(ListOf).Distinct().Where(list =>
-            read.Values.Where(one => IsIn(one.Key, list)).ToDictionary(one => one.Key, one => one.Value) is var now
-            && now.Count == defaults.Count(one => IsIn(one.Key, list))
-            && now.All(one => defaults.TryGetValue(one.Key, out var value) && value.Equals(one.Value, StringComparison.OrdinalIgnoreCase)))];
+        return [.. ConfigurationLayers.Options.Where(option => option.IsList).Select(ListOf).Distinct().Where(HasDefaults)];
+
+        bool HasDefaults(string list)
+        {
+            var now = read.Values.Where(one => IsIn(one.Key, list)).ToDictionary(one => one.Key, one => one.Value);
+            return now.Count == defaults.Count(one => IsIn(one.Key, list))
+                && now.All(one => defaults.TryGetValue(one.Key, out var value) && value.Equals(one.Value, StringComparison.OrdinalIgnoreCase));
+        }
     }
 
     private static string ListOf(OptionEntry option) => option.Key.Split($":{OptionCatalog.Number}")[0];

@@ -11,7 +11,13 @@ namespace Chirps.Silo.Configuration;
 /// <param name="Http">The options of the HTTP server.</param>
 /// <param name="Consensus">The options of leases and agreed values.</param>
 /// <param name="Problems">All errors; empty if a node can start.</param>
-internal sealed record NodeSettings(IReadOnlyDictionary<string, Setting> Settings, MeshOptions Mesh, SiloOptions Silo, HttpOptions Http, ConsensusOptions Consensus, IReadOnlyList<(string Key, string Problem)> Problems)
+internal sealed record NodeSettings(
+    IReadOnlyDictionary<string, Setting> Settings,
+    MeshOptions Mesh,
+    SiloOptions Silo,
+    HttpOptions Http,
+    ConsensusOptions Consensus,
+    IReadOnlyList<(string Key, string Problem)> Problems)
 {
     private const string IggyUrlKey = "Chirps:Backends:Iggy:Url";
 
@@ -74,7 +80,18 @@ internal sealed record NodeSettings(IReadOnlyDictionary<string, Setting> Setting
     /// <summary>Returns configured files that do not exist, which <see cref="Read"/> does not check.</summary>
     public IEnumerable<(string Key, string Problem)> MissingFiles()
     {
-        var files = new[] { ("Tls:CertPath", Mesh.Tls.CertPath), ("Tls:KeyPath", Mesh.Tls.KeyPath), ("Tls:CaPath", Mesh.Tls.CaPath), ("Tls:CaKeyPath", Mesh.Tls.CaKeyPath), ("Tls:InvitationPath", Mesh.Tls.InvitationPath), ("Udp:KeyPath", Mesh.Udp.KeyPath), ("Http:TokenFile", Http.TokenFile), ("Http:CertPath", Http.CertPath), ("Http:KeyPath", Http.KeyPath) };
+        var files = new[]
+        {
+            ("Tls:CertPath", Mesh.Tls.CertPath),
+            ("Tls:KeyPath", Mesh.Tls.KeyPath),
+            ("Tls:CaPath", Mesh.Tls.CaPath),
+            ("Tls:CaKeyPath", Mesh.Tls.CaKeyPath),
+            ("Tls:InvitationPath", Mesh.Tls.InvitationPath),
+            ("Udp:KeyPath", Mesh.Udp.KeyPath),
+            ("Http:TokenFile", Http.TokenFile),
+            ("Http:CertPath", Http.CertPath),
+            ("Http:KeyPath", Http.KeyPath),
+        };
         return files.Where(one => one.Item2.Length > 0 && !File.Exists(one.Item2)).Select(one => ($"{MeshOptions.Section}:{one.Item1}", $"the file {one.Item2} does not exist"));
     }
 
@@ -102,6 +119,9 @@ internal sealed record NodeSettings(IReadOnlyDictionary<string, Setting> Setting
 
     private static IEnumerable<(string Key, string Problem)> Levels(IConfiguration configuration)
         => configuration.GetSection("Logging").AsEnumerable()
-            .Where(one => one.Value is not null && one.Key.Contains("LogLevel:", StringComparison.OrdinalIgnoreCase) && !(Enum.TryParse<LogLevel>(one.Value, ignoreCase: true, out var level) && Enum.IsDefined(level)))
+            .Where(
+                one => one.Value is not null
+                    && one.Key.Contains("LogLevel:", StringComparison.OrdinalIgnoreCase)
+                    && !(Enum.TryParse<LogLevel>(one.Value, ignoreCase: true, out var level) && Enum.IsDefined(level)))
             .Select(one => (one.Key, $"'{one.Value}' is not a log level; use one of {string.Join(", ", Enum.GetNames<LogLevel>())}"));
 }

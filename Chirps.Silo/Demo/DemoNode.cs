@@ -130,7 +130,9 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
     public async Task<IReadOnlyList<ReplayMessage>> ReplayAsync(string channel, CancellationToken cancellationToken)
     {
         using var response = await _http.GetAsync($"/api/replay?channel={channel}", cancellationToken);
-        var lines = (await response.Content.ReadAsStringAsync(cancellationToken)).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonSerializer.Deserialize<ReplayLine>(line, _json)!).ToList();
+        var lines = (await response.Content.ReadAsStringAsync(cancellationToken)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonSerializer.Deserialize<ReplayLine>(line, _json)!)
+            .ToList();
         return lines.Find(line => line.Error is not null || line.Gap is not null) is { } bad
             ? throw new DemoException($"{Name} did not replay {channel}: {bad.Error ?? $"{bad.Gap}"}")
             : [.. lines.Select(line => line.Message).OfType<ReplayMessage>()];
@@ -174,7 +176,8 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
         try
         {
             await using var stream = await _http.GetStreamAsync(path, _watching.Token);
-            await foreach (var item in SseParser.Create(stream, (type, data) => type == StreamEndpoints.SubscribedEvent ? default : JsonSerializer.Deserialize<T>(data, _json)).EnumerateAsync(_watching.Token))
+            await foreach (var item in SseParser.Create(stream, (type, data) => type == StreamEndpoints.SubscribedEvent ? default : JsonSerializer.Deserialize<T>(data, _json))
+                .EnumerateAsync(_watching.Token))
             {
                 subscribed.TrySetResult();
                 if (item.Data is { } data)

@@ -76,7 +76,11 @@ internal sealed partial class DemoRun
         await Host.StartAgainAsync(cancellationToken);
         await Host.JoinAsync(publisher.Mesh, cancellationToken);
         await Host.WatchAsync(Topic);
-        await Until($"{publisher.Name} has emptied its outbox", _durableTimeout, async () => (await publisher.ChannelsAsync(cancellationToken)) is { Server.Connected: true, Outbox.Messages: 0 }, cancellationToken);
+        await Until(
+            $"{publisher.Name} has emptied its outbox",
+            _durableTimeout,
+            async () => (await publisher.ChannelsAsync(cancellationToken)) is { Server.Connected: true, Outbox.Messages: 0 },
+            cancellationToken);
         await AcknowledgedAsync(publishing, counts, counts.Acknowledged + EnoughAcknowledged, cancellationToken);
         await enough.CancelAsync();
         await publishing;

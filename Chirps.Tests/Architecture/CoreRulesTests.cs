@@ -45,7 +45,8 @@ public sealed class CoreRulesTests
 
         Assert.NotEmpty(samples);
         Assert.All(samples, sample => Assert.All(References(sample), reference => Assert.True(
-            Repository.Libraries.Contains(reference) || Path.GetFileName(reference) == "DemoTools.csproj" || samples.Contains(reference), $"{Path.GetFileName(sample)} references {Path.GetFileName(reference)}")));
+            Repository.Libraries.Contains(reference) || Path.GetFileName(reference) == "DemoTools.csproj" || samples.Contains(reference),
+            $"{Path.GetFileName(sample)} references {Path.GetFileName(reference)}")));
     }
 
     [Fact]

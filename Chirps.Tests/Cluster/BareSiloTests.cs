@@ -21,7 +21,9 @@ public sealed class BareSiloTests
         var log = new RecordingLogger();
         await using var cluster = await SiloCluster.StartAsync(silos: 2, after: silo => silo.Services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log)));
         var bare = await cluster.AddBareAsync(static _ => { });
-        await MeshFixture.Eventually("each other silo warns of it", () => log.At(LogLevel.Warning).Count(text => text.Contains($"{bare.SiloAddress} of this Orleans cluster has no mesh node", StringComparison.Ordinal)) == 2);
+        await MeshFixture.Eventually(
+            "each other silo warns of it",
+            () => log.At(LogLevel.Warning).Count(text => text.Contains($"{bare.SiloAddress} of this Orleans cluster has no mesh node", StringComparison.Ordinal)) == 2);
 
         var heard = await Task.WhenAll(Enumerable.Range(0, Topics).Select(number => SiloCluster.SubscribeAsync<MeshMessage>(cluster.Silos[number % 2], ChirpsStreams.Messages($"t-{number}"))));
         var results = await Task.WhenAll(Enumerable.Range(0, Topics).Select(number => SendAsync(cluster, $"t-{number}")));

@@ -59,7 +59,12 @@ public sealed class DurableCallTests
     }
 
     private static DurableCall Call(int messages)
-        => new(_stream, [.. Enumerable.Range(0, messages).Select(static number => new DurableMessage(DurableCluster.Entry(number), At(number), new(0, 0, default, default, [], [])))], 0, messages, static () => false);
+        => new(
+            _stream,
+            [.. Enumerable.Range(0, messages).Select(static number => new DurableMessage(DurableCluster.Entry(number), At(number), new(0, 0, default, default, [], [])))],
+            0,
+            messages,
+            static () => false);
 
     private static DurableToken At(int number) => DurableToken.Delivered(0, (ulong)number, [(ulong)number + 1], "a");
 

@@ -185,7 +185,8 @@ public sealed class DurableStreamTests : IAsyncLifetime
         var client = _cluster.Connect().Client;
         var stored = 0UL;
         await Expect.Eventually(
-            () => (stored = client.GetOffsetAsync(Chirps.Iggy.Protocol.IggyConsumer.Of(reader), _cluster.Server.Stream, DurableCluster.Channel, 0).AsTask().GetAwaiter().GetResult()?.StoredOffset ?? 0) == offset,
+            () => (stored = client.GetOffsetAsync(Chirps.Iggy.Protocol.IggyConsumer.Of(reader), _cluster.Server.Stream, DurableCluster.Channel, 0).AsTask().GetAwaiter().GetResult()?.StoredOffset
+                ?? 0) == offset,
             "the progress is stored");
         Assert.Equal(offset, stored);
     }

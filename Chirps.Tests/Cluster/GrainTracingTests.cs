@@ -73,7 +73,9 @@ public sealed class GrainTracingTests : IAsyncLifetime
     private async Task<Activity> Stopped(string name, ActivityKind kind, Activity caller)
     {
         Activity? found = null;
-        await MeshFixture.Eventually($"{name} ({kind}) has ended", () => (found = _stopped.FirstOrDefault(one => one.OperationName == name && one.Kind == kind && one.TraceId == caller.TraceId)) is not null);
+        await MeshFixture.Eventually(
+            $"{name} ({kind}) has ended",
+            () => (found = _stopped.FirstOrDefault(one => one.OperationName == name && one.Kind == kind && one.TraceId == caller.TraceId)) is not null);
         return found!;
     }
 }

@@ -51,7 +51,9 @@ public sealed class MeshGrainTests : IAsyncLifetime
         Assert.Empty(receipt.Members);
         Assert.Contains(receipt.Stored!.Outcome, new[] { SendOutcome.Persisted, SendOutcome.Queued });
         await MeshFixture.Eventually("both subscribers have the message", () => !atA.IsEmpty && !atB.IsEmpty);
-        Assert.All(new[] { atA, atB }.SelectMany(all => all), message => Assert.Equal((new NodeId("a"), MessageProfile.Durable, receipt.Stored.MessageId), (message.From, message.Profile, message.MessageId)));
+        Assert.All(
+            new[] { atA, atB }.SelectMany(all => all),
+            message => Assert.Equal((new NodeId("a"), MessageProfile.Durable, receipt.Stored.MessageId), (message.From, message.Profile, message.MessageId)));
     }
 
     [Fact]

@@ -5,7 +5,11 @@ using Orleans.Storage;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>A grain storage whose data outlives the cluster.</summary>
-internal sealed class PersistentStorage(ConcurrentDictionary<string, (byte[] State, string Tag)> records, Serializer serializer, Func<GrainId, Task>? reading = null, Func<GrainId, Task>? writing = null) : IGrainStorage
+internal sealed class PersistentStorage(
+    ConcurrentDictionary<string, (byte[] State, string Tag)> records,
+    Serializer serializer,
+    Func<GrainId, Task>? reading = null,
+    Func<GrainId, Task>? writing = null) : IGrainStorage
 {
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {

@@ -57,7 +57,12 @@ internal sealed class SiloCluster : IAsyncDisposable
     /// <param name="after">Configures each silo after it.</param>
     /// <param name="options">Changes the options of all nodes.</param>
     /// <param name="isDurable">Whether the outside node hosts the server of durable messages.</param>
-    public static async Task<SiloCluster> StartAsync(int silos = 3, Action<ISiloBuilder>? before = null, Action<ISiloBuilder>? after = null, Action<MeshOptions>? options = null, bool isDurable = false)
+    public static async Task<SiloCluster> StartAsync(
+        int silos = 3,
+        Action<ISiloBuilder>? before = null,
+        Action<ISiloBuilder>? after = null,
+        Action<MeshOptions>? options = null,
+        bool isDurable = false)
     {
         var cluster = new SiloCluster(silos, before, after, options);
         var outside = cluster._mesh.Options("outside");

@@ -26,7 +26,9 @@ public sealed class SiloFailoverTests
 
         await SiloCluster.Node(cut).DisposeAsync();
 
-        await MeshFixture.Eventually("it is spared", () => _log.At(LogLevel.Warning).Any(text => text.StartsWith($"The mesh considers silo {cut.SiloAddress} dead, but it answers", StringComparison.Ordinal)));
+        await MeshFixture.Eventually(
+            "it is spared",
+            () => _log.At(LogLevel.Warning).Any(text => text.StartsWith($"The mesh considers silo {cut.SiloAddress} dead, but it answers", StringComparison.Ordinal)));
         Assert.All(cluster.Silos, silo => Assert.Equal(SiloStatus.Active, StatusOf(silo, cut.SiloAddress)));
     }
 
@@ -111,10 +113,12 @@ public sealed class SiloFailoverTests
         var table = silo.ServiceProvider.GetRequiredService<IMembershipTable>();
         var read = await table.ReadRowAsync(silo.SiloAddress);
         var (row, etag) = Assert.Single(read.Members);
-        Assert.True(await table.UpdateRowAsync(new MembershipEntry { SiloAddress = row.SiloAddress, SiloName = row.SiloName, HostName = row.HostName, Status = SiloStatus.Dead }, etag, read.Version.Next()));
+        Assert.True(
+            await table.UpdateRowAsync(new MembershipEntry { SiloAddress = row.SiloAddress, SiloName = row.SiloName, HostName = row.HostName, Status = SiloStatus.Dead }, etag, read.Version.Next()));
     }
 
-    private static SiloStatus StatusOf(Orleans.TestingHost.InProcessSiloHandle silo, SiloAddress other) => silo.ServiceProvider.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.GetSiloStatus(other);
+    private static SiloStatus StatusOf(Orleans.TestingHost.InProcessSiloHandle silo, SiloAddress other)
+        => silo.ServiceProvider.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.GetSiloStatus(other);
 
     private sealed class SiloBuilder : ISiloBuilder
     {

@@ -30,7 +30,9 @@ public sealed class SiloStopTests
         await SendAsync(cluster, stopped, Messages);
 
         var stopping = cluster.StopAsync(stopped);
-        await MeshFixture.Eventually("the node takes no more messages", async () => (await cluster.Outside.SendAsync(id, "-1"u8.ToArray(), Profile.Control, "orders")).Reason == FailureReason.NoSubscriber);
+        await MeshFixture.Eventually(
+            "the node takes no more messages",
+            async () => (await cluster.Outside.SendAsync(id, "-1"u8.ToArray(), Profile.Control, "orders")).Reason == FailureReason.NoSubscriber);
         await fast.Until("the fast subscription has all", static all => all.Count(static one => Number(one) >= 0) == Messages);
         Assert.True(cluster.Outside.Membership.Members.Single(member => member.Id == id).IsPresent);
         gate.SetResult();

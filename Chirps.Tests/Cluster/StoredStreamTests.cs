@@ -58,7 +58,10 @@ public sealed class StoredStreamTests : IAsyncLifetime
     }
 
     private double Waiting()
-        => _silos.Nodes[1].Metrics.ToPrometheusText().Split('\n').Where(static line => line.StartsWith("chirps_durable_unclaimed", StringComparison.Ordinal)).Sum(static line => double.Parse(line.Split(' ')[^1], System.Globalization.CultureInfo.InvariantCulture));
+        => _silos.Nodes[1].Metrics.ToPrometheusText()
+            .Split('\n')
+            .Where(static line => line.StartsWith("chirps_durable_unclaimed", StringComparison.Ordinal))
+            .Sum(static line => double.Parse(line.Split(' ')[^1], System.Globalization.CultureInfo.InvariantCulture));
 
     private async Task SendAsync(params string[] texts)
     {
@@ -70,7 +73,9 @@ public sealed class StoredStreamTests : IAsyncLifetime
     }
 
     private async Task SubscribeAsync(Func<string, Task> handle)
-        => await _silos.Services[1].GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.Provider).GetStream<MeshMessage>(ChirpsStreams.Messages("orders")).SubscribeAsync((message, _) =>
+        => await _silos.Services[1].GetRequiredService<IClusterClient>()
+            .GetStreamProvider(ChirpsStreams.Provider)
+            .GetStream<MeshMessage>(ChirpsStreams.Messages("orders")).SubscribeAsync((message, _) =>
         {
             var text = System.Text.Encoding.UTF8.GetString(message.Payload.Span);
             _heard.Enqueue(text);

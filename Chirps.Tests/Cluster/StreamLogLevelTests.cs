@@ -15,7 +15,9 @@ public sealed class StreamLogLevelTests
     {
         var log = new RecordingLogger();
 
-        await using var cluster = await SiloCluster.StartAsync(silos: 1, after: silo => silo.Services.AddLogging(logging => logging.AddProvider(new SingleLoggerProvider(log)).AddFilter(category, level)));
+        await using var cluster = await SiloCluster.StartAsync(
+            silos: 1,
+            after: silo => silo.Services.AddLogging(logging => logging.AddProvider(new SingleLoggerProvider(log)).AddFilter(category, level)));
 
         Assert.Equal(isLogged, log.At(LogLevel.Information).Any(static line => line.StartsWith("Created PersistentStreamPullingAgent", StringComparison.Ordinal)));
     }

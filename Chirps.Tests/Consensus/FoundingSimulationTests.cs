@@ -102,7 +102,11 @@ public sealed class FoundingSimulationTests
         public bool Accept(GroupRecord claim)
         {
             var accepts = FoundingPlan.Accepts(claim, Refresh());
-            Remembered = accepts ? claim : Remembered;
+            if (accepts)
+            {
+                Remembered = claim;
+            }
+
             return accepts;
         }
     }

@@ -82,7 +82,8 @@ public sealed class OwnerTests : IAsyncLifetime
         var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a"));
         using var stopping = new CancellationTokenSource();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => leases.ShareAsync("work", 2, static (shard, _, _) => throw new TaskCanceledException("a request has timed out"), stopping.Token).WaitAsync(MeshFixture.WaitTimeout));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => leases.ShareAsync("work", 2, static (shard, _, _) => throw new TaskCanceledException("a request has timed out"), stopping.Token).WaitAsync(MeshFixture.WaitTimeout));
 
         var running = new ConcurrentDictionary<int, bool>();
         Task WorkAsync(int shard, Lease lease, CancellationToken lost)

@@ -155,7 +155,8 @@ public sealed class AuthorityStoreTests : IDisposable
         File.WriteAllText(Path.Combine(_directory, "torn.crt"), "nonsense");
         _clock.Advance(TimeSpan.FromDays(5));
 
-        var warnings = AuthorityStore.Inspect(_directory, _clock).Certificates.Where(one => !one.IsAuthority).ToDictionary(one => Path.GetFileNameWithoutExtension(one.File), one => string.Join(';', one.Warnings), StringComparer.Ordinal);
+        var warnings = AuthorityStore.Inspect(_directory, _clock).Certificates.Where(one => !one.IsAuthority)
+            .ToDictionary(one => Path.GetFileNameWithoutExtension(one.File), one => string.Join(';', one.Warnings), StringComparer.Ordinal);
 
         Assert.Equal("its key is missing", warnings["bare"]);
         Assert.Equal("", warnings["fine"]);

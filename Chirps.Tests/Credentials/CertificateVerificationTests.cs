@@ -129,7 +129,13 @@ public sealed class CertificateVerificationTests
         using var loggers = new LoggerFactory([new SingleLoggerProvider(log)], new LoggerFilterOptions { MinLevel = LogLevel.Debug });
         try
         {
-            var options = new EmbeddedIggyOptions { DataDirectory = directory.FullName, Password = "secret", Endpoint = new IPEndPoint(IPAddress.Loopback, 0), Tls = () => StreamTls.ForServer(one.Verifier) };
+            var options = new EmbeddedIggyOptions
+            {
+                DataDirectory = directory.FullName,
+                Password = "secret",
+                Endpoint = new IPEndPoint(IPAddress.Loopback, 0),
+                Tls = () => StreamTls.ForServer(one.Verifier),
+            };
             await using var server = await EmbeddedIggyServer.StartAsync(options, TimeProvider.System, loggers);
             using var socket = new TcpClient();
             await socket.ConnectAsync(server.LocalEndPoint);
@@ -159,7 +165,8 @@ public sealed class CertificateVerificationTests
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var authority = new SigningAuthority(new DevelopmentAuthority(one.Trusted.Pem, one.Trusted.KeyPem), [one.Trusted.Pem]);
-        Assert.True(InvitationLine.TryParse(InvitationLine.Create(authority, TestPki.Cluster, ["new"], null, null, "", [listener.LocalEndpoint.ToString()!], DateTimeOffset.UtcNow).Line, out var line));
+        Assert.True(
+            InvitationLine.TryParse(InvitationLine.Create(authority, TestPki.Cluster, ["new"], null, null, "", [listener.LocalEndpoint.ToString()!], DateTimeOffset.UtcNow).Line, out var line));
         var (log, options) = (new RecordingLogger(), new MeshOptions());
         options.Mesh.Cluster = TestPki.Cluster;
         using var client = new InvitationClient(options, MemberId.Parse("new"), TimeProvider.System, log);
@@ -182,7 +189,8 @@ public sealed class CertificateVerificationTests
 
     private static TlsMaterial Peer(CompanyAuthority issuer, AsymmetricAlgorithm? key = null) => issuer.Issue(TestPki.Cluster, "peer", key);
 
-    private static TlsMaterial With(TlsMaterial material, params CompanyAuthority[] chain) => material with { CertificatePem = material.CertificatePem + string.Concat(chain.Select(static one => one.Pem)) };
+    private static TlsMaterial With(TlsMaterial material, params CompanyAuthority[] chain)
+        => material with { CertificatePem = material.CertificatePem + string.Concat(chain.Select(static one => one.Pem)) };
 
     private static Case Of(CompanyAuthority authority, Func<CompanyAuthority, Case> make) => make(authority);
 

@@ -55,7 +55,8 @@ public sealed class DevelopmentDirectoryTests : IDisposable
     public void A_refusal_names_the_likely_reason()
     {
         using var development = X509Certificate2.CreateFromPem(AuthorityStore.At(For("shop")).Issue("chirps", "a").CertificatePem);
-        using var issued = X509Certificate2.CreateFromPem(AuthorityStore.Create(Path.Combine(_directory, "own"), "Our authority", TimeSpan.FromDays(2), replace: false).Issue("chirps", "a").CertificatePem);
+        using var issued = X509Certificate2.CreateFromPem(
+            AuthorityStore.Create(Path.Combine(_directory, "own"), "Our authority", TimeSpan.FromDays(2), replace: false).Issue("chirps", "a").CertificatePem);
 
         Assert.Contains("another user, machine or data directory", DevelopmentIssuer.Hint(development), StringComparison.Ordinal);
         Assert.Empty(DevelopmentIssuer.Hint(issued));

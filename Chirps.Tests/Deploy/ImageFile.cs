@@ -17,7 +17,9 @@ internal static partial class ImageFile
     public static IReadOnlyList<ImageLine> Read(string path)
     {
         var text = Continuation().Replace(Comment().Replace(File.ReadAllText(path), ""), " ");
-        return [.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(line => line.Split(' ', 2)).Select(parts => new ImageLine(parts[0], parts[1].Trim()))];
+        return [.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Select(line => line.Split(' ', 2))
+            .Select(parts => new ImageLine(parts[0], parts[1].Trim()))];
     }
 
     [GeneratedRegex(@"^\s*#.*\n", RegexOptions.Multiline)]

@@ -58,5 +58,8 @@ public sealed class InstalledService : IAsyncLifetime
 
     /// <summary>Extracts the commands from the comments, in the variant for a node without .NET.</summary>
     private static string Commands(IEnumerable<string> comments)
-        => string.Join('\n', comments.Where(static line => line.StartsWith("#   ", StringComparison.Ordinal)).Select(static line => line[4..].Replace("--no-self-contained", "--self-contained", StringComparison.Ordinal)));
+        => string.Join(
+            '\n',
+            comments.Where(static line => line.StartsWith("#   ", StringComparison.Ordinal))
+                .Select(static line => line[4..].Replace("--no-self-contained", "--self-contained", StringComparison.Ordinal)));
 }

@@ -36,7 +36,9 @@ internal sealed class RunningRoot : IDisposable
 
         var spaces = $"/proc/{_outer.Id}/ns";
         return ExternalProgram.RunAsync(
-            "nsenter", "", [$"--mount={spaces}/mnt", $"--pid={spaces}/pid_for_children", $"--net={spaces}/net", $"--ipc={spaces}/ipc", $"--cgroup={spaces}/cgroup", "sh", "-c", Inside, "sh", .. command]);
+            "nsenter",
+            "",
+            [$"--mount={spaces}/mnt", $"--pid={spaces}/pid_for_children", $"--net={spaces}/net", $"--ipc={spaces}/ipc", $"--cgroup={spaces}/cgroup", "sh", "-c", Inside, "sh", .. command]);
     }
 
     /// <inheritdoc cref="TryAsync" />

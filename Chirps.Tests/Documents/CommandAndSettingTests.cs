@@ -142,7 +142,9 @@ public sealed partial class CommandAndSettingTests : IDisposable
         }
     }
 
-    /// <summary>A command at the start of a line, or after a prompt, a variable, a schedule of cron or <c>exec</c>. It ends at a comment or an operator of the shell. Words before a colon are output.</summary>
+    /// <summary>
+    /// A command at the start of a line, or after a prompt, a variable, a schedule of cron or <c>exec</c>. It ends at a comment or an operator of the shell. Words before a colon are output.
+    /// </summary>
     [GeneratedRegex(@"(^|^\$ |=\S+ |\* +|-- |exec \S+ |&& |\| )(\./)?chirps (?![a-z ]+: )(?<arguments>[a-z-]('[^']*'|""[^""]*""|[^#>|&;'""])*)")]
     private static partial Regex Command();
 

@@ -8,7 +8,8 @@ public sealed partial class LinkTests
 {
     private static readonly string _docs = Path.Combine(Repository.Root, "docs");
 
-    public static TheoryData<string> Documents() => [.. Directory.GetFiles(_docs, "*.md", SearchOption.AllDirectories).Concat(Directory.GetFiles(Repository.Root, "*.md")).Select(path => Path.GetRelativePath(Repository.Root, path))];
+    public static TheoryData<string> Documents()
+        => [.. Directory.GetFiles(_docs, "*.md", SearchOption.AllDirectories).Concat(Directory.GetFiles(Repository.Root, "*.md")).Select(path => Path.GetRelativePath(Repository.Root, path))];
 
     [Theory]
     [MemberData(nameof(Documents))]

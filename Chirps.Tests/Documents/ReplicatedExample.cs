@@ -51,7 +51,11 @@ public sealed class ReplicatedExample
         using var host = builder.Build();
         await host.StartAsync();
 
-        await using (var raft = Start(host.Services.GetRequiredService<IRaftTransport>(), Path.Combine(directory, "tally"), [VoterId.Parse("a")], host.Services.GetRequiredService<ILogger<RaftNode<Tally>>>()))
+        await using (var raft = Start(
+            host.Services.GetRequiredService<IRaftTransport>(),
+            Path.Combine(directory, "tally"),
+            [VoterId.Parse("a")],
+            host.Services.GetRequiredService<ILogger<RaftNode<Tally>>>()))
         {
             await MeshFixture.Eventually("the node leads the group and applies a command", async () => await AddAsync(raft) is { Kind: AnswerKind.Applied, Result.Number: > 0 });
             Assert.Equal(new Answer(AnswerKind.Applied, new CommandResult(Code: 1)), await raft.ProposeAsync(group: 1, "short"u8.ToArray()));

@@ -22,7 +22,9 @@ public sealed class SampleTests
     {
         var page = new ManualPage(name);
         var isStep = GuideStep.All.Any(step => step.Page.Name == name);
-        var fragments = page.Blocks.Where(block => block.Language == "csharp" && !(isStep && block.File.Length > 0) && !_builtFromPackages.Contains(block.Text)).Select(static block => block.Text).ToList();
+        var fragments = page.Blocks.Where(block => block.Language == "csharp" && !(isStep && block.File.Length > 0) && !_builtFromPackages.Contains(block.Text))
+            .Select(static block => block.Text)
+            .ToList();
         if (Environment.GetEnvironmentVariable("CHIRPS_ACCEPT") == "1")
         {
             var corrected = fragments.Aggregate(page.Text, static (text, fragment) => text.Replace($"```csharp\n{fragment}\n```", $"```csharp\n{WithUsings(fragment)}\n```", StringComparison.Ordinal));

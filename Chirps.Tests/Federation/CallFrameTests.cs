@@ -23,7 +23,10 @@ public sealed class CallFrameTests
         Assert.True(CallFrame.TryBegin(ref rest, out var cluster));
         Assert.True(CallFrame.TryRead(ref rest, out var frame));
         Assert.True(CallBody.TryRead(frame.Body, out var call));
-        Assert.Equal("us Call 7 True method all order 42 context arguments", $"{Text(cluster)} {frame.Kind} {frame.Number} {call.WantsLocation} {Text(call.Method)} {Text(call.Enumerated)} {Text(call.GrainType)} {Text(call.Key)} {Text(call.Context)} {Text(call.Arguments)}");
+        Assert.Equal(
+            "us Call 7 True method all order 42 context arguments",
+            $"{Text(cluster)} {frame.Kind} {frame.Number} {call.WantsLocation} {Text(call.Method)} "
+                + $"{Text(call.Enumerated)} {Text(call.GrainType)} {Text(call.Key)} {Text(call.Context)} {Text(call.Arguments)}");
         Assert.True(CallFrame.TryRead(ref rest, out frame));
         Assert.Equal((CallFrameKind.Cancel, 8ul, 0), (frame.Kind, frame.Number, frame.Body.Length));
         Assert.False(CallFrame.TryRead(ref rest, out _));

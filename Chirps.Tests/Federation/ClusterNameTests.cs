@@ -35,7 +35,9 @@ public sealed class ClusterNameTests
 
         // A cluster that starts while the first one is away does not get them either.
         _ = await clusters.StartAsync("third", "eu", silos: 1);
-        await MeshFixture.Eventually("the third one waits", () => _log.At(LogLevel.Warning).Any(static text => text.Contains("does not accept calls from other clusters yet", StringComparison.Ordinal)));
+        await MeshFixture.Eventually(
+            "the third one waits",
+            () => _log.At(LogLevel.Warning).Any(static text => text.Contains("does not accept calls from other clusters yet", StringComparison.Ordinal)));
         Assert.Equal(ClusterCallFailure.Unreachable, (await Assert.ThrowsAsync<ClusterCallException>(stall.Ping)).Failure);
 
         _ = await clusters.StartAsync("eu", "eu");
@@ -52,6 +54,7 @@ public sealed class ClusterNameTests
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) => log.Log(logLevel, eventId, state, exception, formatter);
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+            => log.Log(logLevel, eventId, state, exception, formatter);
     }
 }

@@ -8,7 +8,9 @@ using Orleans.TestingHost;
 
 namespace Chirps.Tests.Federation;
 
-/// <summary>Two Orleans clusters, <c>us</c> and <c>eu</c>, of two silos each, in one mesh. <c>eu</c> opens <see cref="IPrices"/> to <c>us</c> only, and <c>us</c> opens it to <c>asia</c> only.</summary>
+/// <summary>
+/// Two Orleans clusters, <c>us</c> and <c>eu</c>, of two silos each, in one mesh. <c>eu</c> opens <see cref="IPrices"/> to <c>us</c> only, and <c>us</c> opens it to <c>asia</c> only.
+/// </summary>
 public sealed class ClusterPair : IAsyncLifetime, IAsyncDisposable
 {
     /// <summary>Orleans' limit for messages in all silos.</summary>
@@ -89,7 +91,9 @@ public sealed class ClusterPair : IAsyncLifetime, IAsyncDisposable
 
     /// <summary>Waits until all silos of a cluster know the given number of live nodes of another one.</summary>
     public static Task KnowAsync(InProcessTestCluster cluster, string name, int nodes)
-        => MeshFixture.Eventually($"{nodes} nodes of {name} are known", () => cluster.Silos.All(silo => silo.ServiceProvider.GetRequiredService<IClusters>().Known.FirstOrDefault(one => one.Name == name)?.Nodes.Count == nodes));
+        => MeshFixture.Eventually(
+            $"{nodes} nodes of {name} are known",
+            () => cluster.Silos.All(silo => silo.ServiceProvider.GetRequiredService<IClusters>().Known.FirstOrDefault(one => one.Name == name)?.Nodes.Count == nodes));
 
     /// <summary>Kills a silo, which does not leave the mesh first.</summary>
     public static async Task KillAsync(InProcessTestCluster cluster, InProcessSiloHandle silo)

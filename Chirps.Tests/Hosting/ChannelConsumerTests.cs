@@ -162,7 +162,9 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
         await foreach (var item in await host.Services.GetRequiredService<IDurableChannels>().ReplayAsync("jobs.dead", new ReplaySettings()))
         {
             Assert.Equal(("a", receipt.MessageId), (item.Header!.Value.Sender.ToString(), item.Header.Value.MessageId));
-            Assert.Equal(("refused", "jobs", "workers", "a", 3, "System.TimeoutException: no database"), (item.Dead!.Reason, item.Dead.Channel, item.Dead.Subscription, item.Dead.Consumer, item.Dead.Attempts, item.Dead.Error));
+            Assert.Equal(
+                ("refused", "jobs", "workers", "a", 3, "System.TimeoutException: no database"),
+                (item.Dead!.Reason, item.Dead.Channel, item.Dead.Subscription, item.Dead.Consumer, item.Dead.Attempts, item.Dead.Error));
         }
     }
 
@@ -242,7 +244,9 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
         await using var b = other.Services.GetRequiredService<IMesh>().Consume<int>("jobs", "workers", static (_, _, _) => default);
         await using var c = third.Services.GetRequiredService<IMesh>().Consume<int>("jobs", "workers", static (_, _, _) => default);
 
-        await MeshFixture.Eventually("there is a warning", () => _warnings.Texts.Any(static text => text.Contains("receive no messages of channel jobs", StringComparison.Ordinal) && text.Contains("Iggy:Partitions", StringComparison.Ordinal)));
+        await MeshFixture.Eventually(
+            "there is a warning",
+            () => _warnings.Texts.Any(static text => text.Contains("receive no messages of channel jobs", StringComparison.Ordinal) && text.Contains("Iggy:Partitions", StringComparison.Ordinal)));
     }
 
     [Fact]

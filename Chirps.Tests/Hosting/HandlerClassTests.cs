@@ -77,7 +77,9 @@ public sealed class HandlerClassTests : IAsyncLifetime
     public async Task A_handler_that_outlasts_the_shutdown_time_is_canceled_and_the_node_still_leaves()
     {
         var sender = MeshOf(await StartAsync("a", static _ => { }));
-        var host = await StartAsync("b", static services => services.AddSubscriber<string, Recorder>("prices").Configure<HostOptions>(static options => options.ShutdownTimeout = TimeSpan.FromMilliseconds(100)));
+        var host = await StartAsync(
+            "b",
+            static services => services.AddSubscriber<string, Recorder>("prices").Configure<HostOptions>(static options => options.ShutdownTimeout = TimeSpan.FromMilliseconds(100)));
         await MeshFixture.Eventually("a knows b", () => sender.Members.Count == 2);
         (await sender.SendToAsync(new NodeId("b"), "1", MessageProfile.Control, "prices")).EnsureAccepted();
         Assert.Equal(["1 in scope 1"], await _journal.NextAsync(1));

@@ -62,7 +62,8 @@ public sealed class HandlerTraceTests : IAsyncLifetime
         Assert.Equal(["chirps.receive stock", "chirps.send orders", "chirps.send stock"], Mine());
         Assert.DoesNotContain(_stopped, static one => one.GetTagItem("messaging.destination.name") is string topic && topic.StartsWith("chirps.", StringComparison.Ordinal));
 
-        string[] Mine() => [.. _stopped.Where(one => one.TraceId == caller.TraceId).Select(static one => $"{one.OperationName} {one.GetTagItem("messaging.destination.name")}").Order(StringComparer.Ordinal)];
+        string[] Mine()
+            => [.. _stopped.Where(one => one.TraceId == caller.TraceId).Select(static one => $"{one.OperationName} {one.GetTagItem("messaging.destination.name")}").Order(StringComparer.Ordinal)];
     }
 
     private ActivityListener Listen()

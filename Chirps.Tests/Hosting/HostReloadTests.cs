@@ -67,7 +67,8 @@ public sealed class HostReloadTests : IDisposable
         var builder = new InProcessTestClusterBuilder(1);
         builder.ConfigureSiloHost((_, silo) =>
         {
-            silo.Configuration.AddInMemoryCollection(new Dictionary<string, string?> { ["Chirps:Mesh:NodeId"] = "a", ["Chirps:Mesh:ListenAddress"] = "127.0.0.1:0", ["Chirps:Mesh:DataDirectory"] = _directory });
+            silo.Configuration.AddInMemoryCollection(
+                new Dictionary<string, string?> { ["Chirps:Mesh:NodeId"] = "a", ["Chirps:Mesh:ListenAddress"] = "127.0.0.1:0", ["Chirps:Mesh:DataDirectory"] = _directory });
             configuration = (IConfigurationRoot)silo.Configuration;
         });
         builder.ConfigureSilo(static (_, silo) => silo.AddChirps());

@@ -191,7 +191,8 @@ public sealed class MeshMessageTests : IAsyncLifetime
         var meshes = await _hosts.StartAsync("a", "b");
         var handled = new TaskCompletionSource<int>();
         var errors = Channel.CreateUnbounded<Exception>();
-        await using var subscription = meshes[1].Subscribe<int>("numbers", (number, _, stop) => number == 0 ? new ValueTask(Task.Delay(Timeout.Infinite, stop)) : new ValueTask(Task.FromResult(handled.TrySetResult(number))),
+        await using var subscription = meshes[1].Subscribe<int>("numbers", (number, _, stop)
+            => number == 0 ? new ValueTask(Task.Delay(Timeout.Infinite, stop)) : new ValueTask(Task.FromResult(handled.TrySetResult(number))),
             new SubscribeOptions { Timeout = TimeSpan.FromMilliseconds(50), OnError = (_, exception) => errors.Writer.TryWrite(exception) });
 
         await meshes[0].SendToAsync(meshes[1].Self.Id, 0, MessageProfile.Control, "numbers");
@@ -365,7 +366,11 @@ public sealed class MeshMessageTests : IAsyncLifetime
         var first = await NextValueAsync();
         await meshes[1].SetStateAsync("app/role", "web");
         var second = await NextValueAsync();
-        second = second == first ? await NextValueAsync() : second; // a value that arrives as the watch begins may be yielded twice
+        if (second == first)
+        {
+            second = await NextValueAsync(); // a value that arrives as the watch begins may be yielded twice
+        }
+
         await meshes[1].LeaveAsync();
 
         Assert.Equal(["a MemberJoined", "b MemberJoined"], names.Order());

@@ -45,7 +45,9 @@ public sealed class MeshRequestTests : IAsyncLifetime
             await Task.Delay(Timeout.Infinite, stop);
             return "";
         });
-        await MeshFixture.Eventually("it is known who answers", () => ((Chirps.Hosting.Mesh)meshes[3]).Node.ClusterState.Count(static one => one.Find(NodeRequests.KeyPrefix + "double") is not null) == 3);
+        await MeshFixture.Eventually(
+            "it is known who answers",
+            () => ((Chirps.Hosting.Mesh)meshes[3]).Node.ClusterState.Count(static one => one.Find(NodeRequests.KeyPrefix + "double") is not null) == 3);
 
         var answers = new Dictionary<string, MeshAnswer<string>>();
         await foreach (var answer in meshes[3].RequestAllAsync<int, string>("double", 2, TimeSpan.FromSeconds(10)))
@@ -323,7 +325,10 @@ public sealed class MeshRequestTests : IAsyncLifetime
     public async Task A_topic_that_cannot_be_announced_is_logged()
     {
         var log = new RecordingLogger();
-        var host = await _hosts.StartHostAsync("a", services => services.AddLogging(logging => logging.AddProvider(new SingleLoggerProvider(log))), options => (options.State.ValueBytesMax, options.State.NodeBytesMax) = (1024, 4096));
+        var host = await _hosts.StartHostAsync(
+            "a",
+            services => services.AddLogging(logging => logging.AddProvider(new SingleLoggerProvider(log))),
+            options => (options.State.ValueBytesMax, options.State.NodeBytesMax) = (1024, 4096));
         var mesh = host.Services.GetRequiredService<IMesh>();
 
         var many = Enumerable.Range(0, 30).Select(number => mesh.Respond<int, int>($"{number}{new string('t', 190)}", static (_, _, _) => ValueTask.FromResult(0))).ToArray();
@@ -364,7 +369,8 @@ public sealed class MeshRequestTests : IAsyncLifetime
         Assert.Equal(MeshRequestFailure.NoHandler, (await Assert.ThrowsAsync<MeshRequestException>(() => meshes[0].RequestAnyAsync<int, string>("nothing", 1))).Failure);
 
         static bool Refuses(IMesh from, IMesh to)
-            => from.RequestAsync<int, string>(to.Self.Id, 0, "stock", TimeSpan.FromMilliseconds(1)).ContinueWith(static one => (one.Exception?.InnerException as MeshRequestException)?.Reason, TaskScheduler.Default).Result == SendFailure.SubscriberFull;
+            => from.RequestAsync<int, string>(to.Self.Id, 0, "stock", TimeSpan.FromMilliseconds(1))
+                .ContinueWith(static one => (one.Exception?.InnerException as MeshRequestException)?.Reason, TaskScheduler.Default).Result == SendFailure.SubscriberFull;
     }
 
     [Fact]

@@ -30,9 +30,13 @@ public sealed partial class OrleansPackageTests(OutsideFolder outside)
 
         using var a = silo.Start("a", [.. common, "--Chirps:Mesh:NodeId=a", $"--Chirps:Mesh:ListenAddress={seed}", $"--SiloPort={primary}", $"--GatewayPort={gateway}"]);
         using var http = new HttpClient { BaseAddress = new Uri(await a.WordAfterAsync("Now listening on: ")) };
-        using var b = silo.Start("b", [.. common, "--Chirps:Mesh:NodeId=b", "--Chirps:Mesh:ListenAddress=127.0.0.1:0", $"--Chirps:Mesh:Seeds:Nodes:0={seed}", $"--SiloPort={FreePort.Take()}", "--GatewayPort=0"]);
+        using var b = silo.Start(
+            "b",
+            [.. common, "--Chirps:Mesh:NodeId=b", "--Chirps:Mesh:ListenAddress=127.0.0.1:0", $"--Chirps:Mesh:Seeds:Nodes:0={seed}", $"--SiloPort={FreePort.Take()}", "--GatewayPort=0"]);
         await b.WordAfterAsync("Application started");
-        await MeshFixture.Eventually("the dashboard shows b alive", async () => (await http.GetStringAsync("/dashboard/GrainState?grainId=b&grainType=Chirps.Grains.NodeGrain")).Contains("Alive", StringComparison.Ordinal));
+        await MeshFixture.Eventually(
+            "the dashboard shows b alive",
+            async () => (await http.GetStringAsync("/dashboard/GrainState?grainId=b&grainType=Chirps.Grains.NodeGrain")).Contains("Alive", StringComparison.Ordinal));
         using var shop = client.Start("shop", $"--GatewayPort={gateway}");
 
         await shop.WordAfterAsync("b says hello to a");

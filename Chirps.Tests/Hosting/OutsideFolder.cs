@@ -97,7 +97,18 @@ public sealed class OutsideFolder : IAsyncLifetime, IDisposable
     {
         var build = Prepare(how, "Microsoft.NET.Sdk", source, (package, Version));
         string[] compiler = ExternalProgram.Find("clang") is null ? ["-p:CppCompilerAndLinker=gcc"] : [];
-        await RunAsync(Path.Combine(_directory, how), ["publish", .. build[1..], "--self-contained", $"-p:{how}=true", "-p:TreatWarningsAsErrors=true", "--runtime", System.Runtime.InteropServices.RuntimeInformation.RuntimeIdentifier, .. compiler]);
+        await RunAsync(
+            Path.Combine(_directory, how),
+            [
+                "publish",
+                .. build[1..],
+                "--self-contained",
+                $"-p:{how}=true",
+                "-p:TreatWarningsAsErrors=true",
+                "--runtime",
+                System.Runtime.InteropServices.RuntimeInformation.RuntimeIdentifier,
+                .. compiler,
+            ]);
         return new OutsideProgram(_directory, Path.Combine(_directory, how, "out", how));
     }
 

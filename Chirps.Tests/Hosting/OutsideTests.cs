@@ -37,7 +37,9 @@ public sealed class OutsideTests(OutsideFolder outside)
         await second.WordAfterAsync("Now listening on: ");
         using var client = new HttpClient();
         HttpResponseMessage answer = null!;
-        await MeshFixture.Eventually("the other process has joined", async () => (answer = await client.PostAsJsonAsync($"{http}/orders/there", new { Item = "pen", Count = 2 })).StatusCode == HttpStatusCode.OK);
+        await MeshFixture.Eventually(
+            "the other process has joined",
+            async () => (answer = await client.PostAsJsonAsync($"{http}/orders/there", new { Item = "pen", Count = 2 })).StatusCode == HttpStatusCode.OK);
 
         Assert.Equal("""{"item":"pen","by":"there"}""", (await answer.Content.ReadFromJsonAsync<JsonObject>())!.ToJsonString());
         Assert.Equal((0, ""), await second.StopAsync());

@@ -12,7 +12,10 @@ public sealed class ReceiptTests
 
     [Theory]
     [InlineData(SendOutcome.Rejected, SendFailure.NodeDead, "Rejected (NodeDead): the message was not delivered. The member has failed or left. Send it to another member.")]
-    [InlineData(SendOutcome.Unknown, SendFailure.NodeDead, "Unknown (NodeDead): the message may have been delivered. The member has failed or left. To send it again without a duplicate, use the same SendOptions.MessageId for both.")]
+    [InlineData(
+        SendOutcome.Unknown,
+        SendFailure.NodeDead,
+        "Unknown (NodeDead): the message may have been delivered. The member has failed or left. To send it again without a duplicate, use the same SendOptions.MessageId for both.")]
     public void The_exception_names_outcome_reason_and_remedy(SendOutcome outcome, SendFailure reason, string message)
         => Assert.Equal(message, Assert.Throws<MeshSendException>(new SendReceipt(outcome, default, reason).EnsureAccepted).Message);
 
@@ -20,7 +23,8 @@ public sealed class ReceiptTests
     public void Every_known_reason_has_an_explanation()
         => Assert.Equal(
             [SendFailure.None, SendFailure.UnknownReason],
-            Enum.GetValues<SendFailure>().Where(static reason => new MeshSendException(new SendReceipt(SendOutcome.Rejected, default, reason)).Message.Contains("does not know the reason", StringComparison.Ordinal)));
+            Enum.GetValues<SendFailure>().Where(
+                static reason => new MeshSendException(new SendReceipt(SendOutcome.Rejected, default, reason)).Message.Contains("does not know the reason", StringComparison.Ordinal)));
 
     [Fact]
     public void A_broadcast_names_the_member_that_did_not_accept_it()
@@ -34,7 +38,10 @@ public sealed class ReceiptTests
 
     [Fact]
     public void A_logged_receipt_of_an_emitted_message_names_the_failed_members()
-        => Assert.EndsWith("Accepted = 1, Failed = [b: Unknown (NodeDead)] }", $"{new EmitReceipt(default, 1, [new(new NodeId("b"), new(SendOutcome.Unknown, default, SendFailure.NodeDead))])}", StringComparison.Ordinal);
+        => Assert.EndsWith(
+            "Accepted = 1, Failed = [b: Unknown (NodeDead)] }",
+            $"{new EmitReceipt(default, 1, [new(new NodeId("b"), new(SendOutcome.Unknown, default, SendFailure.NodeDead))])}",
+            StringComparison.Ordinal);
 
     [Fact]
     public void The_JSON_of_a_receipt_is_as_released()

@@ -165,7 +165,10 @@ public sealed class RoleTests : IAsyncLifetime
 
     private async Task<IMesh> StartAsync(string name, string zone, params string[] roles)
     {
-        var host = await _hosts.StartHostAsync(name, static services => services.AddChirpsConsensus(), options => (options.Mesh.Zone, options.Mesh.Roles, options.State.ReadyKey) = (zone, roles, "ready"));
+        var host = await _hosts.StartHostAsync(
+            name,
+            static services => services.AddChirpsConsensus(),
+            options => (options.Mesh.Zone, options.Mesh.Roles, options.State.ReadyKey) = (zone, roles, "ready"));
         _owners[name] = host.Services.GetRequiredService<IOwners>();
         return host.Services.GetRequiredService<IMesh>();
     }

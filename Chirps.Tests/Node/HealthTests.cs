@@ -41,7 +41,9 @@ public sealed class HealthTests : IAsyncLifetime
 
         var node = await _mesh.StartAsync(options);
 
-        await MeshFixture.Eventually("it is told", () => node.Health().Checks.Any(static check => check.Name == "address" && check.Text.Contains("a cannot reach this node at", StringComparison.Ordinal)));
+        await MeshFixture.Eventually(
+            "it is told",
+            () => node.Health().Checks.Any(static check => check.Name == "address" && check.Text.Contains("a cannot reach this node at", StringComparison.Ordinal)));
     }
 
     [Fact]

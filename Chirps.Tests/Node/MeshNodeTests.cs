@@ -267,7 +267,9 @@ public sealed class MeshNodeTests : IAsyncLifetime
         await nodes[1].DisposeAsync();
 
         var again = await _mesh.StartAsync(_mesh.Options("b", nodes[0].Membership.Self.Address.ToString()));
-        await MeshFixture.Eventually("a sees the new b", () => nodes[0].Membership.TryGet(MemberId.Parse("b"), out var b) && b.Generation == again.Membership.Self.Generation && b.Status == MemberStatus.Alive);
+        await MeshFixture.Eventually(
+            "a sees the new b",
+            () => nodes[0].Membership.TryGet(MemberId.Parse("b"), out var b) && b.Generation == again.Membership.Self.Generation && b.Status == MemberStatus.Alive);
         using var subscription = again.Subscribe("t");
         var result = await nodes[0].SendAsync(MemberId.Parse("b"), default, Profile.Control, "t");
 

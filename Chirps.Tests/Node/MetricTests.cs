@@ -88,7 +88,9 @@ public sealed class MetricTests : IAsyncLifetime
     {
         var nodes = await _mesh.StartAsync("a", "b");
 
-        await MeshFixture.Eventually("a has pinged and was answered", () => Value(nodes[0], "swim_messages_sent_total{kind=\"ping\"}") > 0 && Value(nodes[0], "swim_probe_duration_seconds_count{path=\"direct\"}") > 0);
+        await MeshFixture.Eventually(
+            "a has pinged and was answered",
+            () => Value(nodes[0], "swim_messages_sent_total{kind=\"ping\"}") > 0 && Value(nodes[0], "swim_probe_duration_seconds_count{path=\"direct\"}") > 0);
 
         Assert.True(Value(nodes[0], "swim_sent_bytes_total{kind=\"ping\"}") > 50 * Value(nodes[0], "swim_messages_sent_total{kind=\"ping\"}"));
         Assert.Equal(1, Value(nodes[0], "swim_merges_new_total"));
@@ -106,7 +108,9 @@ public sealed class MetricTests : IAsyncLifetime
         {
             InstrumentPublished = (published, self) =>
             {
-                if (published.Name == instrument && published.Meter.Name == ChirpsTelemetry.MeterName && published.Meter.Tags!.Any(tag => tag is { Key: "chirps.node", Value: string name } && name == node))
+                if (published.Name == instrument
+                    && published.Meter.Name == ChirpsTelemetry.MeterName
+                    && published.Meter.Tags!.Any(tag => tag is { Key: "chirps.node", Value: string name } && name == node))
                 {
                     self.EnableMeasurementEvents(published);
                 }

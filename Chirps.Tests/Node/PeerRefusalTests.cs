@@ -52,7 +52,9 @@ public sealed class PeerRefusalTests : IAsyncLifetime
 
         Assert.Single(member.Membership.Members);
         Assert.Equal(0, member.Membership.Count(MemberStatus.Dead));
-        await MeshFixture.Eventually("its health says why", () => outsider.Health().Checks.Any(static check => check is { Name: "joined", IsGood: false } && check.Text.Contains("(wrong_cluster)", StringComparison.Ordinal)));
+        await MeshFixture.Eventually(
+            "its health says why",
+            () => outsider.Health().Checks.Any(static check => check is { Name: "joined", IsGood: false } && check.Text.Contains("(wrong_cluster)", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -146,7 +148,9 @@ public sealed class PeerRefusalTests : IAsyncLifetime
         var member = await _mesh.StartAsync(_mesh.Options("a"));
         await _mesh.StartAsync(_mesh.Options("b", member.Membership.Self.Address.ToString()), clock: new LateClock());
 
-        await MeshFixture.Eventually("both say so", () => Told(LogLevel.Warning, "The clock of b is 4 minutes behind this machine's") && Told(LogLevel.Warning, "The clock of a is 4 minutes ahead of this machine's"));
+        await MeshFixture.Eventually(
+            "both say so",
+            () => Told(LogLevel.Warning, "The clock of b is 4 minutes behind this machine's") && Told(LogLevel.Warning, "The clock of a is 4 minutes ahead of this machine's"));
     }
 
     private bool Told(LogLevel level, string text) => _log.At(level).Concat(_strangersLog.At(level)).Any(line => line.Contains(text, StringComparison.Ordinal));

@@ -55,7 +55,8 @@ internal sealed class RawPeer : ITransportHandler, IDisposable
     {
         while (true)
         {
-            if (await NextFrame() is var frame && frame.Kind == kind)
+            var frame = await NextFrame();
+            if (frame.Kind == kind)
             {
                 return frame;
             }

@@ -143,7 +143,9 @@ public sealed class StateTests : IAsyncLifetime
         {
             await nodes[name].DisposeAsync();
             nodes[name] = await _mesh.StartAsync(_mesh.Options(name, nodes[seed].Membership.Self.Address.ToString()));
-            await MeshFixture.Eventually("it has the position again, and a's word for it", () => Value(nodes[name], "a", "position") == "42" && nodes[name].ClusterState.Of(MemberId.Parse("a"))!.IsOwnWord);
+            await MeshFixture.Eventually(
+                "it has the position again, and a's word for it",
+                () => Value(nodes[name], "a", "position") == "42" && nodes[name].ClusterState.Of(MemberId.Parse("a"))!.IsOwnWord);
         }
     }
 

@@ -175,7 +175,10 @@ public sealed class UdpCarrierTests : IDisposable
 
         public async Task<(MemberAddress Source, byte[] Datagram)> TakeAsync() => await _datagrams.Reader.ReadAsync(Soon());
 
-        public long Metric(string name) => long.Parse(_metrics.Table.ToPrometheusText().Split('\n').Single(line => line.StartsWith(name + " ", StringComparison.Ordinal)).Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture);
+        public long Metric(string name)
+            => long.Parse(
+                _metrics.Table.ToPrometheusText().Split('\n').Single(line => line.StartsWith(name + " ", StringComparison.Ordinal)).Split(' ')[1],
+                System.Globalization.CultureInfo.InvariantCulture);
 
         public void Dispose()
         {
@@ -192,7 +195,11 @@ public sealed class UdpCarrierTests : IDisposable
             }
 
             var now = GC.GetAllocatedBytesForCurrentThread();
-            _before = _before < 0 ? now : _before;
+            if (_before < 0)
+            {
+                _before = now;
+            }
+
             if (Interlocked.Decrement(ref _expected) == 0)
             {
                 _received.TrySetResult(now - _before);

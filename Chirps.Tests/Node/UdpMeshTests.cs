@@ -106,7 +106,9 @@ public sealed class UdpMeshTests : IAsyncLifetime
 
         var again = await _mesh.StartAsync(Options("b", seed: nodes[0]));
         using var subscription = again.Subscribe("t");
-        await MeshFixture.Eventually("a sees the new b", () => nodes[0].Membership.TryGet(MemberId.Parse("b"), out var b) && b.Generation == again.Membership.Self.Generation && b.Status == MemberStatus.Alive);
+        await MeshFixture.Eventually(
+            "a sees the new b",
+            () => nodes[0].Membership.TryGet(MemberId.Parse("b"), out var b) && b.Generation == again.Membership.Self.Generation && b.Status == MemberStatus.Alive);
 
         Assert.Equal(Outcome.Delivered, (await nodes[0].SendAsync(MemberId.Parse("b"), default, Profile.Control, "t", new SendSettings(MeshFixture.WaitTimeout))).Outcome);
     }
@@ -136,11 +138,15 @@ public sealed class UdpMeshTests : IAsyncLifetime
         await MeshFixture.Eventually("everybody seals with the new key", () => nodes.All(node => Metric(node, "chirps_udp_key") == id));
         await Install(both.Using(id).Without(1), nodes, 3);
         var heard = nodes.Select(node => Metric(node, "chirps_udp_packets_received_total")).ToArray();
-        await MeshFixture.Eventually("all hear each other with the new key alone", () => nodes.Select((node, index) => Metric(node, "chirps_udp_packets_received_total") - heard[index]).All(more => more > 5));
+        await MeshFixture.Eventually(
+            "all hear each other with the new key alone",
+            () => nodes.Select((node, index) => Metric(node, "chirps_udp_packets_received_total") - heard[index]).All(more => more > 5));
 
         Assert.False(feed.Changes.TryRead(out _));
         Assert.All(nodes, node => Assert.Equal(3, node.Membership.Count(MemberStatus.Alive)));
-        Assert.All(nodes, node => Assert.Equal((0, 0), (Metric(node, "chirps_udp_packets_dropped_total{reason=\"unknown_key\"}"), Metric(node, "chirps_udp_packets_dropped_total{reason=\"not_authentic\"}"))));
+        Assert.All(
+            nodes,
+            node => Assert.Equal((0, 0), (Metric(node, "chirps_udp_packets_dropped_total{reason=\"unknown_key\"}"), Metric(node, "chirps_udp_packets_dropped_total{reason=\"not_authentic\"}"))));
     }
 
     [Fact]

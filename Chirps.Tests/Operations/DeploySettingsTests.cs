@@ -23,7 +23,9 @@ public sealed partial class DeploySettingsTests : IDisposable
         AuthorityStore.Create(secret, "root", TimeSpan.FromDays(1), replace: false);
         var authority = SigningAuthority.Load(Path.Combine(secret, "ca.key"), Path.Combine(secret, "ca.crt"));
         var command = InviteCommandLine().Match(text);
-        File.WriteAllText(Path.Combine(secret, "invitation"), InvitationLine.Create(authority, command.Groups[1].Value, [command.Groups[2].Value], null, null, "", [command.Groups[3].Value], DateTimeOffset.UtcNow).Line);
+        File.WriteAllText(
+            Path.Combine(secret, "invitation"),
+            InvitationLine.Create(authority, command.Groups[1].Value, [command.Groups[2].Value], null, null, "", [command.Groups[3].Value], DateTimeOffset.UtcNow).Line);
         File.WriteAllText(Path.Combine(secret, "token"), "0123456789abcdef0123456789abcdef");
 
         // Includes a pod number that does not occur in the file.
@@ -36,12 +38,14 @@ public sealed partial class DeploySettingsTests : IDisposable
                 File.Copy(Path.Combine(secret, item.Groups[1].Value), Path.Combine(seen, item.Groups[2].Value));
             }
 
-            var read = Check(Environment(PodVariable().Matches(document), value => value.Replace("$(POD_NAME)", pod, StringComparison.Ordinal).Replace("$(POD_IP)", "10.1.2.3", StringComparison.Ordinal)
+            var read = Check(Environment(PodVariable().Matches(document), value => value.Replace("$(POD_NAME)", pod, StringComparison.Ordinal)
+                .Replace("$(POD_IP)", "10.1.2.3", StringComparison.Ordinal)
                 .Replace("/secret/", $"{seen}/", StringComparison.Ordinal)));
 
             Assert.Equal((pod, "10.1.2.3", true, true), (read.Mesh.Mesh.NodeId, read.Mesh.Mesh.AdvertiseAddress, read.Http.OpenMetrics, read.Mesh.Tls.IsIssued));
             Assert.Equal(set == "authority", File.Exists(Path.Combine(seen, "ca.key")));
-            Assert.True(set == "authority" || (InvitationLine.TryParse(File.ReadAllText(read.Mesh.Tls.InvitationPath), out var line) && Invitation.TryVerify(line.Secret, authority.Trusted, out var invitation)
+            Assert.True(set == "authority"
+                || (InvitationLine.TryParse(File.ReadAllText(read.Mesh.Tls.InvitationPath), out var line) && Invitation.TryVerify(line.Secret, authority.Trusted, out var invitation)
                 && invitation.Covers(pod) && !invitation.Covers("authority-0") && invitation.Cluster == read.Mesh.Mesh.Cluster));
         }
     }
@@ -62,7 +66,9 @@ public sealed partial class DeploySettingsTests : IDisposable
     public void The_image_is_built_once_and_its_name_is_not_one_of_Docker_Hub(string file, string build)
     {
         var text = Read(file);
-        var images = text.Split('\n').Select(static line => line.Trim()).Where(static line => line.StartsWith("image: ", StringComparison.Ordinal) && line.Contains("chirps", StringComparison.Ordinal));
+        var images = text.Split('\n')
+            .Select(static line => line.Trim())
+            .Where(static line => line.StartsWith("image: ", StringComparison.Ordinal) && line.Contains("chirps", StringComparison.Ordinal));
 
         Assert.Equal(["image: localhost/chirps:local"], images.Distinct());
         Assert.Single(text.Split("\nservices:\n")[^1].Split('\n'), line => line.EndsWith(build, StringComparison.Ordinal));
@@ -100,7 +106,13 @@ public sealed partial class DeploySettingsTests : IDisposable
     {
         Assert.Contains(" --use-current-runtime ", PublishFolder().Match(Read(file)).Value, StringComparison.Ordinal);
 
-        var (_, output) = await ExternalProgram.RunAsync("dotnet", "", "msbuild", Path.Combine(Repository.Root, "Chirps.Silo"), "-p:UseCurrentRuntimeIdentifier=true", "-getProperty:PublishReadyToRun");
+        var (_, output) = await ExternalProgram.RunAsync(
+            "dotnet",
+            "",
+            "msbuild",
+            Path.Combine(Repository.Root, "Chirps.Silo"),
+            "-p:UseCurrentRuntimeIdentifier=true",
+            "-getProperty:PublishReadyToRun");
 
         Assert.Equal("true", output.Trim());
     }

@@ -31,7 +31,9 @@ public sealed class LogTests : IAsyncLifetime
         await MeshFixture.Eventually("node-1 has logged that node-2 left", () => Changes().Any(change => change.GetProperty("new_status").GetString() == "left"));
 
         var joined = Changes().First();
-        Assert.Equal(("INFO", "chirps", "node-2", "none", "alive"), (Text(joined, "level"), Text(joined, "component"), Text(joined, "node_id"), Text(joined, "old_status"), Text(joined, "new_status")));
+        Assert.Equal(
+            ("INFO", "chirps", "node-2", "none", "alive"),
+            (Text(joined, "level"), Text(joined, "component"), Text(joined, "node_id"), Text(joined, "old_status"), Text(joined, "new_status")));
         Assert.Equal("alive", Text(Changes().Last(), "old_status"));
         Assert.True(Changes().Last().TryGetProperty("last_ping_ms", out var ping) && ping.ValueKind is JsonValueKind.Number or JsonValueKind.Null);
         Assert.True(DateTimeOffset.TryParse(Text(joined, "timestamp"), out _));

@@ -20,13 +20,18 @@ public sealed class RendezvousStateTests
 
         RendezvousState.RemoveSources(_state, [_dead]);
 
-        Assert.Equal([_alive], Sources().Select(static source => SystemTargetGrainId.TryParse((GrainId)source.GetType().GetField("Producer")!.GetValue(source)!, out var id) ? id.GetSiloAddress() : null));
+        Assert.Equal(
+            [_alive],
+            Sources().Select(static source => SystemTargetGrainId.TryParse((GrainId)source.GetType().GetField("Producer")!.GetValue(source)!, out var id) ? id.GetSiloAddress() : null));
         Assert.Equal(0, RendezvousState.Consumers(_state));
     }
 
     [Fact]
     public void A_record_with_an_unknown_format_is_a_clear_error()
-        => Assert.Contains("does not support this version of Orleans", Assert.Throws<NotSupportedException>(static () => RendezvousState.Consumers("something else")).Message, StringComparison.Ordinal);
+        => Assert.Contains(
+            "does not support this version of Orleans",
+            Assert.Throws<NotSupportedException>(static () => RendezvousState.Consumers("something else")).Message,
+            StringComparison.Ordinal);
 
     private void AddSource(SiloAddress silo)
     {

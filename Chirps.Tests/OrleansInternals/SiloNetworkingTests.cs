@@ -41,7 +41,11 @@ public sealed class SiloNetworkingTests : IAsyncLifetime
     {
         var gateway = FreePort.Take();
         var first = await StartSiloAsync("silo-1", _primary, gateway, static silo => silo.UseChirpsNetworking(static options => (options.CloseSiloPort, options.CloseGatewayPort) = (true, true)));
-        var second = await StartSiloAsync("silo-2", FreePort.Take(), FreePort.Take(), static silo => silo.UseChirpsNetworking(static options => (options.CloseSiloPort, options.CloseGatewayPort) = (true, true)));
+        var second = await StartSiloAsync(
+            "silo-2",
+            FreePort.Take(),
+            FreePort.Take(),
+            static silo => silo.UseChirpsNetworking(static options => (options.CloseSiloPort, options.CloseGatewayPort) = (true, true)));
         var client = await StartClientAsync(gateway);
 
         await CallAsync(first);
@@ -101,7 +105,11 @@ public sealed class SiloNetworkingTests : IAsyncLifetime
         var log = new RecordingLogger();
         await StartSiloAsync("silo-1", _primary, FreePort.Take());
 
-        var second = await StartSiloAsync("silo-2", FreePort.Take(), FreePort.Take(), silo => silo.UseChirpsNetworking().ConfigureLogging(logging => logging.AddProvider(new SingleLoggerProvider(log))));
+        var second = await StartSiloAsync(
+            "silo-2",
+            FreePort.Take(),
+            FreePort.Take(),
+            silo => silo.UseChirpsNetworking().ConfigureLogging(logging => logging.AddProvider(new SingleLoggerProvider(log))));
         await CallAsync(second);
 
         Assert.Single(log.At(LogLevel.Warning), text => text.StartsWith($"Orleans is connected to 127.0.0.1:{_primary} over TCP", StringComparison.Ordinal));

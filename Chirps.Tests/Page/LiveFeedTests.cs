@@ -47,7 +47,11 @@ public sealed class LiveFeedTests
         var first = await ReadAsync(again);
 
         Assert.Equal("change", first.Type);
-        Assert.Equal("node-2", (first.Data.TryGetProperty("members", out var members) ? first : await UntilAsync(again, frame => frame.Data.TryGetProperty("members", out members))).Data.GetProperty("members")[0].GetProperty("id").GetString());
+        Assert.Equal(
+            "node-2",
+            (first.Data.TryGetProperty("members", out var members)
+                ? first
+                : await UntilAsync(again, frame => frame.Data.TryGetProperty("members", out members))).Data.GetProperty("members")[0].GetProperty("id").GetString());
     }
 
     [Theory]
@@ -123,8 +127,15 @@ public sealed class LiveFeedTests
                 return new Frame(id, type, JsonDocument.Parse(value).RootElement);
             }
 
-            id = name == "id" ? value : id;
-            type = name == "event" ? value : type;
+            if (name == "id")
+            {
+                id = value;
+            }
+
+            if (name == "event")
+            {
+                type = value;
+            }
         }
 
         throw new EndOfStreamException("The stream has ended.");

@@ -37,7 +37,8 @@ public sealed class PageChangeTests
     [InlineData("missing", null, null)]
     public void Counters_are_read_from_the_metrics_text(string name, string? label, double? expected)
     {
-        const string text = "# TYPE chirps_messages_sent_total counter\nchirps_messages_sent_total{profile=\"control\"} 12\nchirps_messages_sent_total{profile=\"durable\"} 7\nchirps_tls_certificate_expiry_seconds 86400\n";
+        const string text = "# TYPE chirps_messages_sent_total counter\nchirps_messages_sent_total{profile=\"control\"} "
+            + "12\nchirps_messages_sent_total{profile=\"durable\"} 7\nchirps_tls_certificate_expiry_seconds 86400\n";
 
         Assert.Equal(expected, new CounterText(text).Sum(name, label));
     }

@@ -160,7 +160,8 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
         await Expect(page.Locator(".node .name", new() { HasText = "node-100" })).ToBeVisibleAsync();
         Assert.Equal(100, await page.EvaluateAsync<int>("new Set([...document.querySelectorAll('.node')].map(node => node.style.transform)).size"));
         Assert.True(await page.EvaluateAsync<bool>(
-            "(() => { const box = document.querySelector('.picture').getBoundingClientRect(); return [...document.querySelectorAll('.node .name, .node .shape')].every(part => { const r = part.getBoundingClientRect(); return r.width === 0 || (r.left >= box.left && r.right <= box.right && r.top >= box.top && r.bottom <= box.bottom); }); })()"));
+            "(() => { const box = document.querySelector('.picture').getBoundingClientRect(); return [...document.querySelectorAll('.node .name, .node .shape')].every(part "
+                + "=> { const r = part.getBoundingClientRect(); return r.width === 0 || (r.left >= box.left && r.right <= box.right && r.top >= box.top && r.bottom <= box.bottom); }); })()"));
         await page.Context.CloseAsync();
     }
 

@@ -19,7 +19,8 @@ internal sealed class SimulatedMesh : IPageSource
 
     public SimulatedMesh(int count)
     {
-        _members = [.. Enumerable.Range(1, count).Select(number => new PageMember($"node-{number}", MemberState.Alive, 1_763_716_000 + (ulong)number, 0, $"10.0.{number / 250}.{(number % 250) + 1}:42000", _start.AddSeconds(number), 0, 0))];
+        _members = [.. Enumerable.Range(1, count).Select(
+            number => new PageMember($"node-{number}", MemberState.Alive, 1_763_716_000 + (ulong)number, 0, $"10.0.{number / 250}.{(number % 250) + 1}:42000", _start.AddSeconds(number), 0, 0))];
         foreach (var member in _members.Skip(1))
         {
             _events.Add(new PageEvent(_version++, member.Since, "Joined", member.Id, null, MemberState.Alive, null, 0));
@@ -111,7 +112,22 @@ internal sealed class SimulatedMesh : IPageSource
             Looks++;
             var connected = _members.Skip(1).Count(member => member.State < MemberState.Dead);
             return Task.FromResult(new PageSnapshot(
-                new PageNode(_members[0].Id, "demo", "0.1.0", "ngtcp2 1.12.0", true, 0, connected, 12, _version, 63 * 86_400, true, false, [new PageQueue("orders", 3, 16_384, 182_311, 0), new PageQueue("*", 0, 16_384, 1_204_551, 0)], Troubles, Waiting),
+                new PageNode(
+                    _members[0].Id,
+                    "demo",
+                    "0.1.0",
+                    "ngtcp2 1.12.0",
+                    true,
+                    0,
+                    connected,
+                    12,
+                    _version,
+                    63 * 86_400,
+                    true,
+                    false,
+                    [new PageQueue("orders", 3, 16_384, 182_311, 0), new PageQueue("*", 0, 16_384, 1_204_551, 0)],
+                    Troubles,
+                    Waiting),
                 [.. _members],
                 [.. _members.Skip(1).Select(Link)],
                 [.. _events.TakeLast(200)],
@@ -134,10 +150,31 @@ internal sealed class SimulatedMesh : IPageSource
                 .Where(one => one.Id == id && one.Accuser is not null)
                 .Select(one => found.State == MemberState.Suspect
                     ? new MemberAccusation(found.Generation, found.Incarnation, new NodeId(one.Accuser!), one.At, [new AccusationHelper(_self, true)], [], AccusationResult.Open, null, null)
-                    : new MemberAccusation(found.Generation, found.Incarnation, new NodeId(one.Accuser!), one.At, [new AccusationHelper(_self, true)], [], AccusationResult.Dead, one.At.AddSeconds(2), new NodeId(one.Accuser!)));
+                    : new MemberAccusation(
+                        found.Generation,
+                        found.Incarnation,
+                        new NodeId(one.Accuser!),
+                        one.At,
+                        [new AccusationHelper(_self, true)],
+                        [],
+                        AccusationResult.Dead,
+                        one.At.AddSeconds(2),
+                        new NodeId(one.Accuser!)));
             var evidence = new MemberEvidence(0.4, TimeSpan.FromMilliseconds(1.3), [.. accusations]);
             var link = found == _members[0] ? null : new LinkStatistics(
-                found.State < MemberState.Dead, true, TimeSpan.FromMilliseconds(Rtt(found)), TimeSpan.FromMilliseconds(Rtt(found) * 0.8), 18_211, 17_903, 9_420_113, 8_775_002, 4, 0, "Resumed", _start.AddDays(60), [new LaneStatistics(0, 0, 0, 0, 5_402, 0), new LaneStatistics(2, 12, 0, 6_144, 48_113, 3)]);
+                found.State < MemberState.Dead,
+                true,
+                TimeSpan.FromMilliseconds(Rtt(found)),
+                TimeSpan.FromMilliseconds(Rtt(found) * 0.8),
+                18_211,
+                17_903,
+                9_420_113,
+                8_775_002,
+                4,
+                0,
+                "Resumed",
+                _start.AddDays(60),
+                [new LaneStatistics(0, 0, 0, 0, 5_402, 0), new LaneStatistics(2, 12, 0, 6_144, 48_113, 3)]);
             return Task.FromResult<PageMemberDetail?>(new PageMemberDetail(info, [], evidence, link, [.. keys.Select(PageKeyValue.Of)], 0));
         }
     }

@@ -133,7 +133,9 @@ public sealed class KvHostTests : IAsyncLifetime, IDisposable
 
     private async Task StartAsync(string voters)
     {
-        _app = KvHost.Build(["--Chirps:Mesh:NodeId=n1", "--Chirps:Mesh:ListenAddress=127.0.0.1:0", $"--Chirps:Mesh:DataDirectory={_directory}", "--RaftKv:Groups=1", $"--RaftKv:Voters={voters}"], out _);
+        _app = KvHost.Build(
+            ["--Chirps:Mesh:NodeId=n1", "--Chirps:Mesh:ListenAddress=127.0.0.1:0", $"--Chirps:Mesh:DataDirectory={_directory}", "--RaftKv:Groups=1", $"--RaftKv:Voters={voters}"],
+            out _);
         await _app.StartAsync();
         _http.BaseAddress = new Uri(_app.Urls.Single());
         if (voters.Length > 0)

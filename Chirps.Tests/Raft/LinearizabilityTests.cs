@@ -90,7 +90,11 @@ public sealed class LinearizabilityTests
         var history = new List<RecordedOperation>();
         foreach (var call in calls.OrderBy(call => call.Effect))
         {
-            value = call.IsWrite ? $"{++number}" : value;
+            if (call.IsWrite)
+            {
+                value = $"{++number}";
+            }
+
             history.Add(call.IsWrite ? Write(value, call.Invoked, call.Returned) : Read(value, call.Invoked, call.Returned));
         }
 
@@ -99,7 +103,8 @@ public sealed class LinearizabilityTests
 
     private static HistoryVerdict Check(params RecordedOperation[] history) => Linearizability.Check(history, out _);
 
-    private static RecordedOperation Write(string value, long invoked, long? returned) => new("key", RecordedKind.Write, value, "", returned is null ? null : "done", invoked, returned ?? long.MaxValue);
+    private static RecordedOperation Write(string value, long invoked, long? returned)
+        => new("key", RecordedKind.Write, value, "", returned is null ? null : "done", invoked, returned ?? long.MaxValue);
 
     private static RecordedOperation Read(string value, long invoked, long returned) => new("key", RecordedKind.Read, "", "", value, invoked, returned);
 

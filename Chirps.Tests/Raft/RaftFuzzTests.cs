@@ -62,7 +62,8 @@ public sealed class RaftFuzzTests(ITestOutputHelper output)
         var state = new KvState();
         for (var count = random.Next(50); count > 0; count--)
         {
-            state.Apply(new KvCommand(new Guid(random.Next(5), 0, 0, new byte[8]), (ulong)random.Next(20), (KvOperation)(1 + random.Next(3)), $"k{random.Next(9)}", Mutations.Bytes(random, 20)).Encode());
+            state.Apply(
+                new KvCommand(new Guid(random.Next(5), 0, 0, new byte[8]), (ulong)random.Next(20), (KvOperation)(1 + random.Next(3)), $"k{random.Next(9)}", Mutations.Bytes(random, 20)).Encode());
         }
 
         Assert.Equal(Encode(state), Encode(KvState.Read(Encode(state))!));

@@ -157,7 +157,9 @@ public sealed class RaftNodeTests : IAsyncLifetime
         KeyValuePair<string, RaftNode<KvState>>? found = null;
         await MeshFixture.Eventually("there is a leader", () =>
         {
-            found = _nodes.Where(pair => pair.Value.Status.Any(status => status.Role == RaftRole.Leader && status.Commit > 0)).Select(pair => (KeyValuePair<string, RaftNode<KvState>>?)pair).FirstOrDefault();
+            found = _nodes.Where(pair => pair.Value.Status.Any(status => status.Role == RaftRole.Leader && status.Commit > 0))
+                .Select(pair => (KeyValuePair<string, RaftNode<KvState>>?)pair)
+                .FirstOrDefault();
             return found is not null;
         });
         return found!.Value;

@@ -39,7 +39,15 @@ public sealed class RaftProcessTests(ITestOutputHelper output) : IDisposable
     public async Task A_process_stops_cleanly_when_its_standard_input_ends()
     {
         var start = new ProcessStartInfo("dotnet") { RedirectStandardInput = true, RedirectStandardOutput = true };
-        string[] arguments = [typeof(RaftDemo).Assembly.Location, "node", "--Chirps:Mesh:NodeId=n1", "--Chirps:Mesh:ListenAddress=127.0.0.1:0", $"--Chirps:Mesh:DataDirectory={_directory}", "--RaftKv:EndWithInput=true"];
+        string[] arguments =
+        [
+            typeof(RaftDemo).Assembly.Location,
+            "node",
+            "--Chirps:Mesh:NodeId=n1",
+            "--Chirps:Mesh:ListenAddress=127.0.0.1:0",
+            $"--Chirps:Mesh:DataDirectory={_directory}",
+            "--RaftKv:EndWithInput=true",
+        ];
         Array.ForEach(arguments, start.ArgumentList.Add);
         using var process = Process.Start(start)!;
         using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);

@@ -171,7 +171,11 @@ internal sealed partial class RaftWorld
     {
         var present = leader.Replicas[group].Core.Configuration;
         var next = Step(present);
-        next = _chance.Next(8) == 0 ? Step(next) : next;
+        if (_chance.Next(8) == 0)
+        {
+            next = Step(next);
+        }
+
         Record($"group {group}: {leader.Id} wants the voters {next}");
         leader.Change(group, next, _chance.Next(2) == 0 ? [_chance.Pick(Nodes).Id] : []);
     }

@@ -59,7 +59,10 @@ internal sealed partial class RaftWorld
     public void At(MeshInstant time, SimulatedNode? node, Action run, Func<bool>? condition = null)
         => _events.Enqueue((node, run, condition), (time.Nanoseconds, _order++));
 
-    /// <summary>Sends a message, which may be lost, delayed or duplicated. A partition also drops messages in flight. Groups are partitioned separately, so that the faults of one do not cancel those of another.</summary>
+    /// <summary>
+    /// Sends a message, which may be lost, delayed or duplicated. A partition also drops messages in flight.
+    /// Groups are partitioned separately, so that the faults of one do not cancel those of another.
+    /// </summary>
     public void Send(SimulatedNode from, VoterId to, ulong group, Action<SimulatedNode> arrive, Func<bool>? condition = null)
     {
         var target = Nodes.First(node => node.Id == to);

@@ -52,7 +52,11 @@ internal sealed class SimulatedClient
         }
 
         // Sometimes, and always for the client that only reads, a random node is asked: a former leader must not answer.
-        _target = IsReader || _random.Next(4) == 0 ? _random.Next(_world.Nodes.Count) : _target;
+        if (IsReader || _random.Next(4) == 0)
+        {
+            _target = _random.Next(_world.Nodes.Count);
+        }
+
         var kind = _world.IsFaulty && !IsReader ? (RecordedKind)_random.Next(3) : RecordedKind.Read;
         _sequence += kind == RecordedKind.Read ? 0UL : 1;
         var expected = "";

@@ -64,7 +64,10 @@ internal sealed class SimulatedNode(RaftWorld world, int number, VoterId id)
         _replicas.Clear();
         _transfers.Clear();
         _disk.Crash(_random);
-        LostUpTo = _random.Next(2) == 0 ? world.Now : LostUpTo;
+        if (_random.Next(2) == 0)
+        {
+            LostUpTo = world.Now;
+        }
     }
 
     public void Receive(ulong group, VoterId from, byte[] bytes)

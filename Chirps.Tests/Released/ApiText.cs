@@ -19,7 +19,8 @@ internal static class ApiText
     /// <summary>The public types of an assembly, without those that Orleans generates.</summary>
     public static IEnumerable<Type> TypesOf(Assembly assembly)
         => assembly.GetTypes()
-            .Where(type => type.IsVisible && type.Namespace?.StartsWith("Chirps", StringComparison.Ordinal) == true && type.GetCustomAttribute<System.CodeDom.Compiler.GeneratedCodeAttribute>() is null)
+            .Where(
+                type => type.IsVisible && type.Namespace?.StartsWith("Chirps", StringComparison.Ordinal) == true && type.GetCustomAttribute<System.CodeDom.Compiler.GeneratedCodeAttribute>() is null)
             .OrderBy(type => type.FullName, StringComparer.Ordinal);
 
     /// <summary>Returns the title of a type in the text.</summary>
@@ -48,7 +49,9 @@ internal static class ApiText
     };
 
     private static IEnumerable<string> EnumLines(Type type)
-        => Enum.GetNames(type).Select(name => $"{name} = {Convert.ToInt64(Enum.Parse(type, name), CultureInfo.InvariantCulture)}{Obsolete(type.GetField(name)!)}").Prepend($"numbers are {Name(Enum.GetUnderlyingType(type))}");
+        => Enum.GetNames(type)
+            .Select(name => $"{name} = {Convert.ToInt64(Enum.Parse(type, name), CultureInfo.InvariantCulture)}{Obsolete(type.GetField(name)!)}")
+            .Prepend($"numbers are {Name(Enum.GetUnderlyingType(type))}");
 
     /// <summary>Returns the base types and interfaces of a type.</summary>
     private static IEnumerable<string> Roots(Type type)
@@ -176,7 +179,9 @@ internal static class ApiText
 
     private static string Access(MethodBase method) => method.IsPublic ? "" : "protected ";
 
-    /// <summary>Marks obsolete members: for users who treat warnings as errors, an obsolete member is a removed one. Ignores the mark that the compiler adds to constructors of types with required members.</summary>
+    /// <summary>
+    /// Marks obsolete members: for users who treat warnings as errors, an obsolete member is a removed one. Ignores the mark that the compiler adds to constructors of types with required members.
+    /// </summary>
     private static string Obsolete(System.Reflection.MemberInfo member)
         => member.GetCustomAttribute<ObsoleteAttribute>() is null || member.GetCustomAttribute<CompilerFeatureRequiredAttribute>() is not null ? "" : " is obsolete";
 
@@ -188,7 +193,8 @@ internal static class ApiText
             .Order(StringComparer.Ordinal);
 
     private static bool IsOpen(Type type)
-        => type is { IsClass: true, IsSealed: false } && type.GetConstructors(BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance).Any(one => one.IsPublic || one.IsFamily || one.IsFamilyOrAssembly);
+        => type is { IsClass: true, IsSealed: false }
+            && type.GetConstructors(BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance).Any(one => one.IsPublic || one.IsFamily || one.IsFamilyOrAssembly);
 
     private static bool IsReachable(Type type, MethodBase method) => method.IsPublic || (IsOpen(type) && (method.IsFamily || method.IsFamilyOrAssembly));
 

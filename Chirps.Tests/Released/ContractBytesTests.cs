@@ -62,7 +62,10 @@ public sealed class ContractBytesTests : IDisposable
         var samples = ContractSamples.All();
 
         Assert.Empty(samples.SelectMany(ContractSamples.Defaults));
-        Assert.Empty(typeof(NodeId).Assembly.GetExportedTypes().Where(one => one.CustomAttributes.Any(static mark => mark.AttributeType.Name == "GenerateSerializerAttribute") && !one.IsAbstract && !one.IsSubclassOf(typeof(Exception))).Except(samples.Select(one => one.GetType())));
+        Assert.Empty(
+            typeof(NodeId).Assembly.GetExportedTypes().Where(
+                one => one.CustomAttributes.Any(static mark => mark.AttributeType.Name == "GenerateSerializerAttribute") && !one.IsAbstract && !one.IsSubclassOf(typeof(Exception)))
+                .Except(samples.Select(one => one.GetType())));
     }
 
     /// <summary>Grain state is stored as JSON with assembly names, which silos of version 0.1 must find too.</summary>

@@ -16,7 +16,11 @@ internal static class ContractSamples
         var isFirst = version == "0.1";
         NodeId a = new("node-a"), b = new("b"), observer = isFirst ? default : new NodeId("observer");
         Chirps.MemberInfo member = new(a, MemberState.Suspect, 7, 8, "10.0.0.1:42000", _at);
-        member = version is "0.1" or "0.2" or "0.3" ? member : member with { Roles = ["web", "cache"], Zone = "west" };
+        if (!(version is "0.1" or "0.2" or "0.3"))
+        {
+            member = member with { Roles = ["web", "cache"], Zone = "west" };
+        }
+
         var headers = version is "0.1" or "0.2" or "0.3" ? null : new MessageHeaders { ["tenant"] = "42" };
         LaneStatistics lane = new(1, 2, 3, 4, 5, 6);
         AccusationHelper helper = new(b, true);
@@ -39,8 +43,10 @@ internal static class ContractSamples
             new StateItem("key", _bytes, 5), new StateEvent(1, StateEventKind.Reset, a, "key", _bytes, 2, _at, true) { Observer = observer }, StateEventKind.Deleted, StateOutcome.OverQuota,
 
             // Types that contain other public types, and user types that contain or extend them.
-            new DurableEntry(_bytes, "topic", "key", _id, a, 1, 2, _at, new DurableDeadLetter("refused", "channel", 1, 2, "sub")) { Headers = headers ?? MessageHeaders.Empty }, new RaftGroupMessage(b, _bytes, 3),
-            new Order(a, [member, member], MessageProfile.Durable, new() { [b] = receipt }), new MemberBanned(5, member, _at, "why") { Observer = observer }, new Dictionary<NodeId, Chirps.MemberInfo[]> { [a] = [member] },
+            new DurableEntry(_bytes, "topic", "key", _id, a, 1, 2, _at, new DurableDeadLetter("refused", "channel", 1, 2, "sub")) { Headers = headers ?? MessageHeaders.Empty },
+            new RaftGroupMessage(b, _bytes, 3),
+            new Order(a, [member, member], MessageProfile.Durable, new() { [b] = receipt }),
+            new MemberBanned(5, member, _at, "why") { Observer = observer }, new Dictionary<NodeId, Chirps.MemberInfo[]> { [a] = [member] },
             .. later,
             .. version is "0.1" or "0.2" ? [] : (object[])[new KnownCluster("eu", [a, b], true), new ClusterCaller("eu", a), ClusterCallFailure.Lost],
             .. version is "0.1" or "0.2" or "0.3" ? [] : (object[])[new EmitReceipt(_id, 2, [one]), headers!],
@@ -66,7 +72,10 @@ internal static class ContractSamples
             return Convert.ToInt32(value) == 0 ? [value.GetType().Name] : [];
         }
 
-        return Properties(value).Where(IsStored).Where(one => one.GetValue(value) is not { } now || (now is ValueType && now.Equals(Activator.CreateInstance(now.GetType())))).Select(one => $"{value.GetType().Name}.{one.Name}");
+        return Properties(value)
+            .Where(IsStored)
+            .Where(one => one.GetValue(value) is not { } now || (now is ValueType && now.Equals(Activator.CreateInstance(now.GetType()))))
+            .Select(one => $"{value.GetType().Name}.{one.Name}");
     }
 
     private static bool IsStored(PropertyInfo property) => property.CanWrite || !property.IsDefined(typeof(System.Text.Json.Serialization.JsonIgnoreAttribute));
@@ -77,7 +86,11 @@ internal static class ContractSamples
 
 /// <summary>A user type that contains public types of Chirps.</summary>
 [GenerateSerializer, Alias("Proof.Order")]
-public sealed record Order([property: Id(0)] NodeId Node, [property: Id(1)] List<Chirps.MemberInfo> Members, [property: Id(2)] MessageProfile Profile, [property: Id(3)] Dictionary<NodeId, SendReceipt> Receipts);
+public sealed record Order(
+    [property: Id(0)] NodeId Node,
+    [property: Id(1)] List<Chirps.MemberInfo> Members,
+    [property: Id(2)] MessageProfile Profile,
+    [property: Id(3)] Dictionary<NodeId, SendReceipt> Receipts);
 
 /// <summary>A user type that derives from a public type of Chirps.</summary>
 [GenerateSerializer, Alias("Proof.MemberBanned")]

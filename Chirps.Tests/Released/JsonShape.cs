@@ -20,7 +20,8 @@ internal static class JsonShape
 
         return recorded.ValueKind switch
         {
-            JsonValueKind.Object => [.. recorded.EnumerateObject().SelectMany(field => today.TryGetProperty(field.Name, out var value) ? Missing(field.Value, value, $"{path}.{field.Name}") : [$"{path}.{field.Name} is gone"])],
+            JsonValueKind.Object => [.. recorded.EnumerateObject()
+                .SelectMany(field => today.TryGetProperty(field.Name, out var value) ? Missing(field.Value, value, $"{path}.{field.Name}") : [$"{path}.{field.Name} is gone"])],
             JsonValueKind.Array => [.. recorded.EnumerateArray().SelectMany(item => Closest(item, today, $"{path}[]"))],
             _ => [],
         };

@@ -91,7 +91,9 @@ internal static partial class LogText
         public string GetTypeFromDefinition(MetadataReader reader, TypeDefinitionHandle handle, byte rawTypeKind)
         {
             var type = reader.GetTypeDefinition(handle);
-            return type.GetDeclaringType().IsNil ? $"{reader.GetString(type.Namespace)}.{reader.GetString(type.Name)}" : $"{GetTypeFromDefinition(reader, type.GetDeclaringType(), 0)}.{reader.GetString(type.Name)}";
+            return type.GetDeclaringType().IsNil
+                ? $"{reader.GetString(type.Namespace)}.{reader.GetString(type.Name)}"
+                : $"{GetTypeFromDefinition(reader, type.GetDeclaringType(), 0)}.{reader.GetString(type.Name)}";
         }
 
         public string GetTypeFromReference(MetadataReader reader, TypeReferenceHandle handle, byte rawTypeKind)

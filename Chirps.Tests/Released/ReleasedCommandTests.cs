@@ -74,7 +74,8 @@ public sealed class ReleasedCommandTests
         Assert.All(ReleasedVersion.All.Where(version => version.IsRecording), version => version.Write(File, Today().Concat(recorded)));
         Assert.All(problems, one => one.Key.AssertNone(one.Value));
 
-        string[] Words(string typed) => [.. typed.Split(' ').Skip(1).Select(word => word switch { "A" => silos.Addresses[0], "B" => silos.Addresses[1], _ => word.Replace("DIR", directory, StringComparison.Ordinal) })];
+        string[] Words(string typed)
+            => [.. typed.Split(' ').Skip(1).Select(word => word switch { "A" => silos.Addresses[0], "B" => silos.Addresses[1], _ => word.Replace("DIR", directory, StringComparison.Ordinal) })];
     }
 
     private static IEnumerable<TextBlock> Released(string version)
@@ -93,7 +94,13 @@ public sealed class ReleasedCommandTests
 
     private static IEnumerable<TextBlock> Today()
         => CommandText.All(CommandTree.Make())
-            .Select(one => new TextBlock(one.Path, [.. CommandText.Lines(one.Command), .. CommandExamples.Of(one.Path).Where(static line => line.StartsWith("chirps", StringComparison.Ordinal)).Select(static line => Prompt + line.Split(" | ")[0].Split(" > ")[0])]))
+            .Select(
+                one => new TextBlock(
+                    one.Path,
+                    [
+                        .. CommandText.Lines(one.Command),
+                        .. CommandExamples.Of(one.Path).Where(static line => line.StartsWith("chirps", StringComparison.Ordinal)).Select(static line => Prompt + line.Split(" | ")[0].Split(" > ")[0]),
+                    ]))
             .Prepend(new TextBlock(ExitCodes, [.. Codes()]));
 
     private static IEnumerable<string> Codes() => typeof(ExitCode).GetFields().Select(code => $"{code.Name} = {code.GetRawConstantValue()}");

@@ -32,7 +32,9 @@ public sealed class ReleasedHttpTests : IAsyncLifetime
         var problems = ReleasedVersion.All.ToDictionary(version => version, _ => new List<string>());
         foreach (var name in ReleasedVersion.All.SelectMany(version => Directory.GetFiles(version.PathOf("http"))).Select(Path.GetFileName).Distinct().Order(StringComparer.Ordinal))
         {
-            Recording[] recordings = [.. ReleasedVersion.All.Select(version => (Version: version, Path: version.PathOf($"http/{name}"))).Where(one => File.Exists(one.Path)).Select(one => new Recording(one.Version, JsonNode.Parse(File.ReadAllText(one.Path))!.AsObject()))];
+            Recording[] recordings = [.. ReleasedVersion.All.Select(version => (Version: version, Path: version.PathOf($"http/{name}")))
+                .Where(one => File.Exists(one.Path))
+                .Select(one => new Recording(one.Version, JsonNode.Parse(File.ReadAllText(one.Path))!.AsObject()))];
             await CompareAsync(recordings);
             foreach (var recording in recordings)
             {

@@ -125,7 +125,9 @@ public sealed class ReleasedNodeTests : IDisposable
         Assert.Equal(IggyLimits.Unlimited, topic!.Topic.Settings.ExpiryMicroseconds);
     }
 
-    /// <summary>A node that was started alone joins a mesh that already has a host for durable messages. The node's store is the older one. One side has version 0.2, in which the older store wins.</summary>
+    /// <summary>
+    /// A node that was started alone joins a mesh that already has a host for durable messages. The node's store is the older one. One side has version 0.2, in which the older store wins.
+    /// </summary>
     [Theory]
     [InlineData("0.2", true)]
     [InlineData("0.2", false)]
@@ -140,8 +142,8 @@ public sealed class ReleasedNodeTests : IDisposable
 
         await single.JoinAsync(host);
 
-        await Task.WhenAll(new[] { single, host, other }.Select(static node => node.AwaitAsync("/api/channels", static reply => reply.GetProperty("server") is var server
-            && server.GetProperty("connected").GetBoolean() && server.GetProperty("host").GetString() == "z-host"
+        await Task.WhenAll(new[] { single, host, other }.Select(static node => node.AwaitAsync("/api/channels", static reply => reply.GetProperty("server").GetProperty("connected").GetBoolean()
+            && reply.GetProperty("server").GetProperty("host").GetString() == "z-host"
             && reply.GetProperty("channels").EnumerateArray().Any(static channel => channel.GetProperty("name").GetString() == "orders" && channel.GetProperty("messages").GetInt32() == 2))));
         await PublishAsync(single, "after");
         Assert.Equal(["after", "apart", "before"], (await other.ReplayAsync("orders")).Order());
@@ -311,7 +313,11 @@ public sealed class ReleasedNodeTests : IDisposable
 
         _published.Add($"{_published.Count} by {sender}");
         Assert.Contains(await from.PublishAsync("orders", _published[^1], Guid.NewGuid()), _stored);
-        await to.AwaitAsync("/api/channels", reply => reply.GetProperty("channels").EnumerateArray().Any(channel => channel.GetProperty("name").GetString() == "orders" && channel.GetProperty("messages").GetInt32() == _published.Count));
+        await to.AwaitAsync(
+            "/api/channels",
+            reply => reply.GetProperty("channels")
+                .EnumerateArray()
+                .Any(channel => channel.GetProperty("name").GetString() == "orders" && channel.GetProperty("messages").GetInt32() == _published.Count));
     }
 
     private static async Task<string?> SendAsync(SiloProcess from, string target, string topic, string profile)

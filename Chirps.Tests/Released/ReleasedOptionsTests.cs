@@ -26,7 +26,8 @@ public sealed class ReleasedOptionsTests
     [Theory]
     [MemberData(nameof(ReleasedVersion.Names), MemberType = typeof(ReleasedVersion))]
     public void All_defaults_of_the_release_are_a_valid_configuration(string version)
-        => ReleasedVersion.Of(version).AssertNone(Problems([.. Released(version).Where(one => !one.Title.Contains(OptionCatalog.Number, StringComparison.Ordinal)).SelectMany(one => Values(one, Default))]));
+        => ReleasedVersion.Of(version)
+            .AssertNone(Problems([.. Released(version).Where(one => !one.Title.Contains(OptionCatalog.Number, StringComparison.Ordinal)).SelectMany(one => Values(one, Default))]));
 
     private static IEnumerable<TextBlock> Released(string version) => ReleasedVersion.Of(version).Blocks("options.txt", () => ConfigurationLayers.Options.Select(Describe));
 

@@ -34,7 +34,14 @@ public sealed class ReleasedProgramTests : IDisposable
 
         AssertPrinted(
             printed,
-            "done: tea by a", "failed: System.ArgumentOutOfRangeException", "Delivered: a jobs milk False", "0 others, Written, 3, True", "Written, 1 alive", "True: 3 False False", "health: Healthy", "member: Alive");
+            "done: tea by a",
+            "failed: System.ArgumentOutOfRangeException",
+            "Delivered: a jobs milk False",
+            "0 others, Written, 3, True",
+            "Written, 1 alive",
+            "True: 3 False False",
+            "health: Healthy",
+            "member: Alive");
     }
 
     [Fact]
@@ -65,7 +72,8 @@ public sealed class ReleasedProgramTests : IDisposable
     private async Task<string[]> RunAsync(string program, params string[] arguments)
     {
         var output = AppContext.BaseDirectory;
-        var start = new ProcessStartInfo(Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet") { RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = _directory };
+        var start = new ProcessStartInfo(Environment.GetEnvironmentVariable("DOTNET_HOST_PATH")
+            ?? "dotnet") { RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = _directory };
         string[] all =
         [
             "exec", "--depsfile", Path.Combine(output, "Chirps.Tests.deps.json"), "--runtimeconfig", Path.Combine(output, "Chirps.Tests.runtimeconfig.json"), Path.Combine(output, program),

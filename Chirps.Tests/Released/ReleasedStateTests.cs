@@ -79,7 +79,9 @@ public sealed class ReleasedStateTests : IAsyncLifetime
 
         var channels = services.GetRequiredService<IDurableChannels>();
         await MeshFixture.Eventually("three jobs are handled", () => handled.Count >= 3);
-        await MeshFixture.Eventually("the group has no lag", async () => (await channels.LagAsync("jobs")).Any(static reader => reader.Consumer.Contains("workers", StringComparison.Ordinal) && reader.Lag == 0));
+        await MeshFixture.Eventually(
+            "the group has no lag",
+            async () => (await channels.LagAsync("jobs")).Any(static reader => reader.Consumer.Contains("workers", StringComparison.Ordinal) && reader.Lag == 0));
         Assert.Equal([("job-7", true), ("job-12", false), ("job-17", false)], handled);
     }
 

@@ -20,7 +20,9 @@ internal sealed class ReleasedVersion
     }
 
     /// <summary>All released versions, newest first.</summary>
-    public static IReadOnlyList<ReleasedVersion> All { get; } = [.. Directory.GetDirectories(_versions).Select(static folder => new ReleasedVersion(folder)).OrderByDescending(static one => Version.Parse(one.Name))];
+    public static IReadOnlyList<ReleasedVersion> All { get; } = [.. Directory.GetDirectories(_versions)
+        .Select(static folder => new ReleasedVersion(folder))
+        .OrderByDescending(static one => Version.Parse(one.Name))];
 
     public static TheoryData<string> Names => [.. All.Select(static one => one.Name)];
 

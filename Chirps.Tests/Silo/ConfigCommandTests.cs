@@ -183,7 +183,9 @@ public sealed class ConfigCommandTests : IDisposable
         var unknown = await Type("config", "explain", "ControlByte");
 
         var json = (await Type("config", "explain", "ControlBytes", "--json")).Json;
-        Assert.Equal(("Chirps:Limits:ControlBytes", "4194304", "1 to 268435456"), (json.GetProperty("key").GetString(), json.GetProperty("default").GetString(), json.GetProperty("limits").GetString()));
+        Assert.Equal(
+            ("Chirps:Limits:ControlBytes", "4194304", "1 to 268435456"),
+            (json.GetProperty("key").GetString(), json.GetProperty("default").GetString(), json.GetProperty("limits").GetString()));
         Assert.Contains("1 to 268435456", known.Output, StringComparison.Ordinal);
         Assert.Contains("restart: no, if it does not exceed the value at the start", known.Output, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Negative, unknown.Code);

@@ -34,7 +34,9 @@ public sealed class ConfigurationReloadTests : IAsyncLifetime
         File.WriteAllText(_file, "[logging.levels]\n\"Chirps.Node\" = \"Error\"\n[limits]\ncontrol_bytes = 10\n");
 
         await MeshFixture.Eventually("the log level follows", () => !loggers.CreateLogger("Chirps.Node").IsEnabled(LogLevel.Information));
-        await MeshFixture.Eventually("the limit follows", () => node.SendAsync(node.Membership.Self.Id, new byte[11], Profile.Control, "t").AsTask().GetAwaiter().GetResult().Reason == FailureReason.TooLarge);
+        await MeshFixture.Eventually(
+            "the limit follows",
+            () => node.SendAsync(node.Membership.Self.Id, new byte[11], Profile.Control, "t").AsTask().GetAwaiter().GetResult().Reason == FailureReason.TooLarge);
     }
 
     [Fact]
@@ -49,9 +51,15 @@ public sealed class ConfigurationReloadTests : IAsyncLifetime
         await reloader.StartedAsync(CancellationToken.None);
 
         File.WriteAllText(_file, "[limits]\ncontrol_bytes = \"many\"\n");
-        await MeshFixture.Eventually("the mistake is told", () => logger.At(LogLevel.Warning).Any(line => line.Contains("Chirps:Limits:ControlBytes: 'many' cannot be read", StringComparison.Ordinal)));
+        await MeshFixture.Eventually(
+            "the mistake is told",
+            () => logger.At(LogLevel.Warning).Any(line => line.Contains("Chirps:Limits:ControlBytes: 'many' cannot be read", StringComparison.Ordinal)));
         File.WriteAllText(_file, "[swim]\nperiod = \"300ms\"\n[silo]\ndashboard = false\n");
         await MeshFixture.Eventually(
-            "the keys are named", () => logger.At(LogLevel.Warning).Any(line => line.Contains("need a restart", StringComparison.Ordinal) && line.Contains("Chirps:Silo:Dashboard", StringComparison.Ordinal) && line.Contains("Chirps:Swim:Period", StringComparison.Ordinal)));
+            "the keys are named",
+            () => logger.At(LogLevel.Warning).Any(
+                line => line.Contains("need a restart", StringComparison.Ordinal)
+                    && line.Contains("Chirps:Silo:Dashboard", StringComparison.Ordinal)
+                    && line.Contains("Chirps:Swim:Period", StringComparison.Ordinal)));
     }
 }

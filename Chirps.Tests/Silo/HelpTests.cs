@@ -27,7 +27,12 @@ public sealed class HelpTests
             await File.WriteAllTextAsync(_path, actual);
         }
 
-        Assert.DoesNotContain(actual.Split('\n'), line => line.Length > 80 && !line.StartsWith("  chirps ", StringComparison.Ordinal) && !line.StartsWith("Usage:", StringComparison.Ordinal) && !line.Contains("| chirps", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            actual.Split('\n'),
+            line => line.Length > 80
+                && !line.StartsWith("  chirps ", StringComparison.Ordinal)
+                && !line.StartsWith("Usage:", StringComparison.Ordinal)
+                && !line.Contains("| chirps", StringComparison.Ordinal));
         Assert.Equal(await File.ReadAllTextAsync(_path), actual);
     }
 

@@ -91,7 +91,12 @@ public sealed class LeaseHttpTests(LeaseSilo node) : IClassFixture<LeaseSilo>, I
     {
         await using var lease = await node.Leases.AcquireAsync(_name);
         await using var alone = new RunningSilo();
-        await alone.StartAsync("--Chirps:Consensus:Voters:0=solo", "--Chirps:Consensus:Voters:1=b", "--Chirps:Consensus:Voters:2=c", "--Chirps:Consensus:LeaseTime=200ms", "--Logging:LogLevel:Default=Error");
+        await alone.StartAsync(
+            "--Chirps:Consensus:Voters:0=solo",
+            "--Chirps:Consensus:Voters:1=b",
+            "--Chirps:Consensus:Voters:2=c",
+            "--Chirps:Consensus:LeaseTime=200ms",
+            "--Logging:LogLevel:Default=Error");
         using var http = alone.Silo.Client();
 
         using var taken = await OpenAsync(_http, HttpMethod.Get, $"/api/leases/hold?name={_name}&milliseconds=0");

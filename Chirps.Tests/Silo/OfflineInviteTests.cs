@@ -15,7 +15,19 @@ public sealed class OfflineInviteTests : IDisposable
     {
         AuthorityStore.Create(_directory, "root", TimeSpan.FromDays(10), replace: false);
 
-        var invited = await RunningSilo.TypeAsync(CancellationToken.None, "certs", "invite", "--directory", _directory, "--cluster", "prod", "--names", "chirps-*", "--until-revoked", "--address", "chirps-authority:42000");
+        var invited = await RunningSilo.TypeAsync(
+            CancellationToken.None,
+            "certs",
+            "invite",
+            "--directory",
+            _directory,
+            "--cluster",
+            "prod",
+            "--names",
+            "chirps-*",
+            "--until-revoked",
+            "--address",
+            "chirps-authority:42000");
         var text = Assert.Single(invited.Lines);
         Assert.True(InvitationLine.TryParse(text, out var line));
         Assert.True(Invitation.TryVerify(line.Secret, SigningAuthority.Load(Path.Combine(_directory, "ca.key"), Path.Combine(_directory, "ca.crt")).Trusted, out var invitation));

@@ -21,7 +21,8 @@ public sealed class OutboxStreamTests
         var port = FreePort.Take();
         await using (var app = SiloHost.Build(
         [
-            "--Chirps:Mesh:NodeId=solo", "--Chirps:Mesh:ListenAddress=127.0.0.1:0", $"--Chirps:Mesh:DataDirectory={directory}", $"--Chirps:Backends:Iggy:Url=iggy://iggy:secret@127.0.0.1:{port}?dialect=classic",
+            "--Chirps:Mesh:NodeId=solo", "--Chirps:Mesh:ListenAddress=127.0.0.1:0", $"--Chirps:Mesh:DataDirectory={directory}",
+            $"--Chirps:Backends:Iggy:Url=iggy://iggy:secret@127.0.0.1:{port}?dialect=classic",
             "--Chirps:Silo:HttpAddress=127.0.0.1:0", $"--Chirps:Silo:SiloPort={FreePort.Take()}", $"--Chirps:Silo:GatewayPort={FreePort.Take()}",
         ]))
         {

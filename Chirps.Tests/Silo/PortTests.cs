@@ -47,7 +47,8 @@ public sealed class PortTests
         taken.Start();
         var port = ((IPEndPoint)taken.LocalEndpoint).Port;
 
-        var exception = Assert.Throws<MeshConfigurationException>(() => PortClaims.Take(key == "SiloPort" ? new SiloOptions { SiloPort = port } : new SiloOptions { GatewayPort = port, SiloPort = FreePort.Take() }));
+        var exception = Assert.Throws<MeshConfigurationException>(
+            () => PortClaims.Take(key == "SiloPort" ? new SiloOptions { SiloPort = port } : new SiloOptions { GatewayPort = port, SiloPort = FreePort.Take() }));
 
         Assert.Contains($"Chirps:Silo:{key}: port {port} is in use", exception.Message, StringComparison.Ordinal);
     }

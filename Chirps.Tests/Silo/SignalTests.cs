@@ -52,7 +52,11 @@ public sealed class SignalTests : IDisposable
         async Task<string?> StateAsync()
         {
             using var reply = System.Text.Json.JsonDocument.Parse(await http.GetStringAsync("/membership"));
-            return reply.RootElement.GetProperty("members").EnumerateArray().Where(static member => member.GetProperty("id").GetString() == "a").Select(static member => member.GetProperty("state").GetString()).SingleOrDefault();
+            return reply.RootElement.GetProperty("members")
+                .EnumerateArray()
+                .Where(static member => member.GetProperty("id").GetString() == "a")
+                .Select(static member => member.GetProperty("state").GetString())
+                .SingleOrDefault();
         }
     }
 
@@ -78,7 +82,10 @@ public sealed class SignalTests : IDisposable
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         var path = Path.Combine(_directory, "notify");
         manager.Bind(new UnixDomainSocketEndPoint(path));
-        using var node = new ProgramProcess(_directory, new Dictionary<string, string?> { ["NOTIFY_SOCKET"] = path, ["WATCHDOG_USEC"] = "300000" }, ["run", .. SiloUnderTest.Arguments("a", _directory)]);
+        using var node = new ProgramProcess(
+            _directory,
+            new Dictionary<string, string?> { ["NOTIFY_SOCKET"] = path, ["WATCHDOG_USEC"] = "300000" },
+            ["run", .. SiloUnderTest.Arguments("a", _directory)]);
 
         Assert.StartsWith("READY=1\nSTATUS=node a at 127.0.0.1:", await Next(), StringComparison.Ordinal);
         Assert.Equal("WATCHDOG=1", await Next());

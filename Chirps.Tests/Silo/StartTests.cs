@@ -42,7 +42,25 @@ public sealed class StartTests : IDisposable
         var disk = Directory.CreateDirectory(Path.Combine(_directory, "disk")).FullName;
         using var process = Process.Start(new ProcessStartInfo(
             "unshare",
-            ["--map-root-user", "--mount", "sh", "-c", Script, "sh", disk, $"{kilobytesLeft}", "dotnet", typeof(CommandTree).Assembly.Location, "run", "--data", Path.Combine(disk, "data"), "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"])
+            [
+                "--map-root-user",
+                "--mount",
+                "sh",
+                "-c",
+                Script,
+                "sh",
+                disk,
+                $"{kilobytesLeft}",
+                "dotnet",
+                typeof(CommandTree).Assembly.Location,
+                "run",
+                "--data",
+                Path.Combine(disk, "data"),
+                "--listen",
+                "127.0.0.1:0",
+                "--http",
+                "127.0.0.1:0",
+            ])
         { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var printed = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()).WaitAsync(MeshFixture.WaitTimeout);
         await process.WaitForExitAsync().WaitAsync(MeshFixture.WaitTimeout);
@@ -58,7 +76,9 @@ public sealed class StartTests : IDisposable
     [NeedsLinux]
     public async Task A_node_responds_although_its_log_is_not_read()
     {
-        using var process = Process.Start(new ProcessStartInfo("dotnet", [typeof(CommandTree).Assembly.Location, "run", .. SiloUnderTest.Arguments("a", _directory), "--Logging:LogLevel:Default=Trace", "--Chirps:Http:RequestBurst=100000"])
+        using var process = Process.Start(new ProcessStartInfo(
+            "dotnet",
+            [typeof(CommandTree).Assembly.Location, "run", .. SiloUnderTest.Arguments("a", _directory), "--Logging:LogLevel:Default=Trace", "--Chirps:Http:RequestBurst=100000"])
         { RedirectStandardOutput = true, WorkingDirectory = _directory })!;
         try
         {
@@ -88,7 +108,9 @@ public sealed class StartTests : IDisposable
     public async Task A_node_starts_where_no_file_can_be_watched(string command)
     {
         const string Script = """echo 0 > /proc/sys/user/max_inotify_instances && exec "$@" """;
-        using var process = Process.Start(new ProcessStartInfo("unshare", ["--map-root-user", "sh", "-c", Script, "sh", "dotnet", typeof(CommandTree).Assembly.Location, command, .. SiloUnderTest.Arguments("a", _directory)])
+        using var process = Process.Start(new ProcessStartInfo(
+            "unshare",
+            ["--map-root-user", "sh", "-c", Script, "sh", "dotnet", typeof(CommandTree).Assembly.Location, command, .. SiloUnderTest.Arguments("a", _directory)])
         { RedirectStandardOutput = true, WorkingDirectory = _directory })!;
         try
         {
@@ -126,6 +148,8 @@ public sealed class HealthyStartTests : IDisposable
 
         var lines = node.Printed.Split('\n');
         Assert.Equal(["Chirps.Node.MeshNode[2013]"], lines.Where(line => line.Contains(" warn: ", StringComparison.Ordinal)).Select(line => line.Split(' ')[2]));
-        Assert.Equal(["Chirps.Node.MeshNode[2013]", "Chirps.Node.MeshNode[2010]", "ready:"], lines.Select(static line => line.Split(' ')).Select(static words => words[0] == "chirps" ? words[1] : words[2]));
+        Assert.Equal(
+            ["Chirps.Node.MeshNode[2013]", "Chirps.Node.MeshNode[2010]", "ready:"],
+            lines.Select(static line => line.Split(' ')).Select(static words => words[0] == "chirps" ? words[1] : words[2]));
     }
 }

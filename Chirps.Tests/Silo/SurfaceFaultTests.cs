@@ -124,7 +124,14 @@ public sealed class SurfaceFaultTests : IDisposable
         // Free for IPv6 only, so that the conflict appears only after the node has started.
         var address = $"[::]:{((IPEndPoint)taken.LocalEndpoint).Port}";
         var code = await RunCommand.RunAsync(
-            [.. SiloUnderTest.Arguments("b", _directory), $"--Chirps:Silo:HttpAddress={address}", "--Chirps:Http:Token=0123456789abcdef0123456789abcdef", $"--Chirps:Mesh:Seeds:Nodes:0={silo.Node.Membership.Self.Address}"], CancellationToken.None, error);
+            [
+                .. SiloUnderTest.Arguments("b", _directory),
+                $"--Chirps:Silo:HttpAddress={address}",
+                "--Chirps:Http:Token=0123456789abcdef0123456789abcdef",
+                $"--Chirps:Mesh:Seeds:Nodes:0={silo.Node.Membership.Self.Address}",
+            ],
+            CancellationToken.None,
+            error);
 
         Assert.Equal(RunCommand.ExitNotStarted, code);
         Assert.Contains("Failed to bind", error.ToString(), StringComparison.Ordinal);
@@ -144,7 +151,10 @@ public sealed class SurfaceFaultTests : IDisposable
                     return line;
                 }
 
-                last = line.Length > 0 ? line : last;
+                if (line.Length > 0)
+                {
+                    last = line;
+                }
             }
         }
         catch (OperationCanceledException)

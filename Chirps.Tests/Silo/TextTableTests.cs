@@ -34,7 +34,8 @@ public sealed class TextTableTests
     private static List<string> Shown(int width)
     {
         var writer = new StringWriter();
-        var console = AnsiConsole.Create(new AnsiConsoleSettings { Ansi = AnsiSupport.No, ColorSystem = ColorSystemSupport.NoColors, Interactive = InteractionSupport.No, Out = new Output(writer, width) });
+        var console = AnsiConsole.Create(
+            new AnsiConsoleSettings { Ansi = AnsiSupport.No, ColorSystem = ColorSystemSupport.NoColors, Interactive = InteractionSupport.No, Out = new Output(writer, width) });
         var table = new TextTable(new("NODE"), new("STATE"), new("ADDRESS"), new("INC", IsNumber: true), new("ACCUSED BY", WidthNeeded: 100));
         table.Add("node-1", "Alive", "2001:db8:0:1:2:3:4:5:42000", "12", "-");
         table.Print(console);

@@ -12,7 +12,12 @@ public sealed class TypedSecretTests
     [MemberData(nameof(Passwords))]
     public async Task No_part_of_a_password_in_a_setting_is_printed(string password)
     {
-        string[] settings = [$"--Chirps:Backends:Iggy:Url=iggy://me:{password}@host:8090", $"--Chirps:Silo:Otlp:Endpoint=http://me:{password}@host", $"--Chirps:Silo:Otlp:Headers=a=left:{password}@right"];
+        string[] settings =
+        [
+            $"--Chirps:Backends:Iggy:Url=iggy://me:{password}@host:8090",
+            $"--Chirps:Silo:Otlp:Endpoint=http://me:{password}@host",
+            $"--Chirps:Silo:Otlp:Headers=a=left:{password}@right",
+        ];
 
         var shown = await TypeAsync(["config", "show", "--changed", .. settings]);
         var found = await TypeAsync(["config", "check", .. settings]);

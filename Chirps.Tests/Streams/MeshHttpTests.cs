@@ -387,7 +387,9 @@ public sealed class MeshHttpTests : IAsyncLifetime
         _apps.Add(app);
         app.UseWhen(static context => context.Request.Path == "/moved", static part => part.UseHttpsRedirection());
         app.MapGet("/moved", static () => "here");
-        app.MapGet("/caller", static (HttpContext context) => $"{context.Features.Get<IMeshCallerFeature>()?.Node.Value ?? "nobody"}, {context.Request.Scheme}, {context.Request.Protocol}").WithName("caller");
+        app.MapGet(
+            "/caller",
+            static (HttpContext context) => $"{context.Features.Get<IMeshCallerFeature>()?.Node.Value ?? "nobody"}, {context.Request.Scheme}, {context.Request.Protocol}").WithName("caller");
         app.MapGet("/version", static () => "1");
         app.MapPost("/orders", static () => Results.CreatedAtRoute("caller"));
         app.MapGet("/login", static (HttpContext context) =>

@@ -43,7 +43,9 @@ public sealed class StreamChangesTests : IAsyncLifetime
 
         store.Reissue(names, TimeSpan.FromDays(30));
         Array.ForEach(names, files.Distribute);
-        await MeshFixture.Eventually("both nodes have the new certificates", () => new[] { a, b }.All(static mesh => NodeOf(mesh).Metrics.ToPrometheusText().Contains("chirps_tls_reloads_total{result=\"ok\"} 1", StringComparison.Ordinal)));
+        await MeshFixture.Eventually(
+            "both nodes have the new certificates",
+            () => new[] { a, b }.All(static mesh => NodeOf(mesh).Metrics.ToPrometheusText().Contains("chirps_tls_reloads_total{result=\"ok\"} 1", StringComparison.Ordinal)));
         clock.Shift = TimeSpan.FromDays(15);
 
         await MeshFixture.Eventually("the nodes have proven themselves on another connection", () => NodeOf(a).Streams.Connections == 2);

@@ -7,7 +7,10 @@ public sealed record ConsumeOptions
     /// <value>1.</value>
     public int Concurrency { get; init; } = 1;
 
-    /// <summary>How long the handler may take for a message. Then its cancellation token is canceled, and if it stops, the message counts as failed. Without a limit, a handler that hangs stops the messages with the same key; <see langword="null"/> for none.</summary>
+    /// <summary>
+    /// How long the handler may take for a message. Then its cancellation token is canceled, and if it stops, the message counts as failed.
+    /// Without a limit, a handler that hangs stops the messages with the same key; <see langword="null"/> for none.
+    /// </summary>
     public TimeSpan? Timeout { get; init; }
 
     /// <summary>How long running handlers may delay the handover of their partition to another member. Then their tokens are canceled, and the next member handles their messages again.</summary>

@@ -10,7 +10,8 @@ namespace Chirps;
 /// The number of members that have the message, this node included. Control: they have put it into a subscriber's queue. Ephemeral: it was sent to them.
 /// </param>
 /// <param name="Failed">
-/// The members that may have a subscriber, and did not get the message or may not have, ordered by name. If nothing could be sent, for example because the message is too large, this node is the only entry.
+/// The members that may have a subscriber, and did not get the message or may not have, ordered by name.
+/// If nothing could be sent, for example because the message is too large, this node is the only entry.
 /// </param>
 [GenerateSerializer, Immutable, Alias("Chirps.EmitReceipt")]
 public sealed record EmitReceipt([property: Id(0)] Guid MessageId, [property: Id(1)] int Accepted, [property: Id(2)] IReadOnlyList<MemberReceipt> Failed)

@@ -6,7 +6,8 @@ namespace Chirps;
 /// The cluster mesh as seen by the node in this process: members, messages, requests and key-values. <c>AddChirps</c> registers it in Orleans silos and in all other hosts. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A message can be any value. <see cref="string"/>, <see cref="byte"/> arrays and <see cref="ReadOnlyMemory{T}"/> of bytes are sent unchanged; <see cref="IMeshSerializer"/> serializes other types, as JSON by default.
+/// A message can be any value. <see cref="string"/>, <see cref="byte"/> arrays and <see cref="ReadOnlyMemory{T}"/> of bytes are sent unchanged;
+/// <see cref="IMeshSerializer"/> serializes other types, as JSON by default.
 /// </remarks>
 public interface IMesh
 {
@@ -47,7 +48,8 @@ public interface IMesh
     /// <remarks>The copies are sent independently. The call completes when each one is acknowledged or has failed.</remarks>
     /// <exception cref="ArgumentException">The topic is not valid, or the profile is <see cref="MessageProfile.Durable"/>.</exception>
     /// <inheritdoc cref="SendToAsync" />
-    ValueTask<EmitReceipt> EmitAsync<T>(T message, MessageProfile profile, string topic, SendOptions? options = null, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+    ValueTask<EmitReceipt> EmitAsync<T>(T message, MessageProfile profile, string topic, SendOptions? options = null, CancellationToken cancellationToken = default)
+        => throw new NotSupportedException();
 
     /// <summary>Subscribes a handler to the messages of a topic that reach this node.</summary>
     /// <param name="topic">The topic: 1 to 255 bytes of UTF-8.</param>
@@ -72,7 +74,8 @@ public interface IMesh
     IMeshSubscription SubscribeMatching<T>(string pattern, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, SubscribeOptions? options = null) => throw new NotSupportedException();
 
     /// <summary>
-    /// Yields the messages of a topic as they arrive. The subscription starts with the enumeration. A message counts as processed when the next one is requested. Messages that cannot be deserialized are logged and skipped.
+    /// Yields the messages of a topic as they arrive. The subscription starts with the enumeration.
+    /// A message counts as processed when the next one is requested. Messages that cannot be deserialized are logged and skipped.
     /// </summary>
     /// <param name="topic">The topic: 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
@@ -103,7 +106,9 @@ public interface IMesh
     /// <exception cref="InvalidOperationException">This node is already a member of the group, or no backend for durable messages is configured.</exception>
     IMeshSubscription Consume<T>(string channel, string group, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, ConsumeOptions? options = null) => throw new NotSupportedException();
 
-    /// <summary>Reads the stored messages of a durable channel again, or follows new ones. The progress of consumers does not change. Messages that cannot be deserialized are logged and skipped.</summary>
+    /// <summary>
+    /// Reads the stored messages of a durable channel again, or follows new ones. The progress of consumers does not change. Messages that cannot be deserialized are logged and skipped.
+    /// </summary>
     /// <param name="channel">The channel.</param>
     /// <param name="options">Which messages to read; <see langword="null"/> for all stored messages.</param>
     /// <param name="cancellationToken">Ends the enumeration.</param>
@@ -132,7 +137,9 @@ public interface IMesh
     /// <inheritdoc cref="RequestAsync{TRequest, TReply}(NodeId, TRequest, string, TimeSpan?, CancellationToken)" />
     Task<TReply> RequestAnyAsync<TRequest, TReply>(string topic, TRequest request, TimeSpan? deadline = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Sends a request to one of the live members that answer the topic. With <see cref="MeshRequestOptions.IsIdempotent"/>, it is also sent to the next member if the first one dies.</summary>
+    /// <summary>
+    /// Sends a request to one of the live members that answer the topic. With <see cref="MeshRequestOptions.IsIdempotent"/>, it is also sent to the next member if the first one dies.
+    /// </summary>
     /// <exception cref="MeshRequestException">No reply was received. The exception has the reason, and whether the request may have been handled.</exception>
     [OverloadResolutionPriority(-1)] // a call with null or default means the deadline
     Task<TReply> RequestAnyAsync<TRequest, TReply>(string topic, TRequest request, MeshRequestOptions options, CancellationToken cancellationToken = default)
@@ -175,7 +182,9 @@ public interface IMesh
 
     /// <summary>Calls a handler for each stream that a member opens for a service. Handlers run concurrently.</summary>
     /// <param name="service">The name of the service: 1 to 255 bytes of UTF-8.</param>
-    /// <param name="handler">Receives the stream, which is disposed when the handler returns, and a token that is canceled when the stream is lost: the other node aborted it, failed or became unreachable.</param>
+    /// <param name="handler">
+    /// Receives the stream, which is disposed when the handler returns, and a token that is canceled when the stream is lost: the other node aborted it, failed or became unreachable.
+    /// </param>
     /// <returns>Dispose it to accept no more streams. Open streams stay open.</returns>
     /// <exception cref="InvalidOperationException">This node already accepts streams for the service.</exception>
     IDisposable AcceptStreams(string service, Func<MeshStream, CancellationToken, Task> handler) => throw new NotSupportedException();
@@ -221,7 +230,9 @@ public interface IMesh
     /// <param name="cancellationToken">Ends the enumeration.</param>
     IAsyncEnumerable<MembershipEvent> WatchMembershipAsync(bool withCurrent, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
-    /// <summary>Returns the members that are ready for work: they are alive or suspect, and have the key-value that <c>State:ReadyKey</c> names, if it names one. An immutable snapshot that is cheap to get.</summary>
+    /// <summary>
+    /// Returns the members that are ready for work: they are alive or suspect, and have the key-value that <c>State:ReadyKey</c> names, if it names one. An immutable snapshot that is cheap to get.
+    /// </summary>
     /// <param name="role">A role that the members must have; <see langword="null"/> for all.</param>
     IReadOnlyList<MemberInfo> ReadyMembers(string? role = null) => throw new NotSupportedException();
 

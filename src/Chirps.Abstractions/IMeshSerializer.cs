@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Chirps;
 
 /// <summary>
-/// Serializes the messages of <see cref="IMesh"/> that are neither bytes nor text. The default is <see cref="JsonMeshSerializer"/>. Register another one with <c>AddSingleton</c>, or for a single topic
-/// with <c>AddKeyedSingleton</c> and the topic as the key.
+/// Serializes the messages of <see cref="IMesh"/> that are neither bytes nor text. The default is <see cref="JsonMeshSerializer"/>. Register another one with <c>AddSingleton</c>, or for a
+/// single topic with <c>AddKeyedSingleton</c> and the topic as the key.
 /// </summary>
 public interface IMeshSerializer
 {

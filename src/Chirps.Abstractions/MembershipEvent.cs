@@ -12,7 +12,9 @@ public abstract record MembershipEvent(
     [property: Id(1)] MemberInfo Member,
     [property: Id(2)] DateTimeOffset At)
 {
-    /// <summary>The node that saw the change. In an Orleans cluster of several silos, one silo publishes the events. When another one takes over, the version jumps and the last changes may be repeated.</summary>
+    /// <summary>
+    /// The node that saw the change. In an Orleans cluster of several silos, one silo publishes the events. When another one takes over, the version jumps and the last changes may be repeated.
+    /// </summary>
     [Id(3)]
     public NodeId Observer { get; init; }
 }

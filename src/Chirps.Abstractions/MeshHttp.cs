@@ -17,7 +17,8 @@ public static class MeshHttp
     private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// Creates a handler for <see cref="HttpClient"/>, gRPC and SignalR. A request to <c>http://node-2/version</c> or <c>https://node-2/version</c> goes to node-2 over an encrypted byte stream of the mesh.
+    /// Creates a handler for <see cref="HttpClient"/>, gRPC and SignalR.
+    /// A request to <c>http://node-2/version</c> or <c>https://node-2/version</c> goes to node-2 over an encrypted byte stream of the mesh.
     /// Reuse the handler for all nodes: it pools connections. A request for which a node has no room waits until it is canceled.
     /// </summary>
     /// <param name="mesh">The mesh.</param>

@@ -6,7 +6,9 @@ public sealed record MeshRequestOptions
     /// <summary>The time limit for all attempts together; <see langword="null"/> for the default of the method.</summary>
     public TimeSpan? Deadline { get; init; }
 
-    /// <summary>Whether handling the request twice does no harm, as for a read. A request that any of several members can answer is then sent to the next one if the member that has it dies or leaves.</summary>
+    /// <summary>
+    /// Whether handling the request twice does no harm, as for a read. A request that any of several members can answer is then sent to the next one if the member that has it dies or leaves.
+    /// </summary>
     public bool IsIdempotent { get; init; }
 
     /// <summary>The headers of the request; <see langword="null"/> for none. A member before version 0.4 is not asked: see <see cref="SendFailure.HeadersUnsupported"/>.</summary>

@@ -8,8 +8,8 @@ namespace Chirps;
 
 /// <summary>Named texts that travel with a message, beside its payload: <c>new() { ["tenant"] = "42" }</c>. Immutable, so one instance can serve many messages.</summary>
 /// <remarks>
-/// A name has 1 to <see cref="NameLengthMax"/> characters of <c>A-Z a-z 0-9 . _ -</c>, and is case-sensitive. A value is any text, and may be empty. A message has at most <see cref="CountMax"/> headers,
-/// with <see cref="BytesMax"/> bytes of UTF-8 in their names and values.
+/// A name has 1 to <see cref="NameLengthMax"/> characters of <c>A-Z a-z 0-9 . _ -</c>, and is case-sensitive. A value is any text, and may be empty. A message has at most
+/// <see cref="CountMax"/> headers, with <see cref="BytesMax"/> bytes of UTF-8 in their names and values.
 /// </remarks>
 [GenerateSerializer, Immutable, Alias("Chirps.MessageHeaders"), JsonConverter(typeof(MessageHeadersJson))]
 [SuppressMessage("Naming", "CA1710", Justification = "Named like HttpHeaders and NatsHeaders.")]

@@ -2,7 +2,9 @@ namespace Chirps;
 
 /// <summary>Options for sending one message.</summary>
 /// <param name="Deadline">How long the call may take. When the time is over, it returns what is known. <see langword="null"/>: the node's <c>Limits:ControlDeadline</c>.</param>
-/// <param name="NoWait">Whether to fail immediately with <see cref="SendFailure.QueueFull"/> or <see cref="SendFailure.NotConnected"/> instead of waiting for space in the queue or for a connection.</param>
+/// <param name="NoWait">
+/// Whether to fail immediately with <see cref="SendFailure.QueueFull"/> or <see cref="SendFailure.NotConnected"/> instead of waiting for space in the queue or for a connection.
+/// </param>
 /// <param name="Lane">Control: the lane of the message; see <see cref="MessageLane"/>. Messages in one lane keep their order; lanes do not block each other. <see langword="null"/>: a data lane
 /// chosen by the topic.</param>
 /// <param name="MessageId">Control and Durable: the id of the message. Set it to be able to send the message again after <see cref="SendOutcome.Unknown"/> without a duplicate.

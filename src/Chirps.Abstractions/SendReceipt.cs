@@ -12,7 +12,10 @@ public enum SendOutcome
     /// <summary>Ephemeral: passed to the transport. It is not known whether the message arrives.</summary>
     Sent,
 
-    /// <summary>Durable: the server has stored the message, at <see cref="SendReceipt.Offset"/>, and keeps it after a crash. If an Iggy server cannot guarantee that, log event 3202 and <c>chirps channels</c> report it.</summary>
+    /// <summary>
+    /// Durable: the server has stored the message, at <see cref="SendReceipt.Offset"/>, and keeps it after a crash.
+    /// If an Iggy server cannot guarantee that, log event 3202 and <c>chirps channels</c> report it.
+    /// </summary>
     Persisted,
 
     /// <summary>The message may or may not have been delivered. <see cref="SendReceipt.Reason"/> is why the wait for the acknowledgement ended. Sending
@@ -113,7 +116,9 @@ public sealed record MemberReceipt([property: Id(0)] NodeId Member, [property: I
 
 /// <summary>The result of a broadcast.</summary>
 /// <param name="Members">One entry for each other member that was alive or suspect when the message was sent, in the order of the member list. Empty for <see cref="MessageProfile.Durable"/>.</param>
-/// <param name="Stored">The result of a <see cref="MessageProfile.Durable"/> broadcast, which is stored once for all members, including this node and members that are offline; <see langword="null"/> for other profiles.</param>
+/// <param name="Stored">
+/// The result of a <see cref="MessageProfile.Durable"/> broadcast, which is stored once for all members, including this node and members that are offline; <see langword="null"/> for other profiles.
+/// </param>
 [GenerateSerializer, Immutable, Alias("Chirps.BroadcastReceipt")]
 public sealed record BroadcastReceipt([property: Id(0)] IReadOnlyList<MemberReceipt> Members, [property: Id(1)] SendReceipt? Stored = null)
 {

@@ -7,14 +7,22 @@ public sealed record SubscribeOptions
     /// <value>1.</value>
     public int Concurrency { get; init; } = 1;
 
-    /// <summary>The maximum number of messages that wait for the handler; <see langword="null"/> for <c>Limits:SubscriberQueue</c>. While the queue is full, sends fail with <see cref="SendFailure.SubscriberFull"/>.</summary>
+    /// <summary>
+    /// The maximum number of messages that wait for the handler; <see langword="null"/> for <c>Limits:SubscriberQueue</c>.
+    /// While the queue is full, sends fail with <see cref="SendFailure.SubscriberFull"/>.
+    /// </summary>
     public int? Capacity { get; init; }
 
-    /// <summary>How long the handler may take for a message. Then its cancellation token is canceled, and if it stops, the message counts as failed. Without a limit, a handler that hangs stops the subscription; <see langword="null"/> for none.</summary>
+    /// <summary>
+    /// How long the handler may take for a message. Then its cancellation token is canceled, and if it stops, the message counts as failed.
+    /// Without a limit, a handler that hangs stops the subscription; <see langword="null"/> for none.
+    /// </summary>
     /// <remarks>A handler of requests is also canceled at the deadline of the caller.</remarks>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>How a <see cref="MessageProfile.Durable"/> message is retried after its handler has thrown. Later messages wait in the meantime, unless <see cref="Concurrency"/> allows more.</summary>
+    /// <summary>
+    /// How a <see cref="MessageProfile.Durable"/> message is retried after its handler has thrown. Later messages wait in the meantime, unless <see cref="Concurrency"/> allows more.
+    /// </summary>
     /// <value><see langword="null"/>: 8 attempts in slightly more than a second.</value>
     public RetryOptions? Retry { get; init; }
 

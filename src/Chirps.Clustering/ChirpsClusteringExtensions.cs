@@ -14,7 +14,10 @@ namespace Chirps.Clustering;
 /// <summary>Configures Orleans clusters whose membership table is stored by the mesh.</summary>
 public static class ChirpsClusteringExtensions
 {
-    /// <summary>Stores the membership table in the mesh, so the cluster needs no database. Call it on every silo of the cluster, after <c>AddChirps</c>. It also adds <see cref="ILeases"/>, <see cref="IOwners"/> and <see cref="IAgreedValues"/>.</summary>
+    /// <summary>
+    /// Stores the membership table in the mesh, so the cluster needs no database. Call it on every silo of the cluster, after <c>AddChirps</c>.
+    /// It also adds <see cref="ILeases"/>, <see cref="IOwners"/> and <see cref="IAgreedValues"/>.
+    /// </summary>
     /// <param name="silo">A silo with a mesh node.</param>
     /// <param name="configure">Changes the consensus options.</param>
     public static ISiloBuilder UseChirpsClustering(this ISiloBuilder silo, Action<ConsensusOptions>? configure = null)

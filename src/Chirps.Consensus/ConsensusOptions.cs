@@ -11,8 +11,14 @@ public sealed class ConsensusOptions
     internal const string Name = "Consensus";
 
     /// <summary>The names of the nodes that vote. Must be the same on every node.</summary>
-    /// <remarks>Name three or five nodes if their names and disks are permanent. The group is founded when all of them have confirmed that none exists. They keep their seats when they stop, so a majority of them must run.</remarks>
-    /// <value>Empty: the group is founded by a node without seeds, or when a majority of the seeds has confirmed that none exists. Three members vote as soon as there are three, and hand over their seats when they stop.</value>
+    /// <remarks>
+    /// Name three or five nodes if their names and disks are permanent.
+    /// The group is founded when all of them have confirmed that none exists. They keep their seats when they stop, so a majority of them must run.
+    /// </remarks>
+    /// <value>
+    /// Empty: the group is founded by a node without seeds, or when a majority of the seeds has confirmed that none exists.
+    /// Three members vote as soon as there are three, and hand over their seats when they stop.
+    /// </value>
     public IList<string> Voters { get; set; } = [];
 
     /// <summary>How long a process keeps its leases without an answer from the leader. Other processes can acquire them slightly later.</summary>

@@ -8,7 +8,9 @@ namespace Chirps.Dashboard;
 /// <summary>Adds the Orleans dashboard to a silo.</summary>
 public static class ChirpsDashboardExtensions
 {
-    /// <summary>Adds the Orleans dashboard, and serves it to requests from this machine. Call it on every silo of the cluster; one without a web server only reports its figures to the others.</summary>
+    /// <summary>
+    /// Adds the Orleans dashboard, and serves it to requests from this machine. Call it on every silo of the cluster; one without a web server only reports its figures to the others.
+    /// </summary>
     /// <remarks>To serve other machines, map the dashboard at a second path with Orleans' <c>MapOrleansDashboard</c>, and require authorization there.</remarks>
     /// <param name="silo">The silo.</param>
     /// <param name="path">The path of the dashboard.</param>

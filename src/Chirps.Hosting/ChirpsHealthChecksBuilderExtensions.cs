@@ -7,7 +7,10 @@ namespace Chirps.Hosting;
 /// <summary>Adds the mesh node to the health checks of a host.</summary>
 public static class ChirpsHealthChecksBuilderExtensions
 {
-    /// <summary>Adds a health check that is healthy while the node is ready: its loop is running, it has joined the mesh, and, if a route requires it, messages can be stored. It is degraded while something stops durable messages.</summary>
+    /// <summary>
+    /// Adds a health check that is healthy while the node is ready: its loop is running, it has joined the mesh,
+    /// and, if a route requires it, messages can be stored. It is degraded while something stops durable messages.
+    /// </summary>
     /// <param name="builder">The health checks of the host.</param>
     /// <param name="name">The name of the check.</param>
     /// <param name="failureStatus">The status to report while the node is not ready; <see langword="null"/> for unhealthy.</param>

@@ -89,7 +89,8 @@ public static class ChirpsServiceCollectionExtensions
         services.AddSingleton<HandlerLifeCycle>();
         services.AddSingleton<Mesh>();
         services.AddSingleton<IMesh>(static provider => provider.GetRequiredService<Mesh>());
-        services.AddSingleton<IRaftTransport>(provider => new RaftTransport(provider.GetRequiredService<IMeshNode>(), options.Raft, options.Limits, provider.GetRequiredService<ILogger<RaftTransport>>()));
+        services.AddSingleton<IRaftTransport>(
+            provider => new RaftTransport(provider.GetRequiredService<IMeshNode>(), options.Raft, options.Limits, provider.GetRequiredService<ILogger<RaftTransport>>()));
     }
 
     /// <summary>Makes repeated warnings of a service that uses an <see cref="ILogger{T}"/> appear only once in the log.</summary>

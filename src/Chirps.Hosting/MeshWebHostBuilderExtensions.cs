@@ -9,10 +9,13 @@ namespace Chirps.Hosting;
 public static class MeshWebHostBuilderExtensions
 {
     /// <summary>
-    /// Serves the program's HTTP endpoints also to the other nodes, which pass the service name to <c>CreateHandler</c>. Supports HTTP/1.1 and HTTP/2. The addresses that the program listens on do not change, and no
-    /// port is opened. Requires <c>AddChirps</c>.
+    /// Serves the program's HTTP endpoints also to the other nodes, which pass the service name to <c>CreateHandler</c>. Supports HTTP/1.1 and HTTP/2. The addresses that the program listens
+    /// on do not change, and no port is opened. Requires <c>AddChirps</c>.
     /// </summary>
-    /// <remarks>All nodes of the mesh can call all endpoints, unless authorization restricts them; see <see cref="MeshAuthenticationExtensions.AddMesh"/>. Requests have the scheme <c>https</c>, because they are encrypted.</remarks>
+    /// <remarks>
+    /// All nodes of the mesh can call all endpoints, unless authorization restricts them; see <see cref="MeshAuthenticationExtensions.AddMesh"/>.
+    /// Requests have the scheme <c>https</c>, because they are encrypted.
+    /// </remarks>
     /// <param name="builder">The web host.</param>
     /// <param name="service">The service name: 1 to 255 bytes of UTF-8. To add another name, call this method again.</param>
     /// <exception cref="InvalidOperationException">The web host has no server yet. Call <c>UseKestrel</c> first.</exception>

@@ -38,7 +38,9 @@ public interface IMeshNode
 
     /// <summary>Subscribes to a topic. Dispose the subscription to end it.</summary>
     /// <param name="topic">The topic, or <see cref="MeshSubscription.AllTopics"/>.</param>
-    /// <param name="capacity">How many messages may wait for the reader; 0 for <see cref="LimitOptions.SubscriberQueue"/>. While the queue is full, new messages are dropped for this subscriber only, and counted.</param>
+    /// <param name="capacity">
+    /// How many messages may wait for the reader; 0 for <see cref="LimitOptions.SubscriberQueue"/>. While the queue is full, new messages are dropped for this subscriber only, and counted.
+    /// </param>
     MeshSubscription Subscribe(string topic, int capacity = 0);
 
     /// <summary>Subscribes to membership changes from now on. Dispose the feed to end it.</summary>

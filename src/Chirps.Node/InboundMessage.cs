@@ -41,7 +41,9 @@ public sealed class InboundMessage : IDisposable
     /// <summary>Whether the message was a broadcast. Always <see langword="false"/> if the sender's version does not report it.</summary>
     public bool IsBroadcast { get; }
 
-    /// <summary>The trace context to continue: that of this node's <c>chirps.receive</c> activity, or that of the send if nothing listens to activities here. The default value if there is none.</summary>
+    /// <summary>
+    /// The trace context to continue: that of this node's <c>chirps.receive</c> activity, or that of the send if nothing listens to activities here. The default value if there is none.
+    /// </summary>
     public ActivityContext Trace => Body?.Trace ?? default;
 
     /// <summary>This node's <c>chirps.receive</c> activity, which ends with the message; <see langword="null"/> without a listener.</summary>

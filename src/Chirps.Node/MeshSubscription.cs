@@ -37,7 +37,9 @@ public sealed class MeshSubscription : IDisposable
     /// <summary>The maximum number of waiting messages.</summary>
     public int Capacity => _queue.CountMax;
 
-    /// <summary>The waiting messages. Dispose each one after use: its buffer is then reused, and a Durable message counts as processed. Unprocessed Durable messages are delivered again after a restart.</summary>
+    /// <summary>
+    /// The waiting messages. Dispose each one after use: its buffer is then reused, and a Durable message counts as processed. Unprocessed Durable messages are delivered again after a restart.
+    /// </summary>
     public ChannelReader<InboundMessage> Messages => _queue.Reader;
 
     /// <summary>Reports of Durable messages that may be missing. If they are not read, only the newest ones are kept.</summary>
@@ -69,7 +71,8 @@ public sealed class MeshSubscription : IDisposable
     internal Func<string, bool>? Filter { get; init; }
 
     /// <summary>
-    /// Set while it is unknown whether the subscription has a reader. Acknowledgements of messages that only it receives wait for the result; <see langword="null"/> means that it could not be determined in time.
+    /// Set while it is unknown whether the subscription has a reader.
+    /// Acknowledgements of messages that only it receives wait for the result; <see langword="null"/> means that it could not be determined in time.
     /// </summary>
     internal Task<bool?>? IsWanted { get; set; }
 

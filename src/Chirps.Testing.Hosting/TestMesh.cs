@@ -141,7 +141,9 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
     public Task SeenAsync(int observer, int node, MemberState state)
         => UntilAsync($"node-{observer + 1} sees node-{node + 1} as {state}", () => this[observer].Members.Any(member => member.Id == this[node].Self.Id && member.State == state));
 
-    /// <summary>Disconnects a node, as if its machine had lost power, and stops its hosted services without time to finish. A silo of a <c>TestCluster</c> keeps running, but receives nothing.</summary>
+    /// <summary>
+    /// Disconnects a node, as if its machine had lost power, and stops its hosted services without time to finish. A silo of a <c>TestCluster</c> keeps running, but receives nothing.
+    /// </summary>
     public void Kill(int node)
     {
         _network.Kill(node);

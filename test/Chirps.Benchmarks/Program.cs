@@ -53,7 +53,8 @@ return args switch
     ["streams-silo", var directory, var way, var primary, .. var seeds] => await OrleansPair.RunAsync(directory, way, int.Parse(primary, null), seeds),
     ["streams", "quick", .. var sections] => await StreamsBench.RunAsync(quick: true, sections),
     ["streams", .. var sections] => await StreamsBench.RunAsync(quick: false, sections),
-    ["clusters-silo", var directory, var name, var seed, var port, var gateway, var primary] => await ClustersSilo.RunAsync(directory, name, seed, int.Parse(port, null), int.Parse(gateway, null), int.Parse(primary, null)),
+    ["clusters-silo", var directory, var name, var seed, var port, var gateway, var primary]
+        => await ClustersSilo.RunAsync(directory, name, seed, int.Parse(port, null), int.Parse(gateway, null), int.Parse(primary, null)),
     ["clusters"] => await ClustersBench.RunAsync(quick: false),
     ["clusters", "quick"] => await ClustersBench.RunAsync(quick: true),
     ["emit-node", var directory, var name, .. var seeds] => await EmitNode.RunAsync(directory, name, seeds),
@@ -78,6 +79,13 @@ static int Micro(string[] args)
 
 static int Usage()
 {
-    Console.Error.WriteLine("bench [rivals [quick] [ROW...] | loopback | quick [latency messages lanes topics members] | transport [quick] [latency messages bulk urgent handshakes flood memory many] | transport against Chirps.Quic.dll [echo echo1 messages bulk ethernet connect early memory urgent] | transport peers [echo1 echo messages bulk ethernet connect loss1 loss3 loss10] | membership [quick] [simulator crash growth loss pause spread survivors traffic partition newcomer flood real] | network [fault | crowd] | network halves [seconds] [shared firstsilo] | links [distance loss fairness] | durable [quick | topics | reading | groups] | emit [quick] [ways frozen subscriptions members] | typed | idle [quick | traffic] | leases [quick] [locks idle takeover] | leases loads [NAME...] | leases silos | clusters [quick] | raft [quick] [one many snapshot] | streams [quick] [messages failures links silos http1 http2 grpc bulk] | streams [quick] orleans | micro [BenchmarkDotNet options]]");
+    Console.Error.WriteLine(
+        "bench [rivals [quick] [ROW...] | loopback | quick [latency messages lanes topics members] | transport [quick] [latency messages bulk urgent handshakes "
+            + "flood memory many] | transport against Chirps.Quic.dll [echo echo1 messages bulk ethernet connect early memory urgent] | transport peers [echo1 echo "
+            + "messages bulk ethernet connect loss1 loss3 loss10] | membership [quick] [simulator crash growth loss pause spread survivors traffic partition newcomer flood "
+            + "real] | network [fault | crowd] | network halves [seconds] [shared firstsilo] | links [distance loss fairness] | durable [quick | topics | reading | groups] | "
+            + "emit [quick] [ways frozen subscriptions members] | typed | idle [quick | traffic] | leases [quick] [locks "
+            + "idle takeover] | leases loads [NAME...] | leases silos | clusters [quick] | raft [quick] [one many snapshot] | "
+            + "streams [quick] [messages failures links silos http1 http2 grpc bulk] | streams [quick] orleans | micro [BenchmarkDotNet options]]");
     return 2;
 }

@@ -32,7 +32,9 @@ internal sealed class Report
     {
         Cells = [.. run.Setup.Checkers().Select(checker => Check(run.Case, checker, history))];
         Summary = $"{run.Name,-30} {string.Join(", ", Cells.Select(static cell => $"{cell.Workload} {cell.Verdict}"))}";
-        Timeline = string.Join('\n', TimelineOf(history).OrderBy(static line => line.At).Select(static line => Line(line.At, line.Text)).Concat(ResourceGrowth.Measure(history).Select(static one => one.Text)));
+        Timeline = string.Join(
+            '\n',
+            TimelineOf(history).OrderBy(static line => line.At).Select(static line => Line(line.At, line.Text)).Concat(ResourceGrowth.Measure(history).Select(static one => one.Text)));
     }
 
     public IReadOnlyList<Cell> Cells { get; }
@@ -50,13 +52,17 @@ internal sealed class Report
         {
             // Findings that differ only in their numbers are shown once.
             var examples = rule.DistinctBy(static finding => string.Concat(finding.Text.Where(char.IsLetter))).Take(ExamplesMax);
-            text.AppendLine(CultureInfo.InvariantCulture, $"{rule.Key}: {rule.Count()} times, last at {rule.Last().At:F3}").AppendJoin('\n', examples.Select(static finding => Line(finding.At, finding.Text))).AppendLine();
+            text.AppendLine(CultureInfo.InvariantCulture, $"{rule.Key}: {rule.Count()} times, last at {rule.Last().At:F3}")
+                .AppendJoin('\n', examples.Select(static finding => Line(finding.At, finding.Text)))
+                .AppendLine();
         }
 
         return text.ToString();
     }
 
-    public override string ToString() => $"{Summary}\n\n{Timeline}\n\n{string.Concat(Cells.SelectMany(static cell => cell.Failures.Concat(cell.Known).GroupBy(_ => cell.Workload)).Select(static cell => $"== {cell.Key}\n{Describe(cell)}"))}";
+    public override string ToString()
+        => $"{Summary}\n\n{Timeline}\n\n"
+            + string.Concat(Cells.SelectMany(static cell => cell.Failures.Concat(cell.Known).GroupBy(_ => cell.Workload)).Select(static cell => $"== {cell.Key}\n{Describe(cell)}"));
 
     private static Cell Check(FaultCase one, Checker checker, History history)
     {

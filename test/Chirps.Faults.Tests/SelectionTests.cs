@@ -44,5 +44,6 @@ public sealed class SelectionTests
     }
 
     [Fact]
-    public void An_unknown_case_is_refused_with_the_list_of_cases() => Assert.Contains("lost-disk", Assert.Throws<ArgumentException>(static () => Selection.Named("mesh/lost")).Message, StringComparison.Ordinal);
+    public void An_unknown_case_is_refused_with_the_list_of_cases()
+        => Assert.Contains("lost-disk", Assert.Throws<ArgumentException>(static () => Selection.Named("mesh/lost")).Message, StringComparison.Ordinal);
 }

@@ -47,7 +47,9 @@ internal static class TestRunner
     private static async Task RunAsync(Type type, MethodInfo method, object[] arguments)
     {
         // As xunit does: [InlineData(1)] fits a parameter of type ulong.
-        object[] converted = [.. method.GetParameters().Zip(arguments, static (parameter, value) => parameter.ParameterType.IsPrimitive ? Convert.ChangeType(value, parameter.ParameterType, CultureInfo.InvariantCulture) : value)];
+        object[] converted = [.. method.GetParameters().Zip(
+            arguments,
+            static (parameter, value) => parameter.ParameterType.IsPrimitive ? Convert.ChangeType(value, parameter.ParameterType, CultureInfo.InvariantCulture) : value)];
         var tests = Activator.CreateInstance(type);
         using var disposable = tests as IDisposable;
         var lifetime = tests as IAsyncLifetime;

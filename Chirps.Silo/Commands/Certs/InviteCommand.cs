@@ -22,10 +22,20 @@ internal static class InviteCommand
                 result.AddError($"'{name}' is not a name or pattern: use 1 to 63 characters from A-Z a-z 0-9 . _ - * ?");
             }
         });
-        var lifetime = new DurationOption("--for", "How long the invitation is valid (default: 1h)") { HelpName = "duration", Least = TimeSpan.FromSeconds(1), Most = TimeSpan.FromSeconds(InviteRequest.SecondsMax) };
+        var lifetime = new DurationOption("--for", "How long the invitation is valid (default: 1h)")
+        {
+            HelpName = "duration",
+            Least = TimeSpan.FromSeconds(1),
+            Most = TimeSpan.FromSeconds(InviteRequest.SecondsMax),
+        };
         var always = new Option<bool>("--until-revoked") { Description = "Valid until revoked with: chirps certs revoke --invitation" };
         var count = new Option<int?>("--count") { Description = "Number of certificates it can issue (default: one per name; unlimited for patterns and with --until-revoked)" };
-        var address = new Option<string[]>("--address") { Description = "host:port where new nodes request their certificates (default: the mesh address of the node that signs)", HelpName = "host:port", DefaultValueFactory = _ => [] };
+        var address = new Option<string[]>("--address")
+        {
+            Description = "host:port where new nodes request their certificates (default: the mesh address of the node that signs)",
+            HelpName = "host:port",
+            DefaultValueFactory = _ => [],
+        };
         var cluster = new Option<string?>("--cluster") { Description = "With --directory: name of the cluster (default: chirps)" };
         var command = new Command("invite", "Create an invitation that lets new nodes get their certificates from the mesh") { names, lifetime, always, count, address, cluster };
         command.Validators.Add(result =>
@@ -49,7 +59,11 @@ internal static class InviteCommand
         {
             var wanted = call.Get(lifetime) ?? _defaultLifetime;
             TimeSpan? time = call.Get(always) ? null : wanted;
-            var request = new InviteRequest([.. call.Get(names)!.SelectMany(static text => text.Split(','))], (long?)time?.TotalSeconds, call.Get(count), call.Get(address) is { Length: > 0 } addresses ? addresses : null);
+            var request = new InviteRequest(
+                [.. call.Get(names)!.SelectMany(static text => text.Split(','))],
+                (long?)time?.TotalSeconds,
+                call.Get(count),
+                call.Get(address) is { Length: > 0 } addresses ? addresses : null);
             if (request.Problem() is { } problem)
             {
                 throw new CommandException(ExitCode.Usage, problem);

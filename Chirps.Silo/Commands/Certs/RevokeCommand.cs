@@ -49,7 +49,8 @@ internal static class RevokeCommand
 
             if (reply.IsUnknownNode)
             {
-                await call.Error.WriteLineAsync($"chirps: warning: this node knows no member named '{reply.Node}', and remembers none. The name is revoked anyway; check its spelling with 'chirps members'.");
+                await call.Error.WriteLineAsync(
+                    $"chirps: warning: this node knows no member named '{reply.Node}', and remembers none. The name is revoked anyway; check its spelling with 'chirps members'.");
             }
 
             if (request.Invitation is { } id && !InvitationId.HasCheckDigit(id))
@@ -75,7 +76,8 @@ internal static class RevokeCommand
             { IsDone: true } => $"All members refuse {refused} and disconnect it. Confirmed by {string.Join(", ", reply.Confirmed)}.",
             _ => $"Not all members have confirmed that they refuse {refused}. Confirmed by {string.Join(", ", reply.Confirmed)}.",
         };
-        return $"{result} If it still has an invitation for other names, revoke that too. If it has the password of an Iggy server, change that. To readmit '{revoked}': chirps certs invite --names {revoked}";
+        return $"{result} If it still has an invitation for other names, revoke that too. "
+            + $"If it has the password of an Iggy server, change that. To readmit '{revoked}': chirps certs invite --names {revoked}";
     }
 
     private static string OfInvitation(RevokeReply reply) => reply.IsDone

@@ -75,7 +75,10 @@ internal sealed class NodeAccess
         // Parts of a URL that would be ignored are an error. The message omits them, as they may include a password.
         return address is { Query: "", Fragment: "", UserInfo: "" }
             ? address
-            : throw new CommandException(ExitCode.Usage, $"{source}: only scheme, host, port and path are allowed: {address.GetLeftPart(UriPartial.Scheme)}{address.Authority}{address.AbsolutePath.TrimEnd('/')}; for a token use --token-file");
+            : throw new CommandException(
+                ExitCode.Usage,
+                $"{source}: only scheme, host, port and path are allowed: "
+                    + $"{address.GetLeftPart(UriPartial.Scheme)}{address.Authority}{address.AbsolutePath.TrimEnd('/')}; for a token use --token-file");
     }
 
     private string? Token(ParseResult parsed)

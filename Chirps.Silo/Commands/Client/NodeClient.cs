@@ -105,7 +105,9 @@ internal sealed class NodeClient : IDisposable
 
         // The first line is "ready" or "not ready"; then "+ joined: ok", "- iggy: cannot be reached".
         var lines = (await Guard(() => response.Content.ReadAsStringAsync(cancellationToken))).Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        var checks = lines.Skip(1).Where(line => line.Length > 2).Select(line => line[2..].Split(": ", 2) is [var name, var text] ? new ReadyCheck(name, line[0] == '+', text) : new ReadyCheck(line[2..], line[0] == '+', ""));
+        var checks = lines.Skip(1)
+            .Where(line => line.Length > 2)
+            .Select(line => line[2..].Split(": ", 2) is [var name, var text] ? new ReadyCheck(name, line[0] == '+', text) : new ReadyCheck(line[2..], line[0] == '+', ""));
         return (response.IsSuccessStatusCode, [.. checks]);
     }
 
@@ -168,7 +170,9 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
-    /// <summary>Waits for a response as long as the node is alive: a send may take until its deadline. The kernel accepts connections for a frozen process too, so only a response proves that it runs.</summary>
+    /// <summary>
+    /// Waits for a response as long as the node is alive: a send may take until its deadline. The kernel accepts connections for a frozen process too, so only a response proves that it runs.
+    /// </summary>
     /// <exception cref="CommandException">The node does not answer.</exception>
     private async Task<HttpResponseMessage> AwaitAnswerAsync(HttpRequestMessage request, HttpCompletionOption completion, CancellationToken cancellationToken)
     {
@@ -227,12 +231,17 @@ internal sealed class NodeClient : IDisposable
                 _http.DefaultRequestHeaders.Authorization is null
                     ? $"{_http.BaseAddress} requires a token: use --token-file or {NodeAccess.TokenVariable}"
                     : $"{_http.BaseAddress} refuses the token{detail}"),
-            HttpStatusCode.RequestEntityTooLarge when why.Length == 0 => new CommandException(ExitCode.Usage, "the request is too large for the node (413): see Chirps:Http:RequestBytesMax, and the limit of a proxy in front of it"),
-            HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge => new CommandException(ExitCode.Usage, why.Length > 0 ? why : $"the node rejects the request as invalid ({(int)response.StatusCode})"),
+            HttpStatusCode.RequestEntityTooLarge when why.Length == 0
+                => new CommandException(ExitCode.Usage, "the request is too large for the node (413): see Chirps:Http:RequestBytesMax, and the limit of a proxy in front of it"),
+            HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge
+                => new CommandException(ExitCode.Usage, why.Length > 0 ? why : $"the node rejects the request as invalid ({(int)response.StatusCode})"),
             HttpStatusCode.RequestUriTooLong => new CommandException(ExitCode.Usage, "a name is too long for the node"),
             HttpStatusCode.Conflict when why.Length > 0 => new CommandException(ExitCode.Failed, why),
             HttpStatusCode.NotFound when why.Length > 0 => new CommandException(ExitCode.Negative, why),
-            HttpStatusCode.NotFound => new CommandException(ExitCode.Failed, $"{_http.BaseAddress} has no {response.RequestMessage?.RequestUri?.AbsolutePath}: it is another program or another version. Your own ASP.NET Core application may serve the mesh below a path: {_http.BaseAddress}chirps"),
+            HttpStatusCode.NotFound => new CommandException(
+                ExitCode.Failed,
+                $"{_http.BaseAddress} has no {response.RequestMessage?.RequestUri?.AbsolutePath}: it is another program or another version. "
+                    + $"Your own ASP.NET Core application may serve the mesh below a path: {_http.BaseAddress}chirps"),
             _ => new CommandException(ExitCode.Failed, $"the node returned {(int)response.StatusCode}{(why.Length > 0 ? $": {why}" : "; its log says why")}"),
         };
         refusal.Reply = reply;
@@ -280,10 +289,13 @@ internal sealed class NodeClient : IDisposable
         var address = _http.BaseAddress;
         return exception switch
         {
-            { InnerException: AuthenticationException tls } when !tls.Message.Contains("certificate", StringComparison.OrdinalIgnoreCase) => $"{address} does not answer with TLS; if it serves plain HTTP, use http:// ({tls.Message})",
+            { InnerException: AuthenticationException tls } when !tls.Message.Contains("certificate", StringComparison.OrdinalIgnoreCase)
+                => $"{address} does not answer with TLS; if it serves plain HTTP, use http:// ({tls.Message})",
             { InnerException: AuthenticationException tls } => $"{address}: its certificate is not trusted; specify the authority with --ca ({tls.Message})",
-            { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } } => $"no node answers at {address}; start it with 'chirps run', or select another one with --node or {NodeAccess.AddressVariable}",
-            { InnerException: SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData } } => $"unknown host '{address!.Host}'; use --node or {NodeAccess.AddressVariable}",
+            { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } }
+                => $"no node answers at {address}; start it with 'chirps run', or select another one with --node or {NodeAccess.AddressVariable}",
+            { InnerException: SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData } }
+                => $"unknown host '{address!.Host}'; use --node or {NodeAccess.AddressVariable}",
             { HttpRequestError: HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse } => $"{address} closes the connection; it requires https, or is another program",
             _ => $"{address} cannot be reached: {exception.Message}",
         };

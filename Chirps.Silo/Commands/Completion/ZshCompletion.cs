@@ -54,7 +54,8 @@ internal static class ZshCompletion
                 script.Append($"      [[ $PREFIX == -* ]] || {Adder(values)}\n");
             }
 
-            script.Append($"      options=({string.Join(' ', OptionsOf(command).SelectMany(one => NamesOf(one).Select(name => Quote($"{name}:{one.Description}"))))})\n      _describe -o option options ;;\n");
+            script.Append(
+                $"      options=({string.Join(' ', OptionsOf(command).SelectMany(one => NamesOf(one).Select(name => Quote($"{name}:{one.Description}"))))})\n      _describe -o option options ;;\n");
         }
 
         script.Append(

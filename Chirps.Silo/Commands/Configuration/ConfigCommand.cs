@@ -25,7 +25,9 @@ internal static class ConfigCommand
                 return problems.Count == 0 ? ExitCode.Ok : ExitCode.Usage;
             }
 
-            problems.Concat(warnings).ToList().ForEach(one => parsed.InvocationConfiguration.Error.WriteLine(DisplayFormat.Line($"{one.Key}: {one.Problem}{(one.Origin is null ? "" : $" ({one.Origin})")}")));
+            problems.Concat(warnings)
+                .ToList()
+                .ForEach(one => parsed.InvocationConfiguration.Error.WriteLine(DisplayFormat.Line($"{one.Key}: {one.Problem}{(one.Origin is null ? "" : $" ({one.Origin})")}")));
             if (problems.Count == 0)
             {
                 var files = string.Join(", ", layers.Files.Skip(1).Select(Path.GetFileName).DefaultIfEmpty("defaults"));
@@ -50,10 +52,13 @@ internal static class ConfigCommand
         return Serve(new Command("show", "Show every value and where it comes from") { prefix, changed, json }, (parsed, layers, output) =>
         {
             var read = NodeSettings.Read(layers);
-            var rows = EffectiveSetting.Of(read).Where(row => (parsed.GetValue(prefix) is not { } key || IsSetting(key) || EffectiveSetting.IsIn(row.Key, key)) && !(parsed.GetValue(changed) && row.IsDefault)).ToList();
+            var rows = EffectiveSetting.Of(read)
+                .Where(row => (parsed.GetValue(prefix) is not { } key || IsSetting(key) || EffectiveSetting.IsIn(row.Key, key)) && !(parsed.GetValue(changed) && row.IsDefault))
+                .ToList();
             if (parsed.GetValue(json))
             {
-                output.WriteLine(System.Text.Json.JsonSerializer.Serialize(rows.Select(row => new { key = row.Key, value = row.Value, origin = row.Origin, isDefault = row.IsDefault }), NodeClient.Json));
+                output.WriteLine(
+                    System.Text.Json.JsonSerializer.Serialize(rows.Select(row => new { key = row.Key, value = row.Value, origin = row.Origin, isDefault = row.IsDefault }), NodeClient.Json));
             }
             else if (rows.Count == 0)
             {
@@ -115,7 +120,8 @@ internal static class ConfigCommand
     private static Option<bool> Json() => new("--json") { Description = "Write JSON" };
 
     /// <summary>Adds to each problem where its key was set.</summary>
-    private static List<Finding> WithOrigins(NodeSettings read, IEnumerable<(string Key, string Problem)> problems) => [.. problems.Select(one => new Finding(one.Key, one.Problem, read.OriginOf(one.Key)))];
+    private static List<Finding> WithOrigins(NodeSettings read, IEnumerable<(string Key, string Problem)> problems)
+        => [.. problems.Select(one => new Finding(one.Key, one.Problem, read.OriginOf(one.Key)))];
 
     /// <summary>Whether a word is a setting. The parser also assigns settings to an optional argument.</summary>
     private static bool IsSetting(string? word) => word?.StartsWith("--", StringComparison.Ordinal) == true;

@@ -15,7 +15,14 @@ internal static class CommandExamples
         ["chirps test"] = ["./chirps test"],
         ["chirps bench"] = ["./chirps bench"],
         ["chirps status"] = ["chirps status", "chirps status --json | jq .ready"],
-        ["chirps members"] = ["chirps members", "chirps members node-2", "chirps members --role db --names", "chirps members --json | jq '.members[] | select(.state != \"Alive\")'", "chirps members --node https://node-2:8080 --ca ca.crt --token-file token"],
+        ["chirps members"] =
+        [
+            "chirps members",
+            "chirps members node-2",
+            "chirps members --role db --names",
+            "chirps members --json | jq '.members[] | select(.state != \"Alive\")'",
+            "chirps members --node https://node-2:8080 --ca ca.crt --token-file token",
+        ],
         ["chirps watch"] = ["chirps watch", "chirps watch --json --count 1", "chirps watch --exec ./update-load-balancer"],
         ["chirps send"] = [
             "chirps send node-2 'hello' --topic greetings",

@@ -31,7 +31,12 @@ internal static class BackupCommands
     public static Command MakeRestore()
     {
         var file = new Argument<string>("file") { Description = "The backup", HelpName = ArgumentValidation.PathHelp };
-        var data = new Option<string>("--data") { Description = "The directory of the store: iggy/NODE in the data directory of a stopped node", Required = true, HelpName = ArgumentValidation.PathHelp };
+        var data = new Option<string>("--data")
+        {
+            Description = "The directory of the store: iggy/NODE in the data directory of a stopped node",
+            Required = true,
+            HelpName = ArgumentValidation.PathHelp,
+        };
         var replace = new Option<bool>("--replace") { Description = "Move the store that is there to a folder inside the directory" };
         return new Command("restore", "Restore a backup of durable messages to a directory") { file, data, replace }.Running(async (parsed, cancellationToken) =>
         {

@@ -10,7 +10,12 @@ internal static class OfflineCommand
 {
     public static Option<string> StreamOption()
     {
-        var stream = new Option<string>("--stream") { Description = "The stream of the mesh: the name of the cluster, or Backends:Iggy:Stream", DefaultValueFactory = _ => "chirps", HelpName = "name" };
+        var stream = new Option<string>("--stream")
+        {
+            Description = "The stream of the mesh: the name of the cluster, or Backends:Iggy:Stream",
+            DefaultValueFactory = _ => "chirps",
+            HelpName = "name",
+        };
         stream.Validators.Add(CheckNames);
         return stream;
     }

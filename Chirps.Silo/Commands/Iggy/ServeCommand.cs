@@ -37,7 +37,11 @@ internal static class ServeCommand
             }
         });
         var user = new Option<string>("--user") { Description = "Name of the root user", DefaultValueFactory = _ => "iggy" };
-        var passwordFile = new Option<string?>("--password-file") { Description = $"File whose first line is the password (default: the environment variable {PasswordVariable})", HelpName = ArgumentValidation.PathHelp };
+        var passwordFile = new Option<string?>("--password-file")
+        {
+            Description = $"File whose first line is the password (default: the environment variable {PasswordVariable})",
+            HelpName = ArgumentValidation.PathHelp,
+        };
         var command = new Command("serve", "Run a server that speaks the Iggy protocol") { listen, data, durability, interval, user, passwordFile };
         command.SetAction((parsed, cancellationToken) => RunAsync(
             parsed,

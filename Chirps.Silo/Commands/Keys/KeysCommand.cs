@@ -98,7 +98,8 @@ internal static class KeysCommand
         command.SetAction(parsed => run(parsed, path =>
         {
             var keys = KeyFile.Load(path);
-            var lines = keys.Keys.Select(one => FormattableString.Invariant($"{one.Key.Id,3}  {one.Key.Fingerprint}  made {one.Made:yyyy-MM-dd}  {(one.Key.Id == keys.Current ? "in use" : "accepted")}"));
+            var lines = keys.Keys.Select(
+                one => FormattableString.Invariant($"{one.Key.Id,3}  {one.Key.Fingerprint}  made {one.Made:yyyy-MM-dd}  {(one.Key.Id == keys.Current ? "in use" : "accepted")}"));
             return new KeysAnswer(keys, [], string.Join(Environment.NewLine, lines));
         }));
         return command;

@@ -32,7 +32,12 @@ internal static class BroadcastCommand
         }
         else if (receipt.Stored is { } durable)
         {
-            Terminal.WriteLine(call.Output, "", MessageOptions.Name(durable), Outcomes.Color(durable.Outcome), $" in {DisplayFormat.Milliseconds(milliseconds)}: {Outcomes.Meaning(durable)}{MessageOptions.Id(durable)}");
+            Terminal.WriteLine(
+                call.Output,
+                "",
+                MessageOptions.Name(durable),
+                Outcomes.Color(durable.Outcome),
+                $" in {DisplayFormat.Milliseconds(milliseconds)}: {Outcomes.Meaning(durable)}{MessageOptions.Id(durable)}");
         }
         else
         {
@@ -47,7 +52,10 @@ internal static class BroadcastCommand
                 table.Print(call.Output);
             }
 
-            call.WriteLine(receipt.Members.Count == 0 ? "There are no other members." : $"{all.Count(one => Outcomes.IsGood(one.Outcome))} of {receipt.Members.Count} in {DisplayFormat.Milliseconds(milliseconds)}.");
+            call.WriteLine(
+                receipt.Members.Count == 0
+                    ? "There are no other members."
+                    : $"{all.Count(one => Outcomes.IsGood(one.Outcome))} of {receipt.Members.Count} in {DisplayFormat.Milliseconds(milliseconds)}.");
         }
 
         return all.Count > 0 && all.TrueForAll(one => Outcomes.IsGood(one.Outcome)) ? ExitCode.Ok : ExitCode.Negative;

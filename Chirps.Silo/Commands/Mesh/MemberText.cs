@@ -15,11 +15,19 @@ internal static class MemberText
     public static void Print(NodeCall call, MemberReply reply)
     {
         var member = reply.Member;
-        Terminal.WriteLine(call.Output, $"{member.Id} {(member.State == MemberState.Left ? "has" : "is")} ", member.State.ToString().ToLowerInvariant(), MembersCommand.Color(member.State), $" since {DisplayFormat.Clock(member.Since)}, at {member.Address}, generation {member.Generation}, incarnation {member.Incarnation}.");
+        Terminal.WriteLine(
+            call.Output,
+            $"{member.Id} {(member.State == MemberState.Left ? "has" : "is")} ",
+            member.State.ToString().ToLowerInvariant(),
+            MembersCommand.Color(member.State),
+            $" since {DisplayFormat.Clock(member.Since)}, at {member.Address}, generation {member.Generation}, incarnation {member.Incarnation}.");
         call.WriteLine(reply.Link is { Connected: true } link ? Describe(link) : "Not connected.");
         if (reply.Evidence is { } evidence)
         {
-            call.WriteLine(string.Create(CultureInfo.InvariantCulture, $"Its heartbeat is {evidence.Phi:0.0} intervals late; {(evidence.Accusations.Count == 0 ? "there are no accusations." : "accusations, the newest last:")}"));
+            call.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"Its heartbeat is {evidence.Phi:0.0} intervals late; {(evidence.Accusations.Count == 0 ? "there are no accusations." : "accusations, the newest last:")}"));
             foreach (var accusation in evidence.Accusations)
             {
                 call.WriteLine($"  {DisplayFormat.Clock(accusation.At)}  {Sentence(accusation)}");
@@ -61,6 +69,7 @@ internal static class MemberText
         var transport = link.Handshake == nameof(HandshakeKind.Tcp) ? " over TCP" : "";
         var dialer = link.Outgoing ? "this node" : "the member";
         var inFlight = link.Lanes.Sum(static lane => (long)lane.Unsettled + lane.Waiting);
-        return $"Connected{transport}, dialed by {dialer}; round trip {DisplayFormat.Milliseconds(link.SmoothedRtt.TotalMilliseconds)}, {DisplayFormat.Count(link.DatagramsLost)} datagrams lost, {DisplayFormat.Count(inFlight)} messages in flight.";
+        return $"Connected{transport}, dialed by {dialer}; round trip {DisplayFormat.Milliseconds(link.SmoothedRtt.TotalMilliseconds)}, "
+            + $"{DisplayFormat.Count(link.DatagramsLost)} datagrams lost, {DisplayFormat.Count(inFlight)} messages in flight.";
     }
 }

@@ -91,7 +91,8 @@ internal static class MembersCommand
         var table = new TextTable(
         [
             new("NODE"), new("STATE"), new("ADDRESS"), new("RTT", IsNumber: true), new("SINCE", IsNumber: true), new("ACCUSED BY"), .. labelColumns, new("VERSION", WidthNeeded: Wide),
-            new("GENERATION", WidthNeeded: Wide), new("INC", IsNumber: true, Wide), new("PHI", IsNumber: true, Wide), new("LINK", WidthNeeded: Wide), new("STREAMS", IsNumber: true, Wide), new("KEY-VALUES", WidthNeeded: Wide),
+            new("GENERATION", WidthNeeded: Wide), new("INC", IsNumber: true, Wide), new("PHI", IsNumber: true, Wide),
+            new("LINK", WidthNeeded: Wide), new("STREAMS", IsNumber: true, Wide), new("KEY-VALUES", WidthNeeded: Wide),
         ]);
         foreach (var member in WorstFirst(reply.Members))
         {

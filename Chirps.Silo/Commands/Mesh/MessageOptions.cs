@@ -9,7 +9,8 @@ internal static class MessageOptions
 
     public static Option<string> Topic() => new("--topic", "-t") { Description = "The topic; its subscribers get the message", Required = true, HelpName = "topic" };
 
-    public static Option<MessageProfile> Profile() => new("--profile", "-p") { Description = "Control (acknowledged), Ephemeral (best effort) or Durable (stored)", DefaultValueFactory = _ => MessageProfile.Control };
+    public static Option<MessageProfile> Profile()
+        => new("--profile", "-p") { Description = "Control (acknowledged), Ephemeral (best effort) or Durable (stored)", DefaultValueFactory = _ => MessageProfile.Control };
 
     public static DurationOption Deadline()
         => new("--deadline", "How long to wait for the result: 500ms, 5s, 1m (default: set by the node)") { Least = TimeSpan.FromMilliseconds(1), Most = _deadlineMax, Expected = "1ms to 10m" };

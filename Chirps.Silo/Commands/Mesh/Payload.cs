@@ -66,7 +66,9 @@ internal sealed class Payload
     {
         if (bytes > bytesMax)
         {
-            throw new CommandException(ExitCode.Usage, $"the message is too large: no node accepts more than {DisplayFormat.Count(bytesMax)} bytes, and Chirps:Limits usually allows less. Nothing was sent");
+            throw new CommandException(
+                ExitCode.Usage,
+                $"the message is too large: no node accepts more than {DisplayFormat.Count(bytesMax)} bytes, and Chirps:Limits usually allows less. Nothing was sent");
         }
     }
 }

@@ -46,7 +46,8 @@ internal static class ReachCommand
         else
         {
             var table = new TextTable(new("FROM"), new("TO"), new("ROUND TRIP", IsNumber: true));
-            foreach (var (from, to, rtt) in pairs.Where(static pair => pair.Rtt is null).Concat(pairs.Where(static pair => pair.Rtt is not null).OrderByDescending(static pair => pair.Rtt).Take(SlowestShown)))
+            foreach (var (from, to, rtt) in pairs.Where(static pair => pair.Rtt is null)
+                .Concat(pairs.Where(static pair => pair.Rtt is not null).OrderByDescending(static pair => pair.Rtt).Take(SlowestShown)))
             {
                 table.Add((from.Value, null), (to, null), Cell(rtt));
             }
@@ -60,7 +61,8 @@ internal static class ReachCommand
         }
 
         var working = pairs.Where(static pair => pair.Rtt is not null).OrderByDescending(static pair => pair.Rtt).ToArray();
-        call.WriteLine($"{working.Length} of {pairs.Length} paths work{(working is [var slowest, ..] ? $"; the slowest is {slowest.From} to {slowest.To} at {DisplayFormat.Milliseconds(slowest.Rtt)}" : "")}.");
+        call.WriteLine(
+            $"{working.Length} of {pairs.Length} paths work{(working is [var slowest, ..] ? $"; the slowest is {slowest.From} to {slowest.To} at {DisplayFormat.Milliseconds(slowest.Rtt)}" : "")}.");
     }
 
     private static void PrintMatrix(TextWriter output, List<ReachView> views)

@@ -56,11 +56,18 @@ internal static class SendCommand
         }
         else if (request.Count == 1)
         {
-            Terminal.WriteLine(call.Output, "", MessageOptions.Name(receipt), Outcomes.Color(receipt.Outcome), $" in {DisplayFormat.Milliseconds(milliseconds)}: {Outcomes.Meaning(receipt)}{MessageOptions.Id(receipt)}");
+            Terminal.WriteLine(
+                call.Output,
+                "",
+                MessageOptions.Name(receipt),
+                Outcomes.Color(receipt.Outcome),
+                $" in {DisplayFormat.Milliseconds(milliseconds)}: {Outcomes.Meaning(receipt)}{MessageOptions.Id(receipt)}");
         }
         else
         {
-            call.WriteLine($"{string.Join(", ", reply.Outcomes.OrderByDescending(one => one.Value).Select(one => $"{DisplayFormat.Count(one.Value)} {one.Key}"))} in {DisplayFormat.Milliseconds(milliseconds)}; the last one: {Outcomes.Meaning(receipt)}");
+            call.WriteLine(
+                $"{string.Join(", ", reply.Outcomes.OrderByDescending(one => one.Value).Select(one => $"{DisplayFormat.Count(one.Value)} {one.Key}"))} "
+                    + $"in {DisplayFormat.Milliseconds(milliseconds)}; the last one: {Outcomes.Meaning(receipt)}");
         }
 
         return Outcomes.AreGood(reply.Outcomes.Keys) ? ExitCode.Ok : ExitCode.Negative;

@@ -22,7 +22,9 @@ internal static class StateCommand
         return access.Serve(new Command("list", "List the key-values of all members") { of }, async (call, cancellationToken) =>
         {
             var all = await All(call, cancellationToken);
-            if (call.Get(of) is { } unknown && !all.ContainsKey(unknown) && !(await call.Node.GetAsync<MembersReply>("/api/members", cancellationToken)).Members.Any(member => member.Id.Value == unknown))
+            if (call.Get(of) is { } unknown
+                && !all.ContainsKey(unknown)
+                && !(await call.Node.GetAsync<MembersReply>("/api/members", cancellationToken)).Members.Any(member => member.Id.Value == unknown))
             {
                 throw new CommandException(ExitCode.Negative, $"there is no member '{unknown}'; see: chirps members");
             }
@@ -77,7 +79,10 @@ internal static class StateCommand
         var lifetime = new DurationOption("--ttl", "Delete it after this time: 30s, 5m, 1h") { Least = TimeSpan.FromTicks(1) };
         return access.Serve(new Command("set", "Write a key-value of the node") { key, value, lifetime }, async (call, cancellationToken) =>
         {
-            var written = await call.Node.PostAsync<StateWritten>("/api/state", new { key = call.Get(key), text = call.Get(value), timeToLiveSeconds = call.Get(lifetime)?.TotalSeconds }, cancellationToken);
+            var written = await call.Node.PostAsync<StateWritten>(
+                "/api/state",
+                new { key = call.Get(key), text = call.Get(value), timeToLiveSeconds = call.Get(lifetime)?.TotalSeconds },
+                cancellationToken);
             var expiry = call.Get(lifetime) is { } time ? $". It expires in {DurationText.InWords(time)}" : "";
             return Report(call, call.Get(key), $"written; the other nodes will receive it{expiry}", written);
         });
@@ -94,7 +99,8 @@ internal static class StateCommand
                 throw new CommandException(ExitCode.Negative, $"the node has no key '{call.Get(key)}'");
             }
 
-            return Report(call, call.Get(key), "deleted; the other nodes will delete it too", written) is var code && written.Outcome == StateOutcome.Unchanged ? ExitCode.Negative : code;
+            var code = Report(call, call.Get(key), "deleted; the other nodes will delete it too", written);
+            return written.Outcome == StateOutcome.Unchanged ? ExitCode.Negative : code;
         });
     }
 

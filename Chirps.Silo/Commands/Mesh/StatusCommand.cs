@@ -9,7 +9,9 @@ namespace Chirps.Silo.Commands.Mesh;
 /// <summary>Shows whether the node is ready, which checks fail, and the members. The exit code is enough for health checks, and needs no token.</summary>
 internal static class StatusCommand
 {
-    public static Command Make(NodeAccess access) => access.Serve(new Command("status", "Show whether the node is ready, which checks fail, and the members, worst first"), async (call, cancellationToken) =>
+    public static Command Make(NodeAccess access) => access.Serve(new Command(
+        "status",
+        "Show whether the node is ready, which checks fail, and the members, worst first"), async (call, cancellationToken) =>
     {
         var (isReady, checks) = await call.Node.ReadinessAsync(cancellationToken);
         var members = await MembersAsync(call, cancellationToken);

@@ -38,6 +38,10 @@ internal static class SubscribeCommand
 
         var message = data.Fields.Deserialize<MessageReply>(NodeClient.Json)!;
         var topic = showsTopic ? $"{DisplayFormat.Line(message.Topic)}  " : "";
-        MessageOutput.WriteText(call.Output, $"{DisplayFormat.Clock(DateTimeOffset.Now)}  {message.From.Value,-16}  {message.Profile,-9}  {topic}", data.Payload.Span, HeaderOption.Text(message.Headers));
+        MessageOutput.WriteText(
+            call.Output,
+            $"{DisplayFormat.Clock(DateTimeOffset.Now)}  {message.From.Value,-16}  {message.Profile,-9}  {topic}",
+            data.Payload.Span,
+            HeaderOption.Text(message.Headers));
     }
 }

@@ -12,7 +12,11 @@ internal static class WatchCommand
     public static Command Make(NodeAccess access)
     {
         var count = StreamOptions.Count("changes");
-        var exec = new Option<string?>("--exec") { Description = "Run this program for the changes. It reads them from standard input, one JSON object per line; changes in quick succession share a run", HelpName = ArgumentValidation.PathHelp };
+        var exec = new Option<string?>("--exec")
+        {
+            Description = "Run this program for the changes. It reads them from standard input, one JSON object per line; changes in quick succession share a run",
+            HelpName = ArgumentValidation.PathHelp,
+        };
         return access.Serve(new Command("watch", "Show membership changes as they happen, with accusers and reasons, until Ctrl-C") { count, exec }, async (call, cancellationToken) =>
         {
             await using var script = call.Get(exec) is { } program ? new EventScript(program, call.Error) : null;

@@ -32,7 +32,15 @@ public sealed class Cluster09Tests : IAsyncLifetime
     public Cluster09Tests()
     {
         _servers = [.. Enumerable.Range(0, 3).Select(server => new AnsweringServer(VsrDialect.Instance, request => Answer(server, request), List))];
-        _client = new IggyClient(new IggyClientOptions { Port = _servers[2].Port, Password = "secret", Dialect = IggyDialect.Vsr, VsrProtocolVersion = VsrDialect.ProtocolVersion, HeartbeatInterval = Timeout.InfiniteTimeSpan });
+        _client = new IggyClient(
+            new IggyClientOptions
+            {
+                Port = _servers[2].Port,
+                Password = "secret",
+                Dialect = IggyDialect.Vsr,
+                VsrProtocolVersion = VsrDialect.ProtocolVersion,
+                HeartbeatInterval = Timeout.InfiniteTimeSpan,
+            });
     }
 
     public Task InitializeAsync() => _client.ConnectAsync().AsTask();

@@ -241,13 +241,18 @@ public sealed class HostElectionTests
 
             if (Since is null || HasHandedOver)
             {
-                Uses = Uses is { IsAnnounced: true } ? Uses : all.FirstOrDefault(static node => node.IsAnnounced) ?? Uses;
+                if (Uses is not { IsAnnounced: true })
+                {
+                    Uses = all.FirstOrDefault(static node => node.IsAnnounced) ?? Uses;
+                }
+
                 return;
             }
 
             var mesh = new MeshHosting(
                 [.. others.Where(static node => node.Since is not null && !node.HasHandedOver && (node.IsAnnounced || !node.IsReleased)).Select(static node => node.Server)],
-                [.. others.Select(static node => node.IsReleased ? new ServerUser(node.Id, node.IsAnnounced, default, 0) : new ServerUser(node.Id, true, node.Uses?.Id ?? default, node.Uses?.Since ?? 0))]);
+                [.. others.Select(
+                    static node => node.IsReleased ? new ServerUser(node.Id, node.IsAnnounced, default, 0) : new ServerUser(node.Id, true, node.Uses?.Id ?? default, node.Uses?.Since ?? 0))]);
             _rank = _election.Decide(now, Server, mesh, static _ => true, static _ => MemberStatus.Alive);
             IsAnnounced = _election.Role == HostRole.ServesMesh;
             HasHandedOver = _election.Role == HostRole.Yields;

@@ -180,7 +180,9 @@ public sealed class HostingTests : IAsyncLifetime
 
         await (await server.AcceptAsync()).RefuseVersionAsync("0.13.0", "0.13.0");
 
-        await MeshFixture.Eventually("the versions are reported", () => _mesh.Channels(node).Status.Problem?.Contains("It accepts 0.13.0; this client supports 0.11.0 to 0.12.2", StringComparison.Ordinal) == true);
+        await MeshFixture.Eventually(
+            "the versions are reported",
+            () => _mesh.Channels(node).Status.Problem?.Contains("It accepts 0.13.0; this client supports 0.11.0 to 0.12.2", StringComparison.Ordinal) == true);
     }
 
     private async Task PublishAsync(MeshNode node, string text)

@@ -162,7 +162,8 @@ public sealed class IggyBackendTests : IAsyncLifetime
         using var subscription = nodes[1].Subscribe("t");
         var texts = Enumerable.Range(0, 2000).Select(number => $"{number}").ToArray();
 
-        var results = await Task.WhenAll(texts.Select(text => nodes[0].BroadcastAsync(Encoding.UTF8.GetBytes(text), Profile.Durable, "t", new SendSettings(Deadline: MeshFixture.WaitTimeout)).AsTask()));
+        var results = await Task.WhenAll(
+            texts.Select(text => nodes[0].BroadcastAsync(Encoding.UTF8.GetBytes(text), Profile.Durable, "t", new SendSettings(Deadline: MeshFixture.WaitTimeout)).AsTask()));
 
         Assert.All(results, result => Assert.Equal(Outcome.Persisted, result.Stored!.Value.Outcome));
         Assert.Equal(Enumerable.Range(0, 2000).Select(number => (ulong?)number), results.Select(result => result.Stored!.Value.Offset));

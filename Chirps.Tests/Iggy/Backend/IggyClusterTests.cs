@@ -69,7 +69,9 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
         await Cluster.RunAsync("stop 1");
         await Cluster.RunAsync("stop 2");
 
-        await MeshFixture.Eventually("the status says it", () => _mesh.Channels(node).Status.Problem?.Contains("the majority of the Iggy cluster is missing: 2 of its 3 servers", StringComparison.Ordinal) == true);
+        await MeshFixture.Eventually(
+            "the status says it",
+            () => _mesh.Channels(node).Status.Problem?.Contains("the majority of the Iggy cluster is missing: 2 of its 3 servers", StringComparison.Ordinal) == true);
         Assert.DoesNotContain($":{Cluster.Port}", _mesh.Channels(node).Status.Problem, StringComparison.Ordinal);
     }
 

@@ -105,7 +105,10 @@ public sealed class OutboxCapacityTests : IDisposable
     private Outbox Open(int messages, int bytes = 1 << 20) => new(_directory, messages, bytes, TimeProvider.System, _log, segmentBytes: 4096);
 
     private static async Task<bool> Append(Outbox outbox, params string[] texts)
-        => (await Task.WhenAll(texts.Select(text => outbox.TryAppendAsync(new OutgoingMessage("orders", new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "t", new HybridTimestamp(1)), Encoding.UTF8.GetBytes(text)))))).All(isKept => isKept);
+        => (await Task.WhenAll(
+            texts.Select(
+                text => outbox.TryAppendAsync(
+                    new OutgoingMessage("orders", new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "t", new HybridTimestamp(1)), Encoding.UTF8.GetBytes(text)))))).All(isKept => isKept);
 
     private static void Remove(Outbox outbox, params string[] texts)
     {

@@ -144,7 +144,8 @@ public sealed class OutboxTests : IAsyncLifetime
         var node = await _mesh.StartAsync(options);
         using var feed = _mesh.Channels(node).WatchOutbox();
         var numbers = Enumerable.Range(0, 2000).ToArray();
-        var receipts = await Task.WhenAll(numbers.Select(number => _mesh.Channels(node).PublishAsync("orders", Encoding.UTF8.GetBytes($"{number}"), new PublishSettings($"key-{number % 100}")).AsTask()));
+        var receipts = await Task.WhenAll(
+            numbers.Select(number => _mesh.Channels(node).PublishAsync("orders", Encoding.UTF8.GetBytes($"{number}"), new PublishSettings($"key-{number % 100}")).AsTask()));
         Assert.All(receipts, receipt => Assert.Equal(Outcome.Queued, receipt.Outcome));
 
         var host = await _mesh.StartAsync(_mesh.Options("host"));

@@ -61,7 +61,10 @@ public sealed class PartitionPositionsModelTests
 
             for (var calm = 0; calm < 20; calm++)
             {
-                calm = _partition.Read(_positions, 16) | FinishAll() ? 0 : calm;
+                if (_partition.Read(_positions, 16) | FinishAll())
+                {
+                    calm = 0;
+                }
             }
 
             Assert.Equal(Enumerable.Range(0, _partition.Topics.Count), _finished.Order());
@@ -177,7 +180,11 @@ public sealed class PartitionPositionsModelTests
         private void StoreProgress(bool isLast)
         {
             var (mark, ahead) = _positions.Progress(isLast);
-            _storedMark = mark == 0 ? _storedMark : mark;
+            if (mark != 0)
+            {
+                _storedMark = mark;
+            }
+
             foreach (var (topic, done) in ahead)
             {
                 _storedTopics[topic] = done;

@@ -14,7 +14,8 @@ public sealed class RealServerTests : IAsyncLifetime
 {
     /// <summary>A topic of one partition on Iggy 0.8 after a full disk: 50 messages, the newest at offset 49.</summary>
     private static readonly byte[] _fullTopic = Convert.FromHexString(
-        "02000000d663fe731b63060001000000ffffffffffffffff01ffffffffffffffff0196280000000000003200000000000000066f726465727300000000e263fe731b6306000100000031000000000000009628000000000000" + "3200000000000000");
+        "02000000d663fe731b63060001000000ffffffffffffffff01ffffffffffffffff0196280000000000003200000000000000066f726465727300000000e263fe731b6306000100000031000000000000009628000000000000"
+            + "3200000000000000");
 
     /// <summary>Its answer to every poll of that topic.</summary>
     private static readonly byte[] _noMessages = Convert.FromHexString("00000000310000000000000000000000");
@@ -158,7 +159,9 @@ public sealed class RealServerTests : IAsyncLifetime
 
         await MeshFixture.Eventually("it is read again", () => polls > 10);
 
-        Assert.DoesNotContain(_mesh.Warnings.Texts, static text => text.Contains("cannot be read, and will be retried", StringComparison.Ordinal) && text.Contains("InvalidCommand", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            _mesh.Warnings.Texts,
+            static text => text.Contains("cannot be read, and will be retried", StringComparison.Ordinal) && text.Contains("InvalidCommand", StringComparison.Ordinal));
     }
 
     private async Task<MeshNode> StartAsync(AnsweringServer server, string dialect, MeshOptions? options = null)

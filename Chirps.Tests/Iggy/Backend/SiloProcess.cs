@@ -35,13 +35,18 @@ internal sealed class SiloProcess : IDisposable
         string[] arguments =
         [
             "run", $"--Chirps:Mesh:NodeId={name}", $"--Chirps:Mesh:ListenAddress={listen}", $"--Chirps:Mesh:DataDirectory={directory}", "--Chirps:Silo:HttpAddress=127.0.0.1:0",
-            $"--Chirps:Silo:SiloPort={FreePort.Take()}", $"--Chirps:Silo:GatewayPort={FreePort.Take()}", "--Chirps:Silo:Dashboard=false", "--Chirps:Http:RequestsPerSecond=100000", "--Chirps:Http:RequestBurst=100000",
+            $"--Chirps:Silo:SiloPort={FreePort.Take()}", $"--Chirps:Silo:GatewayPort={FreePort.Take()}",
+            "--Chirps:Silo:Dashboard=false", "--Chirps:Http:RequestsPerSecond=100000", "--Chirps:Http:RequestBurst=100000",
             $"--Chirps:Limits:ControlDeadline={_timeout}", $"--Chirps:Backends:Iggy:SendTimeout={_timeout}",
         ];
 
         // Versions before 0.3 load ngtcp2 and GnuTLS from the machine. The folder of their program has copies.
         var environment = new Dictionary<string, string?> { ["LD_LIBRARY_PATH"] = program is null ? null : Path.Combine(Path.GetDirectoryName(program)!, "natives") };
-        var process = new ProgramProcess(program ?? typeof(CommandTree).Assembly.Location, directory, environment, [.. arguments, .. more, .. seed is null ? (string[])[] : [$"--Chirps:Mesh:Seeds:Nodes:0={seed}"]]);
+        var process = new ProgramProcess(
+            program ?? typeof(CommandTree).Assembly.Location,
+            directory,
+            environment,
+            [.. arguments, .. more, .. seed is null ? (string[])[] : [$"--Chirps:Mesh:Seeds:Nodes:0={seed}"]]);
         var fields = await process.ReadyAsync();
         return new SiloProcess(process, fields["mesh"], fields["http"]);
     }
@@ -70,7 +75,8 @@ internal sealed class SiloProcess : IDisposable
     }
 
     /// <summary>Waits until the node is connected to the server and its outbox is empty.</summary>
-    public Task AllStoredAsync() => AwaitAsync("/api/channels", static reply => reply.GetProperty("server").GetProperty("connected").GetBoolean() && reply.GetProperty("outbox").GetProperty("messages").GetInt32() == 0);
+    public Task AllStoredAsync()
+        => AwaitAsync("/api/channels", static reply => reply.GetProperty("server").GetProperty("connected").GetBoolean() && reply.GetProperty("outbox").GetProperty("messages").GetInt32() == 0);
 
     /// <summary>Posts a request, and returns the JSON of the response.</summary>
     public async Task<JsonElement> PostAsync(string path, object body)
@@ -118,7 +124,10 @@ internal sealed class SiloProcess : IDisposable
 
     /// <summary>Returns the texts of all messages in a channel, in order.</summary>
     public async Task<string[]> ReplayAsync(string channel)
-        => [.. (await _http.GetStringAsync($"/api/replay?channel={channel}")).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement).Where(line => !line.TryGetProperty("end", out _)).Select(line => line.GetProperty("message").GetProperty("text").GetString()!)];
+        => [.. (await _http.GetStringAsync($"/api/replay?channel={channel}")).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonDocument.Parse(line).RootElement)
+            .Where(line => !line.TryGetProperty("end", out _))
+            .Select(line => line.GetProperty("message").GetProperty("text").GetString()!)];
 
     /// <summary>Stops the process with SIGTERM, as an operator does, and waits for its end.</summary>
     public async Task StopAsync()

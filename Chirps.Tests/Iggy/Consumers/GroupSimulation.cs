@@ -73,7 +73,11 @@ internal sealed class GroupSimulation(int seed)
                 break;
             default:
                 // Retention removes the log up to here, perhaps with its snapshot.
-                _firstRetained = _random.Next(4) == 0 ? Math.Max(0, _log.Count - 1) : _firstRetained;
+                if (_random.Next(4) == 0)
+                {
+                    _firstRetained = Math.Max(0, _log.Count - 1);
+                }
+
                 break;
         }
     }

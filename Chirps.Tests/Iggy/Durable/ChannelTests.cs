@@ -109,7 +109,9 @@ public sealed class ChannelTests : IAsyncLifetime
         await _channels.RetainAsync("orders", TimeSpan.FromDays(365));
         await _channels.RetainAsync("telemetry", TimeSpan.FromDays(1));
 
-        Assert.Equal([("orders", 365.0, 3ul), ("telemetry", 1.0, 0ul)], (await _channels.ListAsync()).Where(static channel => channel.Name[0] is 'o' or 't').Select(static channel => (channel.Name, channel.Retention!.Value.TotalDays, channel.Messages)));
+        Assert.Equal(
+            [("orders", 365.0, 3ul), ("telemetry", 1.0, 0ul)],
+            (await _channels.ListAsync()).Where(static channel => channel.Name[0] is 'o' or 't').Select(static channel => (channel.Name, channel.Retention!.Value.TotalDays, channel.Messages)));
         await _channels.RetainAsync("orders", TimeSpan.Zero);
         Assert.Null((await _channels.FindAsync("orders"))!.Retention);
         await Assert.ThrowsAsync<ArgumentException>(() => _channels.RetainAsync("chirps.broadcast", TimeSpan.FromDays(1)));
@@ -206,7 +208,9 @@ public sealed class ChannelTests : IAsyncLifetime
         var lags = await _channels.LagAsync("orders", ["mine", "nobody"]);
 
         Assert.Equal([("mine", 3ul), ("nobody", 10ul)], lags.Select(lag => (lag.Consumer, lag.Lag)));
-        Assert.Equal((6ul, 10ul, 3ul), lags[0].Partitions.Where(partition => partition.StoredOffset is not null).Select(partition => (partition.StoredOffset!.Value, partition.NextOffset, partition.Lag)).Single());
+        Assert.Equal(
+            (6ul, 10ul, 3ul),
+            lags[0].Partitions.Where(partition => partition.StoredOffset is not null).Select(partition => (partition.StoredOffset!.Value, partition.NextOffset, partition.Lag)).Single());
         Assert.Empty(await _channels.LagAsync("orders"));
     }
 

@@ -80,7 +80,8 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     {
         await StartAsync(before: 3);
 
-        _proxy.Rule = static (command, text) => command == IggyCommand.PollMessages && !text.Contains("chirps.groups", StringComparison.Ordinal) && _channels.Any(text.Contains) ? IggyStatus.Unauthorized : IggyStatus.Ok;
+        _proxy.Rule = static (command, text)
+            => command == IggyCommand.PollMessages && !text.Contains("chirps.groups", StringComparison.Ordinal) && _channels.Any(text.Contains) ? IggyStatus.Unauthorized : IggyStatus.Ok;
         await PublishAsync(3, 2);
 
         await Assert.ThrowsAsync<ChannelException>(() => _replaying);
@@ -187,7 +188,9 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
 
         await PublishAsync(0, 2);
 
-        await MeshFixture.Eventually("both wait", () => Channels.Status.Problem?.Contains("a dead letter of", StringComparison.Ordinal) == true && Channels.Status.Problem.Contains("and 1 more", StringComparison.Ordinal));
+        await MeshFixture.Eventually(
+            "both wait",
+            () => Channels.Status.Problem?.Contains("a dead letter of", StringComparison.Ordinal) == true && Channels.Status.Problem.Contains("and 1 more", StringComparison.Ordinal));
         Assert.All(_read.Values, Assert.Empty);
         _proxy.Rule = null;
         await RecoversAsync([1], _channels[..2]);

@@ -60,7 +60,9 @@ public sealed class CheckCommandTests
         AssertPassed(typed);
         foreach (var address in Enumerable.Range(cluster.Port, 3).Select(port => $"127.0.0.1:{port}"))
         {
-            Assert.All([$"server {address}", "send", "read", "offsets"], step => Assert.Contains(address, Assert.Single(typed.Lines, line => line.StartsWith($"ok       {step}:", StringComparison.Ordinal)), StringComparison.Ordinal));
+            Assert.All(
+                [$"server {address}", "send", "read", "offsets"],
+                step => Assert.Contains(address, Assert.Single(typed.Lines, line => line.StartsWith($"ok       {step}:", StringComparison.Ordinal)), StringComparison.Ordinal));
         }
     }
 

@@ -6,7 +6,8 @@ namespace Chirps;
 internal static class RequestAll
 {
     /// <summary>
-    /// Asks all present members, because the announcement of a new responder may still be on its way. A member that has not replied has an item only if <paramref name="announces"/> knows it as a responder.
+    /// Asks all present members, because the announcement of a new responder may still be on its way.
+    /// A member that has not replied has an item only if <paramref name="announces"/> knows it as a responder.
     /// </summary>
     public static async IAsyncEnumerable<MeshAnswer<TReply>> AskAsync<TRequest, TReply>(
         IMesh mesh, Func<NodeId, bool> announces, string topic, TRequest request, MeshRequestOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -9,7 +9,8 @@ namespace Chirps.Clustering;
 /// Orleans retries a failed update of the silo's status for minutes, also while the silo stops. So a stopping silo without voters gets the last known table, and its change is confirmed without being
 /// stored. That table has a version that is lower by one: the silo then announces its end under a version that exists already, and not under the next one, which the store will give to another change.
 /// </remarks>
-internal sealed partial class MeshMembershipTable(TableStore store, Lazy<MeshNode> node, string clusterId, SiloAddress silo, IFatalErrorHandler fatal, TimeProvider time, ILogger logger) : IMembershipTable
+internal sealed partial class MeshMembershipTable(TableStore store, Lazy<MeshNode> node, string clusterId, SiloAddress silo, IFatalErrorHandler fatal, TimeProvider time, ILogger logger)
+    : IMembershipTable
 {
     /// <summary>Exceeds the versions that a silo can know from other silos without having read them.</summary>
     private const int VersionGap = 1000;
@@ -203,7 +204,10 @@ internal sealed partial class MeshMembershipTable(TableStore store, Lazy<MeshNod
         lock (_gate)
         {
             _hasRow |= hasRow;
-            _latest = table.Version.Version >= _latest.Version.Version ? table : _latest;
+            if (table.Version.Version >= _latest.Version.Version)
+            {
+                _latest = table;
+            }
         }
     }
 

@@ -6,7 +6,9 @@ using Orleans.Configuration;
 
 namespace Chirps.Clustering;
 
-/// <summary>Starts the voter before the parts of the silo that read the membership table, lets starting silos change the table one after the other, and checks the table when the group of voters is replaced.</summary>
+/// <summary>
+/// Starts the voter before the parts of the silo that read the membership table, lets starting silos change the table one after the other, and checks the table when the group of voters is replaced.
+/// </summary>
 internal sealed class TableLifetime(ConsensusHostedService consensus, TableStore store, MeshMembershipTable table, IServiceProvider services, IOptions<ClusterOptions> cluster, TimeProvider time)
     : ILifecycleParticipant<ISiloLifecycle>
 {
@@ -40,7 +42,9 @@ internal sealed class TableLifetime(ConsensusHostedService consensus, TableStore
     private void SerializeStage(ISiloLifecycle lifecycle, int stage)
     {
         Lease? turn = null;
-        lifecycle.Subscribe<TableLifetime>(stage - 1, async stopping => turn = await services.GetRequiredService<ILeases>().TryAcquireAsync($"orleans/{cluster.Value.ClusterId}/turn", _turnTimeout, stopping).ConfigureAwait(false));
+        lifecycle.Subscribe<TableLifetime>(
+            stage - 1,
+            async stopping => turn = await services.GetRequiredService<ILeases>().TryAcquireAsync($"orleans/{cluster.Value.ClusterId}/turn", _turnTimeout, stopping).ConfigureAwait(false));
         lifecycle.Subscribe<TableLifetime>(stage + 1, async _ =>
         {
             if (turn is not null)

@@ -97,7 +97,9 @@ internal sealed partial class TableStore(Lazy<IAgreedValues> values, Serializer 
         catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
         {
             _hasTimedOut = true;
-            throw new OrleansException("The membership table is not available, because no majority of the voters has answered. The log of Chirps.Consensus names the nodes that are missing.", exception);
+            throw new OrleansException(
+                "The membership table is not available, because no majority of the voters has answered. The log of Chirps.Consensus names the nodes that are missing.",
+                exception);
         }
     }
 

@@ -45,7 +45,10 @@ public sealed class OwnerView
         foreach (var (node, own) in _nodes)
         {
             var weight = Mix(hash ^ own);
-            (owner, best) = owner == default || weight > best ? (node, weight) : (owner, best);
+            if (owner == default || weight > best)
+            {
+                (owner, best) = (node, weight);
+            }
         }
 
         return owner == default ? [] : [owner];

@@ -7,7 +7,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Hosting.Http;
 
-/// <summary>The HTTP API for the command line and scripts: <c>/api/send</c>, <c>/api/broadcast</c>, <c>/api/emit</c>, <c>/api/ask</c>, <c>/api/reach</c>, <c>/api/keys</c>, <c>/api/certificates</c>, <c>/api/join</c>, <c>/api/leave</c>, <c>/api/state</c>, live streams and durable channels.</summary>
+/// <summary>
+/// The HTTP API for the command line and scripts: <c>/api/send</c>, <c>/api/broadcast</c>, <c>/api/emit</c>, <c>/api/ask</c>, <c>/api/reach</c>,
+/// <c>/api/keys</c>, <c>/api/certificates</c>, <c>/api/join</c>, <c>/api/leave</c>, <c>/api/state</c>, live streams and durable channels.
+/// </summary>
 internal static class ApiEndpoints
 {
     /// <summary>The name of the node's duration in the header <c>Server-Timing</c>.</summary>
@@ -93,7 +96,12 @@ internal static class ApiEndpoints
     }
 
     private static async Task<BroadcastReceipt> Broadcast(BroadcastRequest request, IMeshNode mesh, CancellationToken cancellationToken)
-        => (await mesh.BroadcastAsync(Encoding.UTF8.GetBytes(request.Text), request.Profile.ToProfile(), request.Topic, new SendSettings { Headers = request.Headers.ToBlock() }, cancellationToken)).ToReceipt();
+        => (await mesh.BroadcastAsync(
+            Encoding.UTF8.GetBytes(request.Text),
+            request.Profile.ToProfile(),
+            request.Topic,
+            new SendSettings { Headers = request.Headers.ToBlock() },
+            cancellationToken)).ToReceipt();
 
     private static async Task<EmitReceipt> Emit(BroadcastRequest request, IMesh mesh, CancellationToken cancellationToken)
         => await mesh.EmitAsync(Encoding.UTF8.GetBytes(request.Text), request.Profile, request.Topic, new SendOptions { Headers = request.Headers }, cancellationToken);

@@ -101,7 +101,16 @@ internal static class ChannelEndpoints
     }
 
     private static async Task<IResult> Replay(
-        string channel, HttpRequest request, IDurableChannels channels, IOptions<JsonOptions> json, CancellationToken cancellationToken, string from = "beginning", int? partition = null, long? limit = null, bool? follow = null, bool text = true)
+        string channel,
+        HttpRequest request,
+        IDurableChannels channels,
+        IOptions<JsonOptions> json,
+        CancellationToken cancellationToken,
+        string from = "beginning",
+        int? partition = null,
+        long? limit = null,
+        bool? follow = null,
+        bool text = true)
     {
         var start = ReplayFrom.Parse(from) ?? throw new ArgumentException($"from: must be {ReplayFrom.Expected}");
         var settings = new ReplaySettings { From = start, Partition = partition, Limit = limit, Follow = follow ?? start == ReplayStart.Now, AheadBytes = StreamLimit.Of(request.HttpContext).Share };

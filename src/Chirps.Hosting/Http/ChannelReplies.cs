@@ -80,7 +80,15 @@ internal sealed record ReplayLine
 
 /// <summary>A replayed message. The payload is always included as Base64, and as text if it is UTF-8. Messages of other programs have only position, payload and headers.</summary>
 internal sealed record ReplayMessage(
-    int Partition, ulong Offset, DateTimeOffset StoredAt, string? From, string? Topic, string? Key, Guid? MessageId, [property: JsonPropertyName(PayloadJson.Base64Field)] ReadOnlyMemory<byte> Payload, string? Text = null) : IPayloadReply
+    int Partition,
+    ulong Offset,
+    DateTimeOffset StoredAt,
+    string? From,
+    string? Topic,
+    string? Key,
+    Guid? MessageId,
+    [property: JsonPropertyName(PayloadJson.Base64Field)] ReadOnlyMemory<byte> Payload,
+    string? Text = null) : IPayloadReply
 {
     /// <summary>The headers of the message, or the user headers of one that another program stored.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -32,7 +32,10 @@ internal static class MappedAccess
     /// <summary>Whether the user has followed a link to the page. The other site cannot read the response.</summary>
     private static bool IsPageOpened(HttpRequest request) => CrossSite.IsRead(request) && request.Headers["Sec-Fetch-Mode"] == "navigate";
 
-    /// <summary>Whether the request comes from this machine. Excludes requests forwarded by a local proxy, requests for a foreign host name that resolves to this machine, and calls of other nodes over the mesh.</summary>
+    /// <summary>
+    /// Whether the request comes from this machine. Excludes requests forwarded by a local proxy,
+    /// requests for a foreign host name that resolves to this machine, and calls of other nodes over the mesh.
+    /// </summary>
     private static bool IsLocal(HttpContext context)
         => context.Features.Get<IMeshCallerFeature>() is null
             && (context.Connection.RemoteIpAddress is not { } from || IPAddress.IsLoopback(from))

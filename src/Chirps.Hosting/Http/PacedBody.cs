@@ -1,7 +1,8 @@
 namespace Chirps.Hosting.Http;
 
 /// <summary>
-/// Writes a response in small parts, and keeps a stream of events alive. The web server closes a connection whose client reads a part more slowly than 240 bytes per second. For a part of many megabytes, that would take hours.
+/// Writes a response in small parts, and keeps a stream of events alive.
+/// The web server closes a connection whose client reads a part more slowly than 240 bytes per second. For a part of many megabytes, that would take hours.
 /// </summary>
 internal sealed class PacedBody(Stream inner) : Stream
 {
@@ -76,7 +77,11 @@ internal sealed class PacedBody(Stream inner) : Stream
         await _turn.WaitAsync(cancellationToken);
         try
         {
-            _isWithinLine = buffer.IsEmpty ? _isWithinLine : buffer.Span[^1] != '\n';
+            if (!buffer.IsEmpty)
+            {
+                _isWithinLine = buffer.Span[^1] != '\n';
+            }
+
             for (; buffer.Length > PartBytes; buffer = buffer[PartBytes..])
             {
                 await inner.WriteAsync(buffer[..PartBytes], cancellationToken);

@@ -32,7 +32,15 @@ internal static class StreamEndpoints
         routes.MapGet("/subscribe", Subscribe).AsStream();
     }
 
-    private static IResult Subscribe(HttpContext context, string topic, ILiveSource source, IOptions<JsonOptions> json, CancellationToken cancellationToken, bool counts = false, bool matching = false, bool text = true)
+    private static IResult Subscribe(
+        HttpContext context,
+        string topic,
+        ILiveSource source,
+        IOptions<JsonOptions> json,
+        CancellationToken cancellationToken,
+        bool counts = false,
+        bool matching = false,
+        bool text = true)
     {
         if (NameField.Problem("topic", topic) is { } error)
         {
@@ -62,7 +70,10 @@ internal static class StreamEndpoints
         yield return TooSlow;
     }
 
-    private static async IAsyncEnumerable<SseItem<object>> Messages(StreamLimit streams, Func<Action<MeshMessage>, Task<IAsyncDisposable>> subscribe, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<SseItem<object>> Messages(
+        StreamLimit streams,
+        Func<Action<MeshMessage>, Task<IAsyncDisposable>> subscribe,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (var one in Read<MeshMessage>(streams, subscribe, ContractMapping.CountBytes, cancellationToken))
         {
@@ -73,7 +84,11 @@ internal static class StreamEndpoints
     }
 
     /// <summary>Yields <see langword="null"/> when the subscription is active, and then the events. Ends when the queue of the reader is full, so that a slow one delays no others.</summary>
-    private static async IAsyncEnumerable<T?> Read<T>(StreamLimit streams, Func<Action<T>, Task<IAsyncDisposable>> subscribe, Func<T, int> bytesOf, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<T?> Read<T>(
+        StreamLimit streams,
+        Func<Action<T>, Task<IAsyncDisposable>> subscribe,
+        Func<T, int> bytesOf,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class
     {
         var queue = new ReaderQueue<T>(bytesOf, () => streams.Share);
@@ -87,7 +102,9 @@ internal static class StreamEndpoints
         streams.CountSlow();
     }
 
-    private static async IAsyncEnumerable<SseItem<IReadOnlyList<CountReply>>> Counts(Func<Action<MeshMessage>, Task<IAsyncDisposable>> subscribe, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<SseItem<IReadOnlyList<CountReply>>> Counts(
+        Func<Action<MeshMessage>, Task<IAsyncDisposable>> subscribe,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var counts = new Dictionary<(NodeId From, MessageProfile Profile), long>();
         await using var subscription = await subscribe(message =>
@@ -113,7 +130,13 @@ internal static class StreamEndpoints
 }
 
 /// <summary>A message. The payload is always included as Base64, and as text if it is UTF-8.</summary>
-internal sealed record MessageReply(NodeId From, string Topic, MessageProfile Profile, Guid MessageId, [property: JsonPropertyName(PayloadJson.Base64Field)] ReadOnlyMemory<byte> Payload, string? Text = null) : IPayloadReply
+internal sealed record MessageReply(
+    NodeId From,
+    string Topic,
+    MessageProfile Profile,
+    Guid MessageId,
+    [property: JsonPropertyName(PayloadJson.Base64Field)] ReadOnlyMemory<byte> Payload,
+    string? Text = null) : IPayloadReply
 {
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public MessageHeaders? Headers { get; init; }

@@ -136,7 +136,8 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
             }
             else if (logLevel is LogLevel.Warning or LogLevel.Error && state is IReadOnlyList<KeyValuePair<string, object?>> fields)
             {
-                var subject = fields.Where(static field => Array.IndexOf(_passing, field.Key) < 0).Select(static field => field.Value is int or uint or long or ulong ? Convert.ToString(field.Value, CultureInfo.InvariantCulture) : Alike(field.Value));
+                var subject = fields.Where(static field => Array.IndexOf(_passing, field.Key) < 0)
+                    .Select(static field => field.Value is int or uint or long or ulong ? Convert.ToString(field.Value, CultureInfo.InvariantCulture) : Alike(field.Value));
                 // Separate the fields with the ASCII unit separator, which none of them contains.
                 var warning = string.Join('\u001f', subject.Prepend($"{eventId.Id} {exception?.GetType()} {Alike(exception?.Message)}"));
                 if (!owner.IsNew((category, warning), Summarize))

@@ -29,7 +29,8 @@ internal sealed partial class Mesh
         var problems = await ChangeKeysAsync(new KeysChange(KeysStep.Accept, wanted, keys.ToText()), cancellationToken).ConfigureAwait(false);
         if (problems.Count == 0 && !isForced)
         {
-            problems = [.. _node.Membership.Members.Where(static member => member.Status == MemberStatus.Dead).Select(static member => new KeysProblem(member.Id.ToString(), "it is dead") { CanBeForced = true })];
+            problems = [.. _node.Membership.Members.Where(static member => member.Status == MemberStatus.Dead)
+                .Select(static member => new KeysProblem(member.Id.ToString(), "it is dead") { CanBeForced = true })];
         }
 
         if (problems.Count > 0)

@@ -89,7 +89,13 @@ internal sealed partial class Mesh
             _ => (MeshRequestFailure.NotSent, $"{target} did not accept a request for topic '{topic}': {answer.Reason}."),
         };
         return new MeshRequestException(
-            message, failure, answer.MayHaveBeenHandled, target.ToNodeId(), topic, answer.Reason.ToFailure(), answer.Outcome is RequestOutcome.Failed or RequestOutcome.Stopped ? text.Split('\n')[0] : null);
+            message,
+            failure,
+            answer.MayHaveBeenHandled,
+            target.ToNodeId(),
+            topic,
+            answer.Reason.ToFailure(),
+            answer.Outcome is RequestOutcome.Failed or RequestOutcome.Stopped ? text.Split('\n')[0] : null);
     }
 
     /// <summary>Sends a request. The wait is in another method, so that its task does not grow by these arguments. Exceptions are in the task, as with an async method.</summary>
@@ -132,7 +138,12 @@ internal sealed partial class Mesh
         }
         catch (Exception exception)
         {
-            throw new MeshRequestException($"The answer of {target} to a request for topic '{topic}' cannot be deserialized as {typeof(TReply).Name}: {exception.Message}", MeshRequestFailure.Unreadable, mayHaveBeenHandled: true, target.ToNodeId(), topic);
+            throw new MeshRequestException(
+                $"The answer of {target} to a request for topic '{topic}' cannot be deserialized as {typeof(TReply).Name}: {exception.Message}",
+                MeshRequestFailure.Unreadable,
+                mayHaveBeenHandled: true,
+                target.ToNodeId(),
+                topic);
         }
     }
 }

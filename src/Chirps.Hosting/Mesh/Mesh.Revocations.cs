@@ -4,7 +4,10 @@ using Chirps.Node.Credentials;
 
 namespace Chirps.Hosting;
 
-/// <content>Revokes certificates and invitations. Revocations spread as key-values, which also reach members that are away now. Each member is asked in addition, because only its answer proves that it has the revocation.</content>
+/// <content>
+/// Revokes certificates and invitations. Revocations spread as key-values, which also reach members that are away now.
+/// Each member is asked in addition, because only its answer proves that it has the revocation.
+/// </content>
 internal sealed partial class Mesh
 {
     private const string RevocationsTopic = "chirps.revocations";

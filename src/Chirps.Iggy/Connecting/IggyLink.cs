@@ -97,7 +97,9 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
         }
     }
 
-    /// <summary>Whether this node's server has stopped because its messages move to another host. Unanswered messages can safely be resent there, because hosted servers detect duplicates by their ids.</summary>
+    /// <summary>
+    /// Whether this node's server has stopped because its messages move to another host. Unanswered messages can safely be resent there, because hosted servers detect duplicates by their ids.
+    /// </summary>
     internal bool IsMoving => _isHeld && _own is not null;
 
     /// <summary>Why the server cannot be used, as text for operators; <see langword="null"/> while it can.</summary>

@@ -64,7 +64,9 @@ public static class DurableChannels
     /// <summary>Returns the owner of an inbox; <see langword="null"/> if the channel is not an inbox.</summary>
     internal static MemberId? NodeOf(string channel) => IsInbox(channel) && MemberId.TryParse(channel[InboxPrefix.Length..], out var node) ? node : null;
 
-    /// <summary>Returns the node whose progress a consumer stores; <see langword="null"/> if it does not belong to a node. Consumers for single topics have a slash and more after the node name.</summary>
+    /// <summary>
+    /// Returns the node whose progress a consumer stores; <see langword="null"/> if it does not belong to a node. Consumers for single topics have a slash and more after the node name.
+    /// </summary>
     internal static string? NodeOfReader(IggyConsumer consumer)
         => consumer.Id.Name is { } name && name.StartsWith(ConsumerPrefix, StringComparison.Ordinal) ? name[ConsumerPrefix.Length..].Split('/')[0] : null;
 

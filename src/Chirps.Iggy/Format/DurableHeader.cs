@@ -6,7 +6,9 @@ using Chirps.Iggy.Channels;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>The metadata of a durable message.</summary>
-/// <param name="MessageId">The id of the message, the same in the sender's receipt and at every receiver. Not empty. Also used as the id of the Iggy message, so that servers can detect duplicates.</param>
+/// <param name="MessageId">
+/// The id of the message, the same in the sender's receipt and at every receiver. Not empty. Also used as the id of the Iggy message, so that servers can detect duplicates.
+/// </param>
 /// <param name="Sender">The sender as stated in the message. Not authenticated: any client that can write to the server can set it.</param>
 /// <param name="Topic">The topic: 1 to 255 bytes of UTF-8.</param>
 /// <param name="Timestamp">When the message was sent, by the sender's hybrid clock.</param>

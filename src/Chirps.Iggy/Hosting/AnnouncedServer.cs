@@ -10,10 +10,15 @@ namespace Chirps.Iggy.Backend;
 /// <summary>A durable server hosted by a member, as the member describes it in its key-values.</summary>
 /// <param name="Host">The hosting node.</param>
 /// <param name="Address">The address of the server; empty while it opens its store.</param>
-/// <param name="Since">The rank of the server; the lowest one wins. Initially, when its store was created, in microseconds since 1970; <see cref="HostElection"/> can assign another one. <see langword="null"/> for nodes of version 0.1.</param>
+/// <param name="Since">
+/// The rank of the server; the lowest one wins. Initially, when its store was created, in microseconds since 1970;
+/// <see cref="HostElection"/> can assign another one. <see langword="null"/> for nodes of version 0.1.
+/// </param>
 internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Since)
 {
-    /// <summary>The key in which a node offers its server to the nodes that take part in the election. Nodes of version 0.2.0 do not read it, so they use no server before the election is decided.</summary>
+    /// <summary>
+    /// The key in which a node offers its server to the nodes that take part in the election. Nodes of version 0.2.0 do not read it, so they use no server before the election is decided.
+    /// </summary>
     public const string OfferKey = "chirps/iggy/offer";
 
     /// <summary>Identifies the store of the host by its creation time. 0 for nodes of version 0.1.</summary>

@@ -305,7 +305,9 @@ internal sealed partial class IggyHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the server, and opens its store. Nothing is stored from now on, so later messages cannot overtake moved ones. Other nodes hold theirs until this server is no longer announced.</summary>
+    /// <summary>
+    /// Stops the server, and opens its store. Nothing is stored from now on, so later messages cannot overtake moved ones. Other nodes hold theirs until this server is no longer announced.
+    /// </summary>
     private async Task<Storage> StopServingAsync(EmbeddedIggyServer server)
     {
         _link.Hold();
@@ -314,7 +316,9 @@ internal sealed partial class IggyHost : IAsyncDisposable
         return await Storage.OpenAsync(_options, new ServerDisk(_options.DataDirectory), _metrics.Value.Log, _time, _log).ConfigureAwait(false);
     }
 
-    /// <summary>Waits for pending sends of this node. The server handles requests in order, so when it answers this one, it has received all earlier ones, and completes them before it stops.</summary>
+    /// <summary>
+    /// Waits for pending sends of this node. The server handles requests in order, so when it answers this one, it has received all earlier ones, and completes them before it stops.
+    /// </summary>
     private async Task EndSendsAsync()
     {
         try

@@ -116,7 +116,11 @@ internal sealed partial class PartitionPositions
             foreach (var state in _topics.Values)
             {
                 state.Reached = Math.Min(state.Reached, first);
-                (state.Waiting, state.Count) = state.Waiting >= first ? (null, 0) : (state.Waiting, state.Count);
+                if (state.Waiting >= first)
+                {
+                    (state.Waiting, state.Count) = (null, 0);
+                }
+
                 state.CountedTo = Math.Min(state.CountedTo, first);
             }
 
@@ -176,7 +180,10 @@ internal sealed partial class PartitionPositions
         {
             // The same messages can be scanned again from an earlier offset.
             state.Waiting = Math.Min(state.Waiting ?? offset, offset);
-            (state.Count, state.CountedTo) = offset >= state.CountedTo ? (state.Count + 1, offset + 1) : (state.Count, state.CountedTo);
+            if (offset >= state.CountedTo)
+            {
+                (state.Count, state.CountedTo) = (state.Count + 1, offset + 1);
+            }
         }
 
         return true;

@@ -23,7 +23,10 @@ internal sealed partial class PartitionPositions
         }
     }
 
-    /// <summary>Returns the progress to store: the offset before which all subscribers have processed everything, and the offsets of topics that are further. For a topic with offset 0, the stored one can be deleted.</summary>
+    /// <summary>
+    /// Returns the progress to store: the offset before which all subscribers have processed everything, and the offsets of topics that are further.
+    /// For a topic with offset 0, the stored one can be deleted.
+    /// </summary>
     /// <param name="isLast">Whether to include small differences that are not worth storing while reading continues.</param>
     public (ulong Mark, List<(string Topic, ulong Done)> Ahead) Progress(bool isLast)
     {

@@ -17,7 +17,9 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     /// <summary>How long after the last message or notification the server is polled at the configured interval.</summary>
     private static readonly TimeSpan _busyTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Afterwards it is polled this many times less often. Nodes notify each other of what they store, see <see cref="StoreNotifications"/>, so polls only find messages of other programs.</summary>
+    /// <summary>
+    /// Afterwards it is polled this many times less often. Nodes notify each other of what they store, see <see cref="StoreNotifications"/>, so polls only find messages of other programs.
+    /// </summary>
     private const int QuietFactor = 10;
 
     private readonly ReaderContext _context;

@@ -97,7 +97,10 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
         }
     }
 
-    /// <summary>Whether the subscription accepts more messages. Once full, it waits until half of them are processed or all are taken. Otherwise, each processed message would cause a request for a single new one.</summary>
+    /// <summary>
+    /// Whether the subscription accepts more messages. Once full, it waits until half of them are processed or all are taken.
+    /// Otherwise, each processed message would cause a request for a single new one.
+    /// </summary>
     /// <param name="now">A monotonic time in milliseconds.</param>
     public bool IsReady(long now)
     {
@@ -121,7 +124,8 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
     }
 
     /// <summary>
-    /// Returns the name under which the position of a subscription is stored. A subscription with a filter only looks for new topics and then subscribes to them by name, so it does not count as a subscriber of all topics.
+    /// Returns the name under which the position of a subscription is stored.
+    /// A subscription with a filter only looks for new topics and then subscribes to them by name, so it does not count as a subscriber of all topics.
     /// </summary>
     public static string NameOf(MeshSubscription subscription) => subscription.Filter is null ? subscription.Topic : "";
 

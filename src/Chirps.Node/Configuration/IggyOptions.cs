@@ -64,7 +64,10 @@ public sealed class IggyOptions
     public IggyDurability Durability { get; set; }
 
     /// <summary>Embedded server: for how many of a partition's newest messages it recognizes a repeated send.</summary>
-    /// <remarks>Each takes 36 bytes of memory, so a busy partition takes 2.3 MiB by default. With a smaller number, a send whose answer was lost is stored twice if that many other messages arrive before it is repeated.</remarks>
+    /// <remarks>
+    /// Each takes 36 bytes of memory, so a busy partition takes 2.3 MiB by default.
+    /// With a smaller number, a send whose answer was lost is stored twice if that many other messages arrive before it is repeated.
+    /// </remarks>
     /// <value>65,536 by default; 1,024 to 1,048,576.</value>
     [Between(1024, 1 << 20)]
     public int DeduplicationWindow { get; set; } = 65_536;
@@ -81,7 +84,10 @@ public sealed class IggyOptions
     public int Port { get; set; }
 
     /// <summary>How long unread messages wait for a node that is gone, before its inbox is deleted. 0 keeps them forever.</summary>
-    /// <remarks>Set a time if nodes get a new name at each start. An inbox without unread messages is always deleted an hour after its node has gone, with the position of that node in the broadcasts. The next message creates it again.</remarks>
+    /// <remarks>
+    /// Set a time if nodes get a new name at each start.
+    /// An inbox without unread messages is always deleted an hour after its node has gone, with the position of that node in the broadcasts. The next message creates it again.
+    /// </remarks>
     /// <value>0 by default; up to 36,500 days.</value>
     [Between("0ms", "36500d"), Retention]
     public TimeSpan DeleteInboxesAfter { get; set; }

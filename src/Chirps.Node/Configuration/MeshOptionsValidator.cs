@@ -13,7 +13,20 @@ internal static class MeshOptionsValidator
     private static readonly string[] _backends = [MessageSender.BackendName, IggyOptions.BackendName];
 
     public static IEnumerable<(string Key, string Problem)> Problems(MeshOptions options)
-        => [.. Mesh(options), .. Labels(options.Mesh), .. Tls(options), .. Quic(options.Backends.Quic), .. Iggy(options.Backends.Iggy), .. Routes(options.Routes), .. Limits(options.Limits), .. Udp(options), .. Swim(options), .. State(options.State), .. options.Raft.Problems()];
+        =>
+        [
+            .. Mesh(options),
+            .. Labels(options.Mesh),
+            .. Tls(options),
+            .. Quic(options.Backends.Quic),
+            .. Iggy(options.Backends.Iggy),
+            .. Routes(options.Routes),
+            .. Limits(options.Limits),
+            .. Udp(options),
+            .. Swim(options),
+            .. State(options.State),
+            .. options.Raft.Problems(),
+        ];
 
     private static IEnumerable<(string, string)> Mesh(MeshOptions options)
     {
@@ -36,7 +49,9 @@ internal static class MeshOptionsValidator
 
         if (mesh.AdvertiseAddress.Length > 0 ? !Endpoints.TryParseAdvertised(mesh.AdvertiseAddress, out _) : Endpoints.IsWildcard(listen.Address))
         {
-            yield return ("Chirps:Mesh:AdvertiseAddress", $"'{mesh.AdvertiseAddress}' is not the address of one machine: set the ip or ip:port at which other nodes reach this one, because it listens on {mesh.ListenAddress}");
+            yield return (
+                "Chirps:Mesh:AdvertiseAddress",
+                $"'{mesh.AdvertiseAddress}' is not the address of one machine: set the ip or ip:port at which other nodes reach this one, because it listens on {mesh.ListenAddress}");
         }
 
         if (options.Tls.IsEmpty && !options.Tls.IsIssued && !StoredCredentials.Exist(mesh) && !IPAddress.IsLoopback(listen.Address))
@@ -189,7 +204,9 @@ internal static class MeshOptionsValidator
     }
 
     private static IEnumerable<(string, string)> Swim(MeshOptions options)
-        => options.SwimSettings.Validate().Where(problem => problem.Key != nameof(SwimSettings.DatagramBytesMax)).Select(problem => (problem.Key.StartsWith("State.", StringComparison.Ordinal) ? $"Chirps:{problem.Key.Replace('.', ':')}" : $"Chirps:Swim:{problem.Key}", problem.Message));
+        => options.SwimSettings.Validate()
+            .Where(problem => problem.Key != nameof(SwimSettings.DatagramBytesMax))
+            .Select(problem => (problem.Key.StartsWith("State.", StringComparison.Ordinal) ? $"Chirps:{problem.Key.Replace('.', ':')}" : $"Chirps:Swim:{problem.Key}", problem.Message));
 
     private static IEnumerable<(string, string)> State(StateOptions state)
     {

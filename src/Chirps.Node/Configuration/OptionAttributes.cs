@@ -34,9 +34,11 @@ public sealed class BetweenAttribute : Attribute
     /// <summary>Returns whether a value is within the limits.</summary>
     internal bool Holds(object value) => value switch
     {
-        TimeSpan duration => _least is TimeSpan && duration.CompareTo(_least) >= 0 && duration.CompareTo(_most) <= 0,
-        _ => Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && number.CompareTo(_least) >= 0 && number.CompareTo(_most) <= 0,
+        TimeSpan duration => _least is TimeSpan && IsInRange(duration),
+        _ => IsInRange(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
     };
+
+    private bool IsInRange(IComparable value) => value.CompareTo(_least) >= 0 && value.CompareTo(_most) <= 0;
 
     private static TimeSpan Duration(string text)
         => Quantities.TryParseDuration(text, out var duration) ? duration : throw new ArgumentException($"'{text}' is not a duration.", nameof(text));

@@ -56,7 +56,12 @@ public static class OptionCatalog
             }
             else if (element is not null || IsSingle(property.PropertyType))
             {
-                yield return new OptionEntry(key, property, Nullable.GetUnderlyingType(element ?? property.PropertyType) ?? element ?? property.PropertyType, element is not null, element is null ? Text(value) : "");
+                yield return new OptionEntry(
+                    key,
+                    property,
+                    Nullable.GetUnderlyingType(element ?? property.PropertyType) ?? element ?? property.PropertyType,
+                    element is not null,
+                    element is null ? Text(value) : "");
             }
             else
             {

@@ -42,7 +42,11 @@ public static class OptionsReader
 
     /// <summary>Reads one section into an object, and returns all problems: values that cannot be read, are out of their limits, or do not fit together.</summary>
     /// <returns>The problems, at most one for each key; empty if the object can be used.</returns>
-    public static IReadOnlyList<(string Key, string Problem)> Problems<T>(IConfigurationSection section, T target, Func<T, IEnumerable<(string Key, string Problem)>> validate, params ReadOnlySpan<string> others)
+    public static IReadOnlyList<(string Key, string Problem)> Problems<T>(
+        IConfigurationSection section,
+        T target,
+        Func<T, IEnumerable<(string Key, string Problem)>> validate,
+        params ReadOnlySpan<string> others)
         where T : class
     {
         var problems = new List<(string Key, string Problem)>();
@@ -118,7 +122,12 @@ public static class OptionsReader
         var type = property.PropertyType;
         if (typeof(IList).IsAssignableFrom(type) || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(IList<>)))
         {
-            FillList(section, type.GetGenericArguments()[0], (IList)property.GetValue(target)!, property.GetCustomAttribute<WordsAttribute>() is null ? [','] : [',', ';', ' ', '\t', '\n', '\r'], problems);
+            FillList(
+                section,
+                type.GetGenericArguments()[0],
+                (IList)property.GetValue(target)!,
+                property.GetCustomAttribute<WordsAttribute>() is null ? [','] : [',', ';', ' ', '\t', '\n', '\r'],
+                problems);
         }
         else if (property.IsDefined(typeof(RetentionAttribute)) && DurationText.RetentionProblem(section.Value ?? "") is { } ambiguity)
         {

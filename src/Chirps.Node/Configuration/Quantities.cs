@@ -15,7 +15,10 @@ public static class Quantities
     private static readonly (string Unit, double Milliseconds)[] _durations = [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];
     private static readonly (string Unit, long Bytes)[] _sizes = [("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30), ("KB", 1000), ("MB", 1_000_000), ("GB", 1_000_000_000), ("B", 1)];
 
-    /// <summary>Parses <c>250ms</c>, <c>1.5s</c>, <c>1m30s</c>, <c>1h</c>, <c>2d</c>, or <c>hours:minutes:seconds.fraction</c>. As in .NET, <c>24:00:00</c> and above count days. A number without a unit is not a duration.</summary>
+    /// <summary>
+    /// Parses <c>250ms</c>, <c>1.5s</c>, <c>1m30s</c>, <c>1h</c>, <c>2d</c>, or <c>hours:minutes:seconds.fraction</c>.
+    /// As in .NET, <c>24:00:00</c> and above count days. A number without a unit is not a duration.
+    /// </summary>
     public static bool TryParseDuration(string text, out TimeSpan duration)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -42,7 +45,8 @@ public static class Quantities
             }
 
             rest = rest[digits..];
-            var letters = rest.IndexOfAnyInRange('0', '9') is var next && next < 0 ? rest.Length : next;
+            var next = rest.IndexOfAnyInRange('0', '9');
+            var letters = next < 0 ? rest.Length : next;
             var unit = UnitOf(rest[..letters]);
             if (unit == 0 || unit >= last)
             {

@@ -4,7 +4,10 @@ namespace Chirps.Node;
 public sealed class RaftOptions
 {
     /// <summary>The maximum size of one write to a peer.</summary>
-    /// <remarks>Messages of all groups that wait for the peer share a write, so a higher limit needs fewer writes under load. A longer message gets its own write. Never more than <see cref="LimitOptions.ControlBytes"/>.</remarks>
+    /// <remarks>
+    /// Messages of all groups that wait for the peer share a write, so a higher limit needs fewer writes under load.
+    /// A longer message gets its own write. Never more than <see cref="LimitOptions.ControlBytes"/>.
+    /// </remarks>
     /// <value>1 MiB by default; 1 KiB to 256 MiB.</value>
     [Between(1024, 1 << 28)]
     public int BatchBytes { get; set; } = 1024 * 1024;
@@ -16,7 +19,9 @@ public sealed class RaftOptions
     public int WritesUnderWay { get; set; } = 4;
 
     /// <summary>The number of bytes that may wait for one peer, per message class.</summary>
-    /// <remarks>A message that does not fit is dropped and counted as <c>peer_full</c>. A higher limit absorbs longer bursts, and uses more memory. Must not be less than <see cref="BatchBytes"/>.</remarks>
+    /// <remarks>
+    /// A message that does not fit is dropped and counted as <c>peer_full</c>. A higher limit absorbs longer bursts, and uses more memory. Must not be less than <see cref="BatchBytes"/>.
+    /// </remarks>
     /// <value>16 MiB by default; 1 KiB to 2 GiB.</value>
     [Between(1024, int.MaxValue)]
     public int PeerQueueBytes { get; set; } = 16 * 1024 * 1024;

@@ -10,7 +10,9 @@ public static class Similar
     public static string? Nearest(string word, IEnumerable<string> known)
     {
         ArgumentNullException.ThrowIfNull(word);
-        var best = known.Select(candidate => (Word: candidate, Distance: Distance(word.ToUpperInvariant(), candidate.ToUpperInvariant()))).DefaultIfEmpty((Word: "", Distance: int.MaxValue)).MinBy(one => one.Distance);
+        var best = known.Select(candidate => (Word: candidate, Distance: Distance(word.ToUpperInvariant(), candidate.ToUpperInvariant())))
+            .DefaultIfEmpty((Word: "", Distance: int.MaxValue))
+            .MinBy(one => one.Distance);
         return best.Distance <= Math.Max(1, word.Length / 3) ? best.Word : null;
     }
 

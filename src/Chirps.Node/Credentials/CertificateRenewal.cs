@@ -11,8 +11,8 @@ namespace Chirps.Node.Credentials;
 /// over a connection that the current certificate has authenticated. A certificate that can no longer be used is replaced as at the start, see <see cref="CertificateProvider"/>.
 /// </summary>
 /// <remarks>
-/// The node keeps its key until the next certificate is stored. Only a member with the authority's key can answer: the certificate must be for the key of the pending request, and lead to an authority that this
-/// node already trusts. The authorities that come with it are therefore genuine too, and a change of the authority reaches the node in this way.
+/// The node keeps its key until the next certificate is stored. Only a member with the authority's key can answer: the certificate must be for the key of the pending request, and lead to an
+/// authority that this node already trusts. The authorities that come with it are therefore genuine too, and a change of the authority reaches the node in this way.
 /// </remarks>
 internal sealed partial class CertificateRenewal : IDisposable
 {

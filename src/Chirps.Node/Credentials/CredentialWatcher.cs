@@ -109,7 +109,8 @@ internal sealed partial class CredentialWatcher : IDisposable
 
     private void Check(TlsMaterial material)
     {
-        if (material.ReadIdentity() is var identity && identity != _identity)
+        var identity = material.ReadIdentity();
+        if (identity != _identity)
         {
             throw new TlsMaterialException($"{_source.Name}: is the certificate of {identity}, but this node is {_identity}; a node changes its name only by a restart");
         }

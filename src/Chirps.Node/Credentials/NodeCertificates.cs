@@ -170,7 +170,8 @@ internal sealed partial class NodeCertificates : IAsyncDisposable
     /// <exception cref="AuthorityException">There is no room for it.</exception>
     public async Task RevokeAsync(Revocation revocation)
     {
-        if (await _node.SetReservedAsync(RevocationSync.Prefix + revocation.What, Encoding.UTF8.GetBytes(revocation.Statement), CancellationToken.None).ConfigureAwait(false) == StateWriteResult.OverQuota)
+        if (await _node.SetReservedAsync(RevocationSync.Prefix + revocation.What, Encoding.UTF8.GetBytes(revocation.Statement), CancellationToken.None)
+            .ConfigureAwait(false) == StateWriteResult.OverQuota)
         {
             throw new AuthorityException($"the key-values of this node have no room for more revocations: replace the authority with '{AuthorityExpiry.Rotate}'");
         }
@@ -342,7 +343,9 @@ internal sealed partial class NodeCertificates : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the handler of a signing request (DER, which begins with 0x30) or of the answer to one (JSON). Called when the message arrives, because the authorities may change while it waits.</summary>
+    /// <summary>
+    /// Returns the handler of a signing request (DER, which begins with 0x30) or of the answer to one (JSON). Called when the message arrives, because the authorities may change while it waits.
+    /// </summary>
     private Action<MemberId, byte[]> CertificateHandlerFor(MemberId sender)
     {
         var (trusted, isVerified) = (_material.AuthorityPem, !IsUnverified(sender));

@@ -115,6 +115,9 @@ internal sealed partial class NodeCredentials(NodeClaim claim, TlsMaterial tls, 
         }
     }
 
-    [LoggerMessage(2013, LogLevel.Warning, "No certificate is configured (Chirps:Tls): using the development authority in {Directory}. It is for one machine only, and nodes of other users do not trust it")]
+    [LoggerMessage(
+        2013,
+        LogLevel.Warning,
+        "No certificate is configured (Chirps:Tls): using the development authority in {Directory}. It is for one machine only, and nodes of other users do not trust it")]
     private static partial void LogDevelopment(ILogger logger, string directory);
 }

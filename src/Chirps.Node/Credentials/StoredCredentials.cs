@@ -3,7 +3,9 @@ using Chirps.Quic;
 
 namespace Chirps.Node.Credentials;
 
-/// <summary>The credentials of a node whose certificate was issued by the mesh. Key, certificate and authorities are in one file in the data directory, so that a crash cannot leave parts that do not match.</summary>
+/// <summary>
+/// The credentials of a node whose certificate was issued by the mesh. Key, certificate and authorities are in one file in the data directory, so that a crash cannot leave parts that do not match.
+/// </summary>
 internal sealed class StoredCredentials(string path, TimeProvider clock) : ICredentialSource
 {
     private const string Extension = ".pem";

@@ -19,7 +19,9 @@ internal static class DataDirectory
         try
         {
             Directory.CreateDirectory(full);
-            using var file = new FileStream(Path.Combine(full, $".try-{Guid.NewGuid():N}"), new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.DeleteOnClose, BufferSize = 0 });
+            using var file = new FileStream(
+                Path.Combine(full, $".try-{Guid.NewGuid():N}"),
+                new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.DeleteOnClose, BufferSize = 0 });
             file.Write(new byte[BytesNeeded]);
             DiskSync.File(file);
             return true;

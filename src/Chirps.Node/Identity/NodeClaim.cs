@@ -40,7 +40,8 @@ internal sealed class NodeClaim : IDisposable
             held.Dispose();
             throw new MeshConfigurationException(
                 "Chirps:Mesh:NodeId",
-                $"node '{self}' would use the files of node '{owner}', because {Path.GetFullPath(directory)} does not distinguish their names; choose another name, or another Chirps:Mesh:DataDirectory");
+                $"node '{self}' would use the files of node '{owner}', because {Path.GetFullPath(directory)} does not distinguish their names; "
+                    + "choose another name, or another Chirps:Mesh:DataDirectory");
         }
 
         if (owner.Length == 0)

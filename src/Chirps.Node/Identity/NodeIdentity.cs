@@ -17,7 +17,10 @@ internal static class NodeIdentity
     /// <param name="directory">The data directory.</param>
     /// <param name="node">The node.</param>
     /// <param name="now">The current time.</param>
-    /// <param name="notKept">Called instead of throwing if the disk is full and the reserved space is used up. The next start still has a higher generation, unless the clock is set back; then other members report it, and the node takes a new one.</param>
+    /// <param name="notKept">
+    /// Called instead of throwing if the disk is full and the reserved space is used up.
+    /// The next start still has a higher generation, unless the clock is set back; then other members report it, and the node takes a new one.
+    /// </param>
     /// <exception cref="IOException">The directory cannot be written.</exception>
     public static (Generation Generation, Incarnation Incarnation) Next(string directory, MemberId node, DateTimeOffset now, Action<string>? notKept = null)
     {

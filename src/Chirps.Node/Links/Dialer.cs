@@ -258,6 +258,9 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
     [LoggerMessage(2105, LogLevel.Debug, "Cannot dial {Address}: {Problem}")]
     private partial void LogNotDialled(string address, string problem);
 
-    [LoggerMessage(2111, LogLevel.Warning, "{Peer} does not answer at its announced address {Address}, although it is connected to this node: check its Chirps:Mesh:AdvertiseAddress, and that firewalls allow UDP")]
+    [LoggerMessage(
+        2111,
+        LogLevel.Warning,
+        "{Peer} does not answer at its announced address {Address}, although it is connected to this node: check its Chirps:Mesh:AdvertiseAddress, and that firewalls allow UDP")]
     private partial void LogSilentAddress(string peer, string address);
 }

@@ -91,7 +91,10 @@ internal sealed partial class LinkMonitor(Dialer dialer, MeshOptions options, IP
         dialer.Delay(link);
     }
 
-    /// <summary>Checks the address that a peer announces by dialing it, once for each of its processes, if the peer connected from another one. If it is wrong, the peer is unreachable once this connection is lost.</summary>
+    /// <summary>
+    /// Checks the address that a peer announces by dialing it, once for each of its processes, if the peer connected from another one.
+    /// If it is wrong, the peer is unreachable once this connection is lost.
+    /// </summary>
     private void CheckAddress(PeerLink link, PeerSession session)
     {
         if (session.Connection.IsOutgoing || !events.TryGetAddress(link.Peer, out var address) || session.RemoteAddress == address)

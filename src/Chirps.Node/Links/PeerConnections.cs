@@ -61,7 +61,13 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         _monitor = new LinkMonitor(_dialer, options, events, metrics, wallClock, logger);
         _hellos = new HelloWatch(options.Backends.Quic.HandshakeTimeout);
         _duplicates = new DuplicateNameWatch(wallClock, WarnOfDuplicateName);
-        _settings = new LinkSettings(generation, options.Backends.Quic.DataLanes, options.Limits, metrics, link => _dialer.Connect(link)) { Waits = events.SendWaits, Admitted = events.SessionAdmitted, Clock = wallClock, Log = logger };
+        _settings = new LinkSettings(generation, options.Backends.Quic.DataLanes, options.Limits, metrics, link => _dialer.Connect(link))
+        {
+            Waits = events.SendWaits,
+            Admitted = events.SessionAdmitted,
+            Clock = wallClock,
+            Log = logger,
+        };
         _wallClock = wallClock;
         _options = options;
         _subscribers = subscribers;
@@ -215,7 +221,10 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
             {
                 _dialer.Connect(link);
             }
-            else if (link.Connection is null && link.Pending == 0 && Stopwatch.GetElapsedTime(link.LastChange) > (link.IsUnused ? _unusedLinkRetention : _linkRetention) && !_events.TryGetAddress(link.Peer, out _))
+            else if (link.Connection is null
+                && link.Pending == 0
+                && Stopwatch.GetElapsedTime(link.LastChange) > (link.IsUnused ? _unusedLinkRetention : _linkRetention)
+                && !_events.TryGetAddress(link.Peer, out _))
             {
                 // Membership has forgotten the peer, and none of its old messages can arrive after so long.
                 _links.TryRemove(link.Peer, out _);

@@ -334,8 +334,8 @@ internal sealed class PeerLink
 
     /// <summary>Decides, once the peer's hello has identified its process, whether the new connection carries the messages.</summary>
     /// <remarks>
-    /// Two nodes often dial each other at the same time. Both must keep the same one of the two connections without asking each other, so the decision uses only what both know: the generations and the
-    /// names. If they decided differently, each would close the connection that the other keeps, and they would redial forever.
+    /// Two nodes often dial each other at the same time. Both must keep the same one of the two connections without asking each other, so the decision uses only what both know: the
+    /// generations and the names. If they decided differently, each would close the connection that the other keeps, and they would redial forever.
     /// </remarks>
     public void Admit(PeerSession session)
     {

@@ -36,7 +36,14 @@ internal sealed class PeerSession
         Link = link;
         connection.State = this;
         _first = connection.OpenStream(MessageLanes.PriorityOf(MessageLanes.Urgent), connection.CanSendEarly);
-        _first.TryWrite(FrameCodec.WriteHello(stackalloc byte[FrameCodec.ClockedHelloBytes], link.Generation, frameBytesMax, PeerFeatures.TraceContext | PeerFeatures.BroadcastMark | PeerFeatures.Undecided | PeerFeatures.Headers | PeerFeatures.Interest, (ulong)link.Now.ToUnixTimeMilliseconds()), default);
+        _first.TryWrite(
+            FrameCodec.WriteHello(
+                stackalloc byte[FrameCodec.ClockedHelloBytes],
+                link.Generation,
+                frameBytesMax,
+                PeerFeatures.TraceContext | PeerFeatures.BroadcastMark | PeerFeatures.Undecided | PeerFeatures.Headers | PeerFeatures.Interest,
+                (ulong)link.Now.ToUnixTimeMilliseconds()),
+            default);
     }
 
     public ITransportConnection Connection { get; }

@@ -200,8 +200,9 @@ internal sealed partial class SendLane
 
     /// <summary>Starts a new epoch: the outcome of the messages before <paramref name="keptFrom"/> is unknown, the others get new numbers.</summary>
     /// <remarks>
-    /// Numbers prevent duplicate deliveries, and have a meaning only for the process that counted them. If that process is gone, it may have received what an earlier connection carried: resending it could
-    /// deliver it twice, and reporting it as failed could be wrong, so it is reported as unknown. Messages that were written to the current connection only have reached no other process.
+    /// Numbers prevent duplicate deliveries, and have a meaning only for the process that counted them. If that process is gone, it may have received what an earlier connection carried:
+    /// resending it could deliver it twice, and reporting it as failed could be wrong, so it is reported as unknown.
+    /// Messages that were written to the current connection only have reached no other process.
     /// </remarks>
     private void Restart(ulong keptFrom)
     {

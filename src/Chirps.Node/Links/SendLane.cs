@@ -34,7 +34,8 @@ internal sealed partial class SendLane : IGuardedWork
     private ulong _peerGeneration;
     private ulong _epoch;
 
-    // Message numbers. Everything up to _written is on the current stream; the rest follows when the stream has room. Everything up to _everWritten was on some stream of this epoch, and may have arrived.
+    // Message numbers. Everything up to _written is on the current stream; the rest follows when the stream has room.
+    // Everything up to _everWritten was on some stream of this epoch, and may have arrived.
     // From _firstOfStream on, nothing was on an earlier connection: only those messages can be sent to another process, see Restart.
     private ulong _written;
     private ulong _everWritten;
@@ -343,7 +344,8 @@ internal sealed partial class SendLane : IGuardedWork
         Span<byte> skip = stackalloc byte[FrameCodec.SmallBytesMax];
         while (_stream is not null && TryGetUnwritten(out var sequence, out var send, out var message))
         {
-            // A late acknowledgement from an earlier connection may settle the send now, and its payload may change while it is copied. That is harmless: the peer has this number already and drops the message.
+            // A late acknowledgement from an earlier connection may settle the send now, and its payload may change while it is copied.
+            // That is harmless: the peer has this number already and drops the message.
             var written = send is null
                 ? _stream.TryWrite(FrameCodec.WriteSkip(skip, sequence))
                 : WriteMessage(sequence, message.Id, Topics.Encode(message.Topic, topic), message.Payload.Span, message.IsRepeatable, message.Trace, message.IsBroadcast, message.Headers);
@@ -363,7 +365,10 @@ internal sealed partial class SendLane : IGuardedWork
         }
     }
 
-    private bool TryGetUnwritten(out ulong sequence, out PendingSend? send, out (Guid Id, string Topic, ReadOnlyMemory<byte> Payload, bool IsRepeatable, TraceContext Trace, bool IsBroadcast, byte[]? Headers) message)
+    private bool TryGetUnwritten(
+        out ulong sequence,
+        out PendingSend? send,
+        out (Guid Id, string Topic, ReadOnlyMemory<byte> Payload, bool IsRepeatable, TraceContext Trace, bool IsBroadcast, byte[]? Headers) message)
     {
         lock (_gate)
         {

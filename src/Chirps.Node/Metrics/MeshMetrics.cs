@@ -97,36 +97,72 @@ internal sealed class MeshMetrics : IDisposable
         _bytesSent = Table.Counter("chirps.payload.sent", "By", "Payload bytes handed to a backend, by profile.", _profiles);
         _bytesReceived = Table.Counter("chirps.payload.received", "By", "Payload bytes put into a subscriber's queue, by profile.", _profiles);
         _drops = Table.Counter("chirps.message.drops", "{message}", "Messages and datagrams lost on this node, by reason.", MetricLabels.Of<LossReason>("reason"));
-        _unsent = Table.Counter("swim.packets.unsent", "{packet}", "Membership packets that were not sent, because their target was not connected. Normal while a member or a seed is away; the protocol repeats them.");
+        _unsent = Table.Counter(
+            "swim.packets.unsent",
+            "{packet}",
+            "Membership packets that were not sent, because their target was not connected. Normal while a member or a seed is away; the protocol repeats them.");
         _outcomes = Table.Counter("chirps.sends", "{message}", "Finished sends by profile and outcome.", _profiles.By(MetricLabels.Of<Outcome>("outcome")));
         _failures = Table.Counter("chirps.send.failures", "{message}", "Finished sends that are not certain to have arrived, by reason.", MetricLabels.Of<FailureReason>("reason", skipped: 1));
         _emits = Table.Counter("chirps.emits", "{message}", "Emitted messages, by whether any member was to get them. Each copy also counts as a send.", "recipients", "some", "none");
         _emitGaps = Table.Counter("chirps.emit.gaps", "{report}", "Reports of members that could not deliver emitted messages to this node. Subscribers here may have missed some.");
-        _interestUpdates = Table.Counter("chirps.interest.updates", "{update}", "Updates of this node's subscriptions that were sent to a peer: a snapshot for each connection, then changes.", "kind", "snapshot", "changes");
-        _handlers = Table.Counter("chirps.handler.failures", "{message}", "Messages and requests whose handler threw, or that could not be read as the type that it expects.", MetricLabels.Of<HandlerFailure>("reason"));
-        _mismatches = Table.Counter("chirps.message.mismatches", "{message}", "Times a message was read as a type that it does not fit: a constructor parameter is missing, or else a member is dropped, or the message is null.", MetricLabels.Of<TypeMismatch>("reason"));
+        _interestUpdates = Table.Counter(
+            "chirps.interest.updates",
+            "{update}",
+            "Updates of this node's subscriptions that were sent to a peer: a snapshot for each connection, then changes.",
+            "kind",
+            "snapshot",
+            "changes");
+        _handlers = Table.Counter(
+            "chirps.handler.failures",
+            "{message}",
+            "Messages and requests whose handler threw, or that could not be read as the type that it expects.",
+            MetricLabels.Of<HandlerFailure>("reason"));
+        _mismatches = Table.Counter(
+            "chirps.message.mismatches",
+            "{message}",
+            "Times a message was read as a type that it does not fit: a constructor parameter is missing, or else a member is dropped, or the message is null.",
+            MetricLabels.Of<TypeMismatch>("reason"));
         _connected = Table.Counter("chirps.transport.connections.opened", "{connection}", "Connections established, by the side that dialed.", "direction", "outgoing", "incoming");
-        _handshakes = Table.Counter("chirps.transport.handshakes", "{handshake}", "Handshakes that led to a connection: full, resumed, resumed with early data (0-RTT), or over TCP.", MetricLabels.Of<HandshakeKind>("kind"));
+        _handshakes = Table.Counter(
+            "chirps.transport.handshakes",
+            "{handshake}",
+            "Handshakes that led to a connection: full, resumed, resumed with early data (0-RTT), or over TCP.",
+            MetricLabels.Of<HandshakeKind>("kind"));
         _conflicts = Table.Counter("swim.identity.conflicts", "{event}", "Times another process claimed a member's name and generation.");
         _retransmits = Table.Counter("chirps.retransmits", "{message}", "Control messages resent on another connection.");
         _duplicates = Table.Counter("chirps.duplicates", "{message}", "Control messages that were received again and not delivered again.");
         _disconnected = Table.Counter("chirps.transport.connections.closed", "{connection}", "Established connections that ended.");
-        _replaced = Table.Counter("chirps.transport.connections.replaced", "{connection}", "Connections that ended because another one to the same peer took their place. Does not grow in an idle mesh.");
+        _replaced = Table.Counter(
+            "chirps.transport.connections.replaced",
+            "{connection}",
+            "Connections that ended because another one to the same peer took their place. Does not grow in an idle mesh.");
         _refused = Table.Counter("chirps.transport.peers.refused", "{handshake}", "Handshakes refused by this node, by reason.", MetricLabels.Of<PeerRefusal>("reason", skipped: 1));
         _stalls = Table.Counter("chirps.transport.connections.stalled", "{connection}", "Connections that stalled, so that the peer was dialed again.");
         _dials = Table.Counter("chirps.transport.dials.failed", "{handshake}", "Dials of this node that did not lead to a connection.");
         _transitions = Table.Counter("chirps.swim.events", "{event}", "Membership changes by new status.", MetricLabels.Of<MemberStatus>("status"));
         _falsePositives = Table.Counter("swim.false.positives", "{member}", "Members that were suspected or declared dead, and came back as the same process.", "status", "suspect", "dead");
         _reloads = Table.Counter("chirps.tls.reloads", "{reload}", "Changes of certificate files, by whether they could be applied.", "result", "ok", "failed");
-        _requests = Table.Counter("chirps.tls.certificate.requests", "{request}", "Requests for certificates to this node, by reason of refusal; none: the certificate was signed.", MetricLabels.Of<CertificateRefusal>("refusal"));
+        _requests = Table.Counter(
+            "chirps.tls.certificate.requests",
+            "{request}",
+            "Requests for certificates to this node, by reason of refusal; none: the certificate was signed.",
+            MetricLabels.Of<CertificateRefusal>("refusal"));
         _streamsOpened = Table.Counter("chirps.streams.opened", "{stream}", "Byte streams opened, by which side opened them.", "direction", "outgoing", "incoming");
         _streamsRefused = Table.Counter("chirps.streams.refused", "{stream}", "Byte streams of other nodes that this node refused, by reason.", "reason", "not_listening", "too_many", "busy");
         _streamBytes = Table.Counter("chirps.streams.payload", "By", "Bytes written to byte streams, and received from them.", "direction", "outgoing", "incoming");
         _ping = Table.Histogram("chirps.ping.duration", "Round trip of answered direct pings.");
-        _probe = Table.Histogram("swim.probe.duration", "Round trip of answered probes: by the direct ping, or only after helpers were asked.", MetricLabels.Of("path", "direct", "indirect"), DurationHistogram.Short);
+        _probe = Table.Histogram(
+            "swim.probe.duration",
+            "Round trip of answered probes: by the direct ping, or only after helpers were asked.",
+            MetricLabels.Of("path", "direct", "indirect"),
+            DurationHistogram.Short);
         _suspicion = Table.Histogram("swim.suspicion.duration", "Duration of suspicions, by outcome.", _endings, DurationHistogram.Long);
         _delivery = Table.Histogram("chirps.control.duration", "Time from the send of a Control message to its acknowledgement.");
-        _handling = Table.Histogram("chirps.handler.duration", "Time that the program's handlers take, for messages, requests and consumed channels. Every attempt counts.", MetricLabels.Of<HandlerCall>("kind"), DurationHistogram.Short);
+        _handling = Table.Histogram(
+            "chirps.handler.duration",
+            "Time that the program's handlers take, for messages, requests and consumed channels. Every attempt counts.",
+            MetricLabels.Of<HandlerCall>("kind"),
+            DurationHistogram.Short);
     }
 
     /// <summary>All metrics, rendered for <c>/metrics</c>.</summary>
@@ -255,7 +291,11 @@ internal sealed class MeshMetrics : IDisposable
 
     /// <summary>Publishes how long the authority of this node's certificate is still valid.</summary>
     public void ObserveAuthority(Func<double?> secondsLeft) => Table.Gauge(
-        "chirps.tls.authority.expiry", "s", "Time until the authority of this node's certificate expires. NaN with development certificates.", MetricLabels.None, _ => Math.Floor(secondsLeft() ?? double.NaN));
+        "chirps.tls.authority.expiry",
+        "s",
+        "Time until the authority of this node's certificate expires. NaN with development certificates.",
+        MetricLabels.None,
+        _ => Math.Floor(secondsLeft() ?? double.NaN));
 
     public void Dispose() => _meter.Dispose();
 }

@@ -24,7 +24,11 @@ internal static class NodeMetrics
         table.Gauge("chirps.member.dead", "{member}", "1 for each dead member, with its name in the label member; at most 100 of them.", ["member"], () => node.Membership().Members
             .Where(static member => member.Status == MemberStatus.Dead).Take(DeadNamesMax).Select(static member => (new[] { member.Id.ToString() }, 1L)));
         table.Gauge(
-            "chirps.member.versions", "{member}", "Present members, by the version of Chirps that they run.", ["version"], () => MemberVersion.Count(node.Membership(), node.State()).Take(VersionsMax).Select(static one => (new[] { one.Version }, (long)one.Members)));
+            "chirps.member.versions",
+            "{member}",
+            "Present members, by the version of Chirps that they run.",
+            ["version"],
+            () => MemberVersion.Count(node.Membership(), node.State()).Take(VersionsMax).Select(static one => (new[] { one.Version }, (long)one.Members)));
         table.Gauge("swim.local.health", "1", "How slow this node considers itself; 0 is healthy. It probes less often with each step.", () => node.Report().LocalHealth);
         table.Gauge("swim.incarnation", "1", "Incarnation of this node. It grows with each refutation.", () => node.Membership().Self.Incarnation.Value);
         table.Gauge("chirps.node.joined", "1", "1 once a seed has answered, or none is needed; 0 before that, and once the node leaves.", () => node.Report().Joined ? 1 : 0);

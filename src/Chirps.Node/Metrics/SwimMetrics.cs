@@ -36,9 +36,24 @@ internal static class SwimMetrics
         table.ObservedCounter("swim.messages.sent", "{datagram}", "Membership datagrams sent, by kind.", _kinds, index => counters().Sent((MessageKind)(index + 1)));
         table.ObservedCounter("swim.messages.received", "{datagram}", "Membership datagrams accepted, by kind.", _kinds, index => counters().Received((MessageKind)(index + 1)));
         table.ObservedCounter("swim.sent", "By", "Bytes of membership datagrams sent, by kind, without the overhead of the carrier.", _kinds, index => counters().SentBytes((MessageKind)(index + 1)));
-        table.ObservedCounter("swim.received", "By", "Bytes of membership datagrams accepted, by kind, without the overhead of the carrier.", _kinds, index => counters().ReceivedBytes((MessageKind)(index + 1)));
+        table.ObservedCounter(
+            "swim.received",
+            "By",
+            "Bytes of membership datagrams accepted, by kind, without the overhead of the carrier.",
+            _kinds,
+            index => counters().ReceivedBytes((MessageKind)(index + 1)));
         table.ObservedCounter("swim.rate.limited", "{packet}", "Packets dropped by the rate limits for one peer, for unknown senders, or for all packets.", MetricLabels.None, _ => rateLimited());
-        table.ObservedCounter("swim.decode.faults", "{datagram}", "Datagrams that could not be read, by reason.", MetricLabels.Of<DecodeFault>("reason", skipped: 1), index => counters().Rejected((DecodeFault)(index + 1)));
-        table.ObservedCounter("swim.drops", "{event}", "Membership datagrams, reports and events that were dropped, by reason.", MetricLabels.Of<DropReason>("reason"), index => counters().Dropped((DropReason)index));
+        table.ObservedCounter(
+            "swim.decode.faults",
+            "{datagram}",
+            "Datagrams that could not be read, by reason.",
+            MetricLabels.Of<DecodeFault>("reason", skipped: 1),
+            index => counters().Rejected((DecodeFault)(index + 1)));
+        table.ObservedCounter(
+            "swim.drops",
+            "{event}",
+            "Membership datagrams, reports and events that were dropped, by reason.",
+            MetricLabels.Of<DropReason>("reason"),
+            index => counters().Dropped((DropReason)index));
     }
 }

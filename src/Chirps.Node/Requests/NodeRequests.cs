@@ -9,12 +9,15 @@ using Chirps.Node.Links;
 namespace Chirps.Node.Requests;
 
 /// <summary>
-/// Requests and answers between nodes, as Control messages on two internal topics. The acknowledgement of a request's message tells whether the request was accepted, so only answers need another message.
+/// Requests and answers between nodes, as Control messages on two internal topics.
+/// The acknowledgement of a request's message tells whether the request was accepted, so only answers need another message.
 /// </summary>
 /// <remarks>A node has one: <see cref="INodeContext.Requests"/>.</remarks>
 internal sealed class NodeRequests : IAsyncDisposable
 {
-    /// <summary>Prefix of the keys that announce which topics a node answers. The key without a topic announces that the node supports requests, with the <see cref="MemberVersion"/> as its value.</summary>
+    /// <summary>
+    /// Prefix of the keys that announce which topics a node answers. The key without a topic announces that the node supports requests, with the <see cref="MemberVersion"/> as its value.
+    /// </summary>
     internal const string KeyPrefix = "chirps.answers/";
 
     /// <summary>How long a member counts as new: its key-values may arrive later than the member itself.</summary>
@@ -338,7 +341,9 @@ internal sealed class NodeRequests : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for key-values that may be on the way, unless all of these members have been known for a while. On a busy machine they take seconds, so the wait may use half of the request's deadline.</summary>
+    /// <summary>
+    /// Waits for key-values that may be on the way, unless all of these members have been known for a while. On a busy machine they take seconds, so the wait may use half of the request's deadline.
+    /// </summary>
     private async Task WaitForAnnouncementAsync(Func<bool> isKnown, IEnumerable<Member> members, TimeSpan deadline, CancellationToken cancellationToken)
     {
         var view = _node.Membership;

@@ -68,7 +68,14 @@ internal sealed class ClusterCard
     {
         var lines = Encoding.UTF8.GetString(value).Split('\n');
         return key.StartsWith(KeyPrefix, StringComparison.Ordinal) && lines[0].Length > 1 && States.IndexOf(lines[0][0], StringComparison.Ordinal) is >= 0 and var state
-            ? new ClusterCard(key[KeyPrefix.Length..], (ClusterCardState)state, lines[0][1..], lines[1..].Select(static line => line.Split('=', 2)).Where(static pair => pair.Length == 2).DistinctBy(static pair => pair[0]).Select(static pair => KeyValuePair.Create(pair[0], pair[1])))
+            ? new ClusterCard(
+                key[KeyPrefix.Length..],
+                (ClusterCardState)state,
+                lines[0][1..],
+                lines[1..].Select(static line => line.Split('=', 2))
+                    .Where(static pair => pair.Length == 2)
+                    .DistinctBy(static pair => pair[0])
+                    .Select(static pair => KeyValuePair.Create(pair[0], pair[1])))
             : null;
     }
 

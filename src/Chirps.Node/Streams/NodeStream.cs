@@ -380,7 +380,11 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
         public override bool TryRead(out ReadResult result)
         {
             var isRead = _reader.TryRead(out result);
-            result = isRead ? Checked(result) : result;
+            if (isRead)
+            {
+                result = Checked(result);
+            }
+
             return isRead;
         }
 

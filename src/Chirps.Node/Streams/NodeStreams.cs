@@ -50,7 +50,12 @@ internal sealed partial class NodeStreams : IDisposable
     /// <param name="wallClock">The clock by which certificates expire.</param>
     /// <param name="open">Opens the endpoint for streams on the port of the node, with changed options; <see langword="null"/> if that is not possible.</param>
     public NodeStreams(
-        MeshNode node, MemberId self, SubscriberTable subscribers, MeshMetrics metrics, TimeProvider wallClock, Func<ITransportHandler, Func<QuicEndpointOptions, QuicEndpointOptions>, ITransportEndpoint?> open)
+        MeshNode node,
+        MemberId self,
+        SubscriberTable subscribers,
+        MeshMetrics metrics,
+        TimeProvider wallClock,
+        Func<ITransportHandler, Func<QuicEndpointOptions, QuicEndpointOptions>, ITransportEndpoint?> open)
     {
         (_node, _self, _subscribers, _metrics, _wallClock, _open) = (node, self, subscribers, metrics, wallClock, open);
         _timer = new GuardedTimer(Tick, node.Log);
@@ -280,7 +285,8 @@ internal sealed partial class NodeStreams : IDisposable
 
     /// <summary>Starts connecting in the background. Errors are reported by the next call that needs the connection.</summary>
     private void TryConnect(MemberId target)
-        => _ = Task.Run(() => ConnectAsync(target, mayAsk: false)).ContinueWith(static done => _ = done.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+        => _ = Task.Run(() => ConnectAsync(target, mayAsk: false))
+            .ContinueWith(static done => _ = done.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
 
     private IOException ErrorOf(MemberId peer, in CloseInfo info) => info.Kind == CloseKind.Transport && info.Code == NoApplicationProtocol
         ? Error(StreamFailure.NotSupported, $"{peer} runs a version of Chirps without byte streams.")

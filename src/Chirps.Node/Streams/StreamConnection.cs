@@ -168,7 +168,8 @@ internal sealed class StreamConnection(ITransportConnection transport, MemberId 
     /// <summary>Returns the reason why a stream of this connection cannot be used.</summary>
     public IOException ErrorOf(ITransportStream stream, string service) => stream.PeerReset switch
     {
-        >= NodeStream.ApplicationCodes and var code => error(StreamFailure.Aborted, $"{peer} has aborted the stream '{service}' with code {code - NodeStream.ApplicationCodes}.", (int)(code - NodeStream.ApplicationCodes)),
+        >= NodeStream.ApplicationCodes and var code
+            => error(StreamFailure.Aborted, $"{peer} has aborted the stream '{service}' with code {code - NodeStream.ApplicationCodes}.", (int)(code - NodeStream.ApplicationCodes)),
         (ulong)StreamFailure.Busy => error(StreamFailure.Busy, $"{peer} has no room for another stream '{service}' at the moment."),
         not null => error(StreamFailure.Closed, $"{peer} has closed the stream '{service}'."),
         _ when _closeReason is { } why => error(StreamFailure.NodeGone, $"The stream '{service}' to {peer} has ended: {why}."),

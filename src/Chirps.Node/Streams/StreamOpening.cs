@@ -3,7 +3,8 @@ using System.Text;
 namespace Chirps.Node.Streams;
 
 /// <summary>
-/// The first bytes of a stream. The opener sends <c>1, length, name</c>. The answer is <c>0</c>, or a <see cref="StreamFailure"/> with <c>length, text</c>. Everything after that belongs to the application.
+/// The first bytes of a stream. The opener sends <c>1, length, name</c>.
+/// The answer is <c>0</c>, or a <see cref="StreamFailure"/> with <c>length, text</c>. Everything after that belongs to the application.
 /// </summary>
 internal sealed class StreamOpening
 {

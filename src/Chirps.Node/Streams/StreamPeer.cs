@@ -78,7 +78,11 @@ internal sealed class StreamPeer(MemberId id, MemberId self)
     public bool IsTimeToAsk(long now)
     {
         var isTime = now - _askedAt >= 1000;
-        _askedAt = isTime ? now : _askedAt;
+        if (isTime)
+        {
+            _askedAt = now;
+        }
+
         return isTime;
     }
 
@@ -87,7 +91,8 @@ internal sealed class StreamPeer(MemberId id, MemberId self)
     {
         lock (_gate)
         {
-            return _connections.FindLast(connection => connection.IsCurrent(now) && connection.Transport.IsOutgoing == _prefersOutgoing) ?? _connections.FindLast(connection => connection.IsCurrent(now));
+            return _connections.FindLast(connection => connection.IsCurrent(now) && connection.Transport.IsOutgoing == _prefersOutgoing)
+                ?? _connections.FindLast(connection => connection.IsCurrent(now));
         }
     }
 

@@ -89,7 +89,9 @@ public sealed class KeyFile
             }
 
             var fields = lines[index].Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            var key = TryParse(fields) ?? throw new KeyFileException($"{name}: line {index + 1} is not 'number key day [{UseMark}]', the number from 1 to 255, the key {2 * PacketKey.Bytes} hexadecimal digits, the day as in 2026-01-31.");
+            var key = TryParse(fields)
+                ?? throw new KeyFileException(
+                    $"{name}: line {index + 1} is not 'number key day [{UseMark}]', the number from 1 to 255, the key {2 * PacketKey.Bytes} hexadecimal digits, the day as in 2026-01-31.");
             if (keys.Exists(other => other.Key.Id == key.Key.Id))
             {
                 throw new KeyFileException($"{name}: line {index + 1} is a second key {key.Key.Id}.");

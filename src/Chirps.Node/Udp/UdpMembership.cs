@@ -166,7 +166,16 @@ internal sealed class UdpMembership : IDatagramEvents, IDisposable
         {
             return ListenAddress.Bind(
                 options,
-                bind => new UdpCarrier(bind, options.Mesh.Cluster, self, generation, _firstKeys.Keys.ToRing(), options.Udp.ToLimits(options.SwimSettings.MembersMax), _metrics, this, loggers.CreateLogger<UdpCarrier>()));
+                bind => new UdpCarrier(
+                    bind,
+                    options.Mesh.Cluster,
+                    self,
+                    generation,
+                    _firstKeys.Keys.ToRing(),
+                    options.Udp.ToLimits(options.SwimSettings.MembersMax),
+                    _metrics,
+                    this,
+                    loggers.CreateLogger<UdpCarrier>()));
         }
         catch (SocketException exception)
         {

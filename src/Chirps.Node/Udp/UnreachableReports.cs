@@ -48,7 +48,13 @@ internal static partial class UnreachableReports
         try
         {
             // This queue returns the address to which the lost packet was sent, not that of the reporting machine (recv(2), MSG_ERRQUEUE).
-            if (ReceiveFrom(socket.SafeHandle, ref MemoryMarshal.GetReference(payload), (nuint)payload.Length, MessageErrorQueue | MessageDontWait, ref MemoryMarshal.GetReference(name), ref length) < 0)
+            if (ReceiveFrom(
+                socket.SafeHandle,
+                ref MemoryMarshal.GetReference(payload),
+                (nuint)payload.Length,
+                MessageErrorQueue | MessageDontWait,
+                ref MemoryMarshal.GetReference(name),
+                ref length) < 0)
             {
                 return false;
             }

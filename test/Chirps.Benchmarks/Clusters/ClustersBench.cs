@@ -71,7 +71,10 @@ internal static class ClustersBench
         foreach (var (name, result) in _names.Zip(results))
         {
             var latency = Latency.Median([.. result.Select(static round => round.Latency)]);
-            table.Figure(name, $"{Rounds.Median(result.Select(static round => round.PerSecond)):N0} calls/s, p50 {latency.P50:F0} µs, p99 {latency.P99:F0} µs, processor time {Rounds.Median(result.Select(static round => round.Processor)):F1} µs a call, {Rounds.Median(result.Select(static round => round.Bytes)):F0} B allocated at the caller");
+            table.Figure(
+                name,
+                $"{Rounds.Median(result.Select(static round => round.PerSecond)):N0} calls/s, p50 {latency.P50:F0} µs, p99 {latency.P99:F0} µs, processor time "
+                    + $"{Rounds.Median(result.Select(static round => round.Processor)):F1} µs a call, {Rounds.Median(result.Select(static round => round.Bytes)):F0} B allocated at the caller");
         }
 
         table.Figure("ratio of each round", string.Join(", ", ratios.Select(static ratio => ratio.ToString("F2", CultureInfo.InvariantCulture))));

@@ -18,7 +18,9 @@ internal static class ClustersSilo
     public static async Task<int> RunAsync(string directory, string name, string seed, int port, int gateway, int primary)
     {
         using var host = await StartAsync(directory, "eu", name, seed, port, gateway, primary);
-        await ChildProcess.ServeAsync(host.Services.GetRequiredService<MeshNode>().Membership.Self.Address.ToString(), static _ => Task.FromResult(Environment.CpuUsage.TotalTime.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)));
+        await ChildProcess.ServeAsync(
+            host.Services.GetRequiredService<MeshNode>().Membership.Self.Address.ToString(),
+            static _ => Task.FromResult(Environment.CpuUsage.TotalTime.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)));
         return 0;
     }
 

@@ -116,7 +116,11 @@ internal static class DurableBench
         foreach (var dialect in new[] { IggyDialect.Classic, IggyDialect.Vsr })
         {
             await using var large = await ReplayCases.StartAsync(Path.Combine(directory, $"{dialect}"), messages, LargeBytes, dialect);
-            table.AtLeast($"  the same with 1 KiB, {(dialect == IggyDialect.Vsr ? "as Iggy 0.9 sends them" : "as Iggy 0.8 does")}", Rounds.Median((await Rounds.TakeTurns<double>([large.Client], rounds))[0]), LargeReplayedPerSecondMin, "/s");
+            table.AtLeast(
+                $"  the same with 1 KiB, {(dialect == IggyDialect.Vsr ? "as Iggy 0.9 sends them" : "as Iggy 0.8 does")}",
+                Rounds.Median((await Rounds.TakeTurns<double>([large.Client], rounds))[0]),
+                LargeReplayedPerSecondMin,
+                "/s");
         }
 
         table.Figure("through the reader of streams", $"{feed:F0} /s");

@@ -65,7 +65,9 @@ internal sealed class OutboxCases(string directory, int messages)
     }
 
     private static Task<EmbeddedIggyServer> StartAsync(string path, int port) => EmbeddedIggyServer.StartAsync(
-        new EmbeddedIggyOptions { Endpoint = new IPEndPoint(IPAddress.Loopback, port), DataDirectory = Path.Combine(path, "server"), Password = Password }, TimeProvider.System, NullLoggerFactory.Instance);
+        new EmbeddedIggyOptions { Endpoint = new IPEndPoint(IPAddress.Loopback, port), DataDirectory = Path.Combine(path, "server"), Password = Password },
+        TimeProvider.System,
+        NullLoggerFactory.Instance);
 
     private Task PublishAsync(IDurableChannels channels, Outcome expected) => Task.WhenAll(Enumerable.Range(0, Keys).Select(key => Task.Run(async () =>
     {

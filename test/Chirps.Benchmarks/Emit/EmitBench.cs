@@ -131,7 +131,8 @@ internal sealed class EmitBench(double seconds) : IDisposable
 
     private void Print(string name, Result result) => _table.Figure(
         name,
-        $"{result.PerSecond,9:N0} /s  sender {result.SenderMicroseconds:F2} µs  receiver {result.ReceiverMicroseconds:F2} µs  {result.Packets:F3} packets  {result.Bytes:N0} B a call  {result.Failed} failed");
+        $"{result.PerSecond,9:N0} /s  sender {result.SenderMicroseconds:F2} µs  receiver "
+            + $"{result.ReceiverMicroseconds:F2} µs  {result.Packets:F3} packets  {result.Bytes:N0} B a call  {result.Failed} failed");
 
     private sealed record Result(double PerSecond, double SenderMicroseconds, double ReceiverMicroseconds, double Bytes, double Packets, double Failed);
 }

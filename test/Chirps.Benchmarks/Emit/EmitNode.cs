@@ -166,7 +166,13 @@ internal sealed class EmitNode(IMesh mesh, MeshNode node)
             failed += isAccepted(await last) ? 0 : 1;
         }
 
-        return Fields(count, Stopwatch.GetElapsedTime(started).TotalSeconds, (Environment.CpuUsage.TotalTime - processor).TotalSeconds, GC.GetTotalAllocatedBytes() - allocated, Packets() - packets, failed);
+        return Fields(
+            count,
+            Stopwatch.GetElapsedTime(started).TotalSeconds,
+            (Environment.CpuUsage.TotalTime - processor).TotalSeconds,
+            GC.GetTotalAllocatedBytes() - allocated,
+            Packets() - packets,
+            failed);
     }
 
     /// <summary>Emits at a fixed rate, and never waits for a receipt.</summary>

@@ -33,7 +33,9 @@ internal static class IdleBench
         string[] names = ["without Chirps", "AddChirps, alone", "AddChirps, first of two", "AddChirps, second of two"];
         foreach (var (what, silo) in names.Zip(silos))
         {
-            Console.WriteLine($"  {what,-32} {Cell(silo.Processor, bare.Processor, "F2")} {Cell(silo.Switches, bare.Switches, "F0")} {Cell(silo.Memory, bare.Memory, "F0")} {silo.Ready,12:F1} {Cell(silo.Start, bare.Start, "F1")}");
+            Console.WriteLine(
+                $"  {what,-32} {Cell(silo.Processor, bare.Processor, "F2")} {Cell(silo.Switches, bare.Switches, "F0")} "
+                    + $"{Cell(silo.Memory, bare.Memory, "F0")} {silo.Ready,12:F1} {Cell(silo.Start, bare.Start, "F1")}");
         }
 
         Directory.Delete(directory, recursive: true);
@@ -85,7 +87,9 @@ internal static class IdleBench
         public void Dispose() => process.Dispose();
 
         private static double Field(string file, string name)
-            => double.Parse(File.ReadLines(file).First(line => line.StartsWith(name, StringComparison.Ordinal)).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture);
+            => double.Parse(
+                File.ReadLines(file).First(line => line.StartsWith(name, StringComparison.Ordinal)).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
+                CultureInfo.InvariantCulture);
 
         /// <summary>User and system time, in the 100ths of a second that the kernel counts.</summary>
         private double ProcessorSeconds()

@@ -110,7 +110,8 @@ internal sealed class EtcdCluster : IDisposable
 
     private async Task<JsonElement> PostAsync(int member, string path, object body)
     {
-        using var response = await _http.PostAsJsonAsync(new Uri($"{_clients[member]}/v3/{path}"), body, JsonSerializerOptions.Default); // the default options keep the upper case of TTL, which etcd requires
+        // The default options keep the upper case of TTL, which etcd requires.
+        using var response = await _http.PostAsJsonAsync(new Uri($"{_clients[member]}/v3/{path}"), body, JsonSerializerOptions.Default);
         return response.IsSuccessStatusCode
             ? await response.Content.ReadFromJsonAsync<JsonElement>()
             : throw new HttpRequestException($"{path}: {await response.Content.ReadAsStringAsync()}");

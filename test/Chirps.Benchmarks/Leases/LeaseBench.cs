@@ -55,7 +55,8 @@ internal static class LeaseBench
     /// <summary>Measures how fast a fourth process acquires and releases leases, in alternating rounds with locks of etcd.</summary>
     private static async Task LocksAsync(GoalTable table, ChildProcess client, EtcdCluster? etcd, int seconds, int rounds)
     {
-        table.Section(etcd is null ? "Leases with three voters. To compare them with etcd: apt-get install etcd-server" : "Leases with three voters, compared with the locks of etcd with three members");
+        table.Section(
+            etcd is null ? "Leases with three voters. To compare them with etcd: apt-get install etcd-server" : "Leases with three voters, compared with the locks of etcd with three members");
         foreach (var (name, atATime) in new[] { ("one after the other", 1), ("256 at a time", 256) })
         {
             List<Func<Task<(double PerSecond, Latency Latency)>>> cases = [() => LocksAsync(client, atATime, seconds)];
@@ -113,7 +114,10 @@ internal static class LeaseBench
             var index = 0;
             for (var candidate = 0; candidate < 3; candidate++)
             {
-                index = (await nodes[candidate].AskAsync("leads"))[0] == "yes" == (round % 2 == 0) ? candidate : index;
+                if ((await nodes[candidate].AskAsync("leads"))[0] == "yes" == (round % 2 == 0))
+                {
+                    index = candidate;
+                }
             }
 
             await nodes[index].AskAsync($"hold round-{round}");

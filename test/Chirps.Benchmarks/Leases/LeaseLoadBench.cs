@@ -12,7 +12,18 @@ public static class LeaseLoadBench
     private const string Voters = "n0,n1,n2";
 
     private static readonly string[] _heapLimit = ["env", "DOTNET_GCHeapHardLimit=0x10000000"];
-    private static readonly string[] _loads = ["writes-in-turn 100", "writes-at-once 100", "rewrites 10", "large-watches 100", "watches 17000", "handover 500", "handover 5000", "list 60000", "list-long-names 4300"];
+    private static readonly string[] _loads =
+    [
+        "writes-in-turn 100",
+        "writes-at-once 100",
+        "rewrites 10",
+        "large-watches 100",
+        "watches 17000",
+        "handover 500",
+        "handover 5000",
+        "list 60000",
+        "list-long-names 4300",
+    ];
 
     public static async Task<int> RunAsync(string[] names)
     {

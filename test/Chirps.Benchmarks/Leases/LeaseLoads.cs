@@ -34,7 +34,8 @@ internal sealed class LeaseLoads(ILeases leases, IAgreedValues values)
         var watch = Stopwatch.StartNew();
         var tasks = calls.ToArray();
         await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return FormattableString.Invariant($"{tasks.Count(static task => task.IsCompletedSuccessfully)} done, {tasks.Count(static task => task.IsFaulted)} refused in {watch.Elapsed.TotalSeconds:F2} s");
+        return FormattableString.Invariant(
+            $"{tasks.Count(static task => task.IsCompletedSuccessfully)} done, {tasks.Count(static task => task.IsFaulted)} refused in {watch.Elapsed.TotalSeconds:F2} s");
     }
 
     private async Task<string> WriteAsync(int count, int atATime, CancellationToken stop)

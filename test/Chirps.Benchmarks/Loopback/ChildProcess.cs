@@ -65,7 +65,8 @@ internal sealed class ChildProcess : IDisposable
             Console.WriteLine(await answering);
         }
 
-        static Task<string?> ReadAsync() => Task.Factory.StartNew(Console.ReadLine, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
+        static Task<string?> ReadAsync()
+            => Task.Factory.StartNew(Console.ReadLine, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
     }
 
     /// <summary>Sends a line, and returns the fields of the answer.</summary>

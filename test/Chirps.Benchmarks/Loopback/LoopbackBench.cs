@@ -103,8 +103,12 @@ internal static class LoopbackBench
             ("raw UDP", () => Task.FromResult(Baselines.UdpSends(peer.UdpPort, Message, count))),
             ("SslStream", () => Baselines.TlsSends(peer.TlsPort, Message, count)),
             ("Control through IMeshNode", () => Pipelined(peer, count, () => silo.Node.SendAsync(target, payload, Profile.Control, Topic), IsTaken)),
-            ("Control through IMeshGrain", () => Pipelined(peer, count / 4, () => new ValueTask<SendReceipt>(grain.SendTo(new NodeId(PeerProcess.NodeName), payload, MessageProfile.Control, Topic)), IsTaken)),
-            ("  to a stream of its silo", () => Pipelined(peer, count / 10, () => new ValueTask<SendReceipt>(grain.SendTo(new NodeId(PeerProcess.SiloName), payload, MessageProfile.Control, Topic)), IsTaken)),
+            (
+                "Control through IMeshGrain",
+                () => Pipelined(peer, count / 4, () => new ValueTask<SendReceipt>(grain.SendTo(new NodeId(PeerProcess.NodeName), payload, MessageProfile.Control, Topic)), IsTaken)),
+            (
+                "  to a stream of its silo",
+                () => Pipelined(peer, count / 10, () => new ValueTask<SendReceipt>(grain.SendTo(new NodeId(PeerProcess.SiloName), payload, MessageProfile.Control, Topic)), IsTaken)),
         };
         var results = await Rounds.TakeTurns([.. cases.Select(c => c.Run), () => EmptyCalls(silo, count / 4)], rounds);
         Console.WriteLine();
@@ -114,7 +118,9 @@ internal static class LoopbackBench
         for (var index = 0; index < cases.Length; index++)
         {
             var median = Throughput.Best(results[index]);
-            Console.WriteLine($"  {cases[index].Name,-28} {median.PerSecond / 1000,8:F0} k/s   {median.PerSecond / udp.PerSecond,5:F2} x UDP  {median.PerSecond / tls.PerSecond,5:F2} x SslStream   {median.BytesPerMessage,6:F1} B allocated per message  {median.Note}");
+            Console.WriteLine(
+                $"  {cases[index].Name,-28} {median.PerSecond / 1000,8:F0} k/s   {median.PerSecond / udp.PerSecond,5:F2} x UDP "
+                    + $" {median.PerSecond / tls.PerSecond,5:F2} x SslStream   {median.BytesPerMessage,6:F1} B allocated per message  {median.Note}");
         }
 
         var (grainCalls, empty) = (Throughput.Best(results[3]), Throughput.Best(results[^1]));

@@ -10,6 +10,7 @@ internal static class Machine
     public static void Print()
     {
         var load = File.Exists(LoadFile) ? $", load {string.Join(' ', File.ReadAllText(LoadFile).Split(' ')[..3])}" : "";
-        Console.WriteLine($"{RuntimeInformation.FrameworkDescription}, {RuntimeInformation.OSDescription}, {Environment.ProcessorCount} cores, {GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >> 30} GiB{load}");
+        Console.WriteLine(
+            $"{RuntimeInformation.FrameworkDescription}, {RuntimeInformation.OSDescription}, {Environment.ProcessorCount} cores, {GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >> 30} GiB{load}");
     }
 }

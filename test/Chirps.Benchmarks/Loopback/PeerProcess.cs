@@ -43,7 +43,12 @@ internal sealed class PeerProcess : IDisposable
     public static async Task<int> RunAsync(string directory)
     {
         await using var services = new ServiceCollection().AddMetrics().BuildServiceProvider();
-        await using var node = await MeshNode.StartAsync(BenchSilo.Options(directory, NodeName), services.GetRequiredService<IMeterFactory>(), NullLoggerFactory.Instance, TimeProvider.System, CancellationToken.None);
+        await using var node = await MeshNode.StartAsync(
+            BenchSilo.Options(directory, NodeName),
+            services.GetRequiredService<IMeterFactory>(),
+            NullLoggerFactory.Instance,
+            TimeProvider.System,
+            CancellationToken.None);
         using var subscription = node.Subscribe(Topic);
         _ = Task.Run(() => Drain(subscription));
         var mesh = node.Membership.Self.Address.ToString();

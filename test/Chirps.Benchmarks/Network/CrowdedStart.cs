@@ -74,7 +74,9 @@ internal static class CrowdedStart
     /// <summary>Starts a silo with the setting of the runtime that <c>chirps</c> has: methods are optimized after 1,000 calls. The variable is hexadecimal.</summary>
     private static Task<ChildProcess> StartAsync(params string[] arguments) => ChildProcess.StartAsync(["env", "DOTNET_TC_CallCountThreshold=3E8"], ["crowd-node", .. arguments]);
 
-    /// <summary>Runs one of the processes. For each name of a member in its input, it prints the number of present members, whether the named one is present, and how many other members it has reported dead.</summary>
+    /// <summary>
+    /// Runs one of the processes. For each name of a member in its input, it prints the number of present members, whether the named one is present, and how many other members it has reported dead.
+    /// </summary>
     internal static async Task<int> RunNodeAsync(string directory, string name, string[] seeds)
     {
         await using var silo = await BenchSilo.StartAsync(directory, name, seeds);

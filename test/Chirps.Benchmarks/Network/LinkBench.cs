@@ -53,7 +53,9 @@ internal static class LinkBench
         }
     }
 
-    /// <summary>The default congestion control against the one that most connections on the internet use. The queue decides which gets more: a small one favors Bbr, which reacts less to losses.</summary>
+    /// <summary>
+    /// The default congestion control against the one that most connections on the internet use. The queue decides which gets more: a small one favors Bbr, which reacts less to losses.
+    /// </summary>
     private static async Task Fairness(GoalTable table, string directory)
     {
         foreach (var queue in new[] { 125_000, 250_000, 500_000, 1_000_000 })

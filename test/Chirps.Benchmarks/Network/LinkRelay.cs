@@ -5,7 +5,9 @@ using Chirps.Engine.Time;
 
 namespace Chirps.Benchmarks.Network;
 
-/// <summary>Simulates a long or lossy link between two ports of loopback: a queue before a fixed rate, a fixed delay, then random loss and reordering. Packets larger than Ethernet's are dropped.</summary>
+/// <summary>
+/// Simulates a long or lossy link between two ports of loopback: a queue before a fixed rate, a fixed delay, then random loss and reordering. Packets larger than Ethernet's are dropped.
+/// </summary>
 internal sealed class LinkRelay : IDisposable
 {
     private const int PacketMax = 1472;

@@ -166,6 +166,7 @@ public static class NetworkTrial
             }
         }
 
-        throw new InvalidOperationException($"The two nodes do not talk to each other, or miss a member, {when}{(address is null ? "" : $", or the second one does not know that the first one is at {address}")}.");
+        throw new InvalidOperationException(
+            $"The two nodes do not talk to each other, or miss a member, {when}{(address is null ? "" : $", or the second one does not know that the first one is at {address}")}.");
     }
 }

@@ -47,7 +47,9 @@ public sealed class TalkingNode : IDisposable
         options.Mesh.ListenAddress = $"0.0.0.0:{Port}";
         options.Swim.Carrier = Enum.Parse<MembershipCarrier>(carrier);
         options.Mesh.AdvertiseAddress = $"{NetworkLab.Address(host)}:{Port}";
-        await using var services = new ServiceCollection().AddMetrics().AddLogging(logging => logging.AddProvider(new FileLogs(Path.Combine(directory, $"{host}.log"))).SetMinimumLevel(LogLevel.Debug)).BuildServiceProvider();
+        await using var services = new ServiceCollection().AddMetrics()
+            .AddLogging(logging => logging.AddProvider(new FileLogs(Path.Combine(directory, $"{host}.log"))).SetMinimumLevel(LogLevel.Debug))
+            .BuildServiceProvider();
         await using var node = await MeshNode.StartAsync(
             options, services.GetRequiredService<IMeterFactory>(), services.GetRequiredService<ILoggerFactory>(), TimeProvider.System, CancellationToken.None);
         var peer = MemberId.Parse(NameOf(other));
@@ -84,7 +86,9 @@ public sealed class TalkingNode : IDisposable
         await ChildProcess.ServeAsync("ready", line =>
         {
             var now = Stopwatch.GetTimestamp();
-            var answer = string.Create(CultureInfo.InvariantCulture, $"{sent.Longest(now).TotalSeconds} {received.Longest(now).TotalSeconds} {node.Membership.Members.Count(member => member.Status == MemberStatus.Alive)} {AddressOf(node, peer)}");
+            var answer = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{sent.Longest(now).TotalSeconds} {received.Longest(now).TotalSeconds} {node.Membership.Members.Count(member => member.Status == MemberStatus.Alive)} {AddressOf(node, peer)}");
             if (line == "mark")
             {
                 sent.Begin(now);

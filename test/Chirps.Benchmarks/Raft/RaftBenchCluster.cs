@@ -45,7 +45,9 @@ internal sealed class RaftBenchCluster : IDisposable
     /// <summary>Makes all processes propose at once in the groups that they lead.</summary>
     public async Task<(double PerSecond, Latency Latency)> ProposeAsync(int atATime, int seconds)
     {
-        var runs = (await AskAllAsync($"propose {atATime} {seconds}")).Select(fields => fields.Select(field => double.Parse(field, CultureInfo.InvariantCulture)).ToArray()).Where(run => run[0] > 0).ToList();
+        var runs = (await AskAllAsync($"propose {atATime} {seconds}")).Select(fields => fields.Select(field => double.Parse(field, CultureInfo.InvariantCulture)).ToArray())
+            .Where(run => run[0] > 0)
+            .ToList();
         return (runs.Sum(run => run[0]), new Latency(runs.Max(run => run[1]), runs.Max(run => run[2])));
     }
 

@@ -31,7 +31,12 @@ internal sealed class RaftBenchNode(MeshNode mesh, RaftTransport transport, stri
     public static async Task<int> RunAsync(string directory, string name, int groups, string[] seeds)
     {
         await using var services = new ServiceCollection().AddMetrics().BuildServiceProvider();
-        await using var mesh = await MeshNode.StartAsync(BenchSilo.Options(directory, name, seeds), services.GetRequiredService<IMeterFactory>(), NullLoggerFactory.Instance, TimeProvider.System, CancellationToken.None);
+        await using var mesh = await MeshNode.StartAsync(
+            BenchSilo.Options(directory, name, seeds),
+            services.GetRequiredService<IMeterFactory>(),
+            NullLoggerFactory.Instance,
+            TimeProvider.System,
+            CancellationToken.None);
         await using var transport = new RaftTransport(mesh);
         await using var bench = new RaftBenchNode(mesh, transport, directory, name, groups);
         await ChildProcess.ServeAsync(mesh.Membership.Self.Address.ToString(), bench.AnswerAsync);

@@ -295,14 +295,23 @@ internal static class StreamsBench
     }
 
     /// <summary>Runs a case over the mesh and over TCP in turn.</summary>
-    private static async Task CompareAsync(GoalTable table, string name, string unit, bool quick, (Func<Task<double>> Run, ChildProcess Server) overMesh, (Func<Task<double>> Run, ChildProcess Server) overTcp)
+    private static async Task CompareAsync(
+        GoalTable table,
+        string name,
+        string unit,
+        bool quick,
+        (Func<Task<double>> Run, ChildProcess Server) overMesh,
+        (Func<Task<double>> Run, ChildProcess Server) overTcp)
     {
         await overMesh.Run();
         await overTcp.Run();
         var results = await Rounds.TakeTurns([() => MeasureAsync(overMesh), () => MeasureAsync(overTcp)], quick ? 3 : ComparedRounds);
         var (own, other) = (results[0], results[1]);
         table.AtLeast(name, Rounds.Median(own.Zip(other, static (a, b) => a.Speed / b.Speed)), 1, "times");
-        table.Figure("", $"{Median(own, static one => one.Speed)} {unit}, TCP {Median(other, static one => one.Speed)} {unit}; {Median(own, static one => one.Processor)} ms, TCP {Median(other, static one => one.Processor)} ms of processor time");
+        table.Figure(
+            "",
+            $"{Median(own, static one => one.Speed)} {unit}, TCP {Median(other, static one => one.Speed)} {unit}; "
+                + $"{Median(own, static one => one.Processor)} ms, TCP {Median(other, static one => one.Processor)} ms of processor time");
 
         // The processor time of both processes depends less on other programs than the elapsed time.
         static async Task<(double Speed, double Processor)> MeasureAsync((Func<Task<double>> Run, ChildProcess Server) way)
@@ -312,9 +321,11 @@ internal static class StreamsBench
         }
     }
 
-    private static string Median(IEnumerable<(double Speed, double Processor)> results, Func<(double Speed, double Processor), double> value) => Rounds.Median(results.Select(value)).ToString("F0", CultureInfo.InvariantCulture);
+    private static string Median(IEnumerable<(double Speed, double Processor)> results, Func<(double Speed, double Processor), double> value)
+        => Rounds.Median(results.Select(value)).ToString("F0", CultureInfo.InvariantCulture);
 
-    private static async Task<double> ProcessorAsync(ChildProcess server) => Environment.CpuUsage.TotalTime.TotalMilliseconds + double.Parse((await server.AskAsync())[0], CultureInfo.InvariantCulture);
+    private static async Task<double> ProcessorAsync(ChildProcess server)
+        => Environment.CpuUsage.TotalTime.TotalMilliseconds + double.Parse((await server.AskAsync())[0], CultureInfo.InvariantCulture);
 
     private static async Task<double> CallAsync(int count, int atATime, Func<Task> call)
     {
@@ -353,7 +364,12 @@ internal static class StreamsBench
 
         public HttpClient Http1 { get; } = new(handler()) { BaseAddress = new Uri(address) };
 
-        public HttpClient Http2 { get; } = new(handler()) { BaseAddress = new Uri(address), DefaultRequestVersion = HttpVersion.Version20, DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        public HttpClient Http2 { get; } = new(handler())
+        {
+            BaseAddress = new Uri(address),
+            DefaultRequestVersion = HttpVersion.Version20,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
 
         public Greeter.GreeterClient Rpc => new(_channel);
 

@@ -50,7 +50,12 @@ internal static class PeerComparison
         try
         {
             Certificates.Create(directory);
-            Contender[] contenders = [new Ours(directory, inline: true), new Ours(directory, inline: false), .. _others.Select(other => new Other(directory, Path.Combine(programs, other.File), other.Title))];
+            Contender[] contenders =
+            [
+                new Ours(directory, inline: true),
+                new Ours(directory, inline: false),
+                .. _others.Select(other => new Other(directory, Path.Combine(programs, other.File), other.Title)),
+            ];
             var table = new GoalTable();
             foreach (var figure in _figures.Where(figure => names.Count == 0 || names.Contains(figure.Name)))
             {
@@ -154,7 +159,8 @@ internal static class PeerComparison
             return (process, int.Parse(process.Fields[0], CultureInfo.InvariantCulture));
         }
 
-        protected override Task<ChildProcess> ConnectAsync(string[] through, int port, Figure figure) => ChildProcess.StartAsync(through, "transport-client", directory, $"{port}", $"{figure.Payload}", $"{inline}");
+        protected override Task<ChildProcess> ConnectAsync(string[] through, int port, Figure figure)
+            => ChildProcess.StartAsync(through, "transport-client", directory, $"{port}", $"{figure.Payload}", $"{inline}");
     }
 
     /// <param name="directory">Holds the certificates.</param>

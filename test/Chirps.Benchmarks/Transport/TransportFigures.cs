@@ -33,7 +33,9 @@ internal sealed class TransportFigures : IDisposable
         using var peer = await TransportPeer.StartAsync(directory);
         using var figures = new TransportFigures(directory, peer);
         var (connection, ethernet) = (await figures._client.ConnectAsync(), await figures._ethernet.ConnectAsync());
-        await ChildProcess.ServeAsync("ready", async name => string.Join(' ', (await figures.Measure(name, connection, ethernet)).Select(figure => figure.ToString("R", CultureInfo.InvariantCulture))));
+        await ChildProcess.ServeAsync(
+            "ready",
+            async name => string.Join(' ', (await figures.Measure(name, connection, ethernet)).Select(figure => figure.ToString("R", CultureInfo.InvariantCulture))));
         return 0;
     }
 

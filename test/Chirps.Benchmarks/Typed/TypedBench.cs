@@ -60,7 +60,8 @@ internal static class TypedBench
         await Rounds.TakeTurns(cases, WarmUpRounds);
         var rates = await Rounds.TakeTurns(cases, MeasuredRounds);
         var ratios = rates[0].Zip(rates[1], static (whole, plain) => whole / plain).Order().ToArray();
-        Console.WriteLine($"| {name} | {Rounds.Median(rates[0]):N0} | {Rounds.Median(rates[1]):N0} | {Rounds.Median(ratios):F3} | {ratios[MeasuredRounds / 4]:F2} to {ratios[3 * MeasuredRounds / 4]:F2} |");
+        Console.WriteLine(
+            $"| {name} | {Rounds.Median(rates[0]):N0} | {Rounds.Median(rates[1]):N0} | {Rounds.Median(ratios):F3} | {ratios[MeasuredRounds / 4]:F2} to {ratios[3 * MeasuredRounds / 4]:F2} |");
     }
 
     /// <summary>Counts messages that were handled, because a receipt arrives before its message is deserialized.</summary>

@@ -24,7 +24,11 @@ public sealed class PacketFuzzTests(ITestOutputHelper output)
         var mutant = Mutations.Of(random, packet);
 
         // Mostly with a valid checksum, otherwise the code after its check would never run.
-        mutant = random.Next(4) > 0 ? Sealed.Repair(mutant) : mutant;
+        if (random.Next(4) > 0)
+        {
+            mutant = Sealed.Repair(mutant);
+        }
+
         var fault = test.Open(mutant);
 
         Assert.Equal(mutant.AsSpan().SequenceEqual(packet), fault == PacketFault.None);

@@ -122,7 +122,16 @@ internal sealed class EngineUnderTest
     }
 
     public static byte[] Write(
-        MessageKind kind, string from, uint sequence, MessageFlags flags = MessageFlags.None, string target = "", ulong targetGeneration = 1_000, string cluster = "test", uint incarnation = 0, ulong generation = 1_000, params byte[][] facts)
+        MessageKind kind,
+        string from,
+        uint sequence,
+        MessageFlags flags = MessageFlags.None,
+        string target = "",
+        ulong targetGeneration = 1_000,
+        string cluster = "test",
+        uint incarnation = 0,
+        ulong generation = 1_000,
+        params byte[][] facts)
     {
         var message = new SwimMessage
         {

@@ -211,7 +211,9 @@ public sealed class LifeguardTests
 
         test.Hear("bob", "self", MemberStatus.Suspect, accuser: "carol");
 
-        Assert.Equal(("carol", AccusationOutcome.Refuted), (test.Engine.AccusationsOf(EngineUnderTest.Id("self"))[0].Accuser.ToString(), test.Engine.AccusationsOf(EngineUnderTest.Id("self"))[0].Outcome));
+        Assert.Equal(
+            ("carol", AccusationOutcome.Refuted),
+            (test.Engine.AccusationsOf(EngineUnderTest.Id("self"))[0].Accuser.ToString(), test.Engine.AccusationsOf(EngineUnderTest.Id("self"))[0].Outcome));
     }
 
     [Fact]
@@ -253,7 +255,11 @@ public sealed class LifeguardTests
         {
             foreach (var sent in test.Datagrams())
             {
-                target = target.Length == 0 && sent.Kind == MessageKind.Ping ? sent.To : target;
+                if (target.Length == 0 && sent.Kind == MessageKind.Ping)
+                {
+                    target = sent.To;
+                }
+
                 if (sent.Kind == MessageKind.Ping && sent.To != target)
                 {
                     test.Receive(sent.To, EngineUnderTest.Write(MessageKind.Ack, sent.To, sent.Sequence));

@@ -15,8 +15,12 @@ internal static class SampleFrames
     {
         [FrameKind.Hello] = random => [.. FrameCodec.WriteHello(Header(), Positive(random), random.Next(int.MaxValue), (PeerFeatures)random.Next(4))],
         [FrameKind.Open] = random => [.. FrameCodec.WriteOpen(Header(), Opening(random))],
-        [FrameKind.Message] = random => Message(random, (topic, body) => [.. FrameCodec.WriteMessageHeader(Header(), random.NextUInt64(), Id(random), topic, body.Length, repeatable: false, Trace(random), random.Next(2) == 0), .. body]),
-        [FrameKind.Repeatable] = random => Message(random, (topic, body) => [.. FrameCodec.WriteMessageHeader(Header(), random.NextUInt64(), Id(random), topic, body.Length, repeatable: true, Trace(random), random.Next(2) == 0), .. body]),
+        [FrameKind.Message] = random => Message(
+            random,
+            (topic, body) => [.. FrameCodec.WriteMessageHeader(Header(), random.NextUInt64(), Id(random), topic, body.Length, repeatable: false, Trace(random), random.Next(2) == 0), .. body]),
+        [FrameKind.Repeatable] = random => Message(
+            random,
+            (topic, body) => [.. FrameCodec.WriteMessageHeader(Header(), random.NextUInt64(), Id(random), topic, body.Length, repeatable: true, Trace(random), random.Next(2) == 0), .. body]),
         [FrameKind.Skip] = random => [.. FrameCodec.WriteSkip(Header(), random.NextUInt64())],
         [FrameKind.Lost] = random => [.. FrameCodec.WriteLost(Header(), random.NextUInt64())],
         [FrameKind.Ephemeral] = random => Message(random, (topic, body) => [.. FrameCodec.WriteEphemeralHeader(Header(), Id(random), topic, body.Length, Trace(random), random.Next(2) == 0), .. body]),
@@ -41,8 +45,10 @@ internal static class SampleFrames
     {
         FrameKind.Hello => [.. FrameCodec.WriteHello(Header(), frame.Generation, frame.FrameBytesMax, frame.Features)],
         FrameKind.Open => [.. FrameCodec.WriteOpen(Header(), frame.Opening)],
-        FrameKind.Message => [.. FrameCodec.WriteMessageHeader(Header(), frame.Sequence, frame.MessageId, frame.Topic, frame.Body.Length, repeatable: false, frame.Trace, frame.IsBroadcast), .. frame.Body],
-        FrameKind.Repeatable => [.. FrameCodec.WriteMessageHeader(Header(), frame.Sequence, frame.MessageId, frame.Topic, frame.Body.Length, repeatable: true, frame.Trace, frame.IsBroadcast), .. frame.Body],
+        FrameKind.Message
+            => [.. FrameCodec.WriteMessageHeader(Header(), frame.Sequence, frame.MessageId, frame.Topic, frame.Body.Length, repeatable: false, frame.Trace, frame.IsBroadcast), .. frame.Body],
+        FrameKind.Repeatable
+            => [.. FrameCodec.WriteMessageHeader(Header(), frame.Sequence, frame.MessageId, frame.Topic, frame.Body.Length, repeatable: true, frame.Trace, frame.IsBroadcast), .. frame.Body],
         FrameKind.Skip => [.. FrameCodec.WriteSkip(Header(), frame.Sequence)],
         FrameKind.Lost => [.. FrameCodec.WriteLost(Header(), frame.Sequence)],
         FrameKind.Ephemeral => [.. FrameCodec.WriteEphemeralHeader(Header(), frame.MessageId, frame.Topic, frame.Body.Length, frame.Trace, frame.IsBroadcast), .. frame.Body],

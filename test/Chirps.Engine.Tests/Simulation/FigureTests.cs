@@ -37,7 +37,8 @@ public sealed class FigureTests(ITestOutputHelper output)
             var world = new SimWorld(1, nodes, settings: SwimSettings.Lan with { MembersMax = 10_000 });
             world.Form(60);
             var taken = Enumerable.Range(0, nodes > 300 ? 3 : 10).Select(_ => world.MeasureCrash().TotalSeconds).Order().ToList();
-            output.WriteLine($"{nodes} nodes: a crash is declared by every survivor after {taken[0]:F2} to {taken[^1]:F2} s, mean {taken.Average():F2} s ({watch.Elapsed.TotalSeconds:F0} s of real time)");
+            output.WriteLine(
+                $"{nodes} nodes: a crash is declared by every survivor after {taken[0]:F2} to {taken[^1]:F2} s, mean {taken.Average():F2} s ({watch.Elapsed.TotalSeconds:F0} s of real time)");
             Assert.True(taken[^1] < 5);
         }
     }

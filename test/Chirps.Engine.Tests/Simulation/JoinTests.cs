@@ -22,7 +22,10 @@ public sealed class JoinTests
     [Trait("Group", "simulations")]
     public void Three_hundred_nodes_find_each_other_where_large_tables_take_streams() => Simulate.EachWorld(
         1,
-        seed => new SimWorld(seed, 300, settings: SwimSettings.Lan with { LargeTablesOnStreams = true, DatagramBytesMax = 600, State = new StateSettings { ValueBytesMax = 1_024, TransferBytesMax = 4_096 } }),
+        seed => new SimWorld(
+            seed,
+            300,
+            settings: SwimSettings.Lan with { LargeTablesOnStreams = true, DatagramBytesMax = 600, State = new StateSettings { ValueBytesMax = 1_024, TransferBytesMax = 4_096 } }),
         world =>
         {
             world.Form(10);

@@ -35,7 +35,9 @@ public sealed class MoveTests
 
             world.StopFaults().RunFor(TimeSpan.FromSeconds(7)).RunUntil(w => w.HasOneView, TimeSpan.FromMinutes(1));
 
-            Assert.All(world.Running, node => Assert.All(node.Engine.Members.Where(member => member.IsPresent), member => Assert.Equal(world.Nodes.Single(other => other.Id == member.Id).Address, member.Address)));
+            Assert.All(
+                world.Running,
+                node => Assert.All(node.Engine.Members.Where(member => member.IsPresent), member => Assert.Equal(world.Nodes.Single(other => other.Id == member.Id).Address, member.Address)));
         });
 
     [Theory]

@@ -219,7 +219,10 @@ public sealed class StateTests(ITestOutputHelper output)
             }
 
             world.RunUntil(w => w.Running.All(node => w.HoldsAll(node.Index)), TimeSpan.FromMinutes(2));
-            slowest = world.Now - start > slowest ? world.Now - start : slowest;
+            if (world.Now - start > slowest)
+            {
+                slowest = world.Now - start;
+            }
         });
         output.WriteLine($"0.9 MB in 900 keys, jitter {jitterMilliseconds} ms: everywhere after {slowest.TotalSeconds:F2} s");
         Assert.InRange(slowest.TotalSeconds, 0, 5);

@@ -30,7 +30,9 @@ internal static class Preparations
         foreach (var node in deployment.Nodes)
         {
             var (address, port) = (NetworkLab.Address(node.Machine.Host, 1), node.Machine.Ports[0]);
-            deployment.StartHelper($"proxy-{node.Name}", [.. deployment.Network.Lab.OnRouter(), "socat", $"TCP-LISTEN:{port},bind={address},fork,reuseaddr,nodelay", $"TCP:{node.ListenAddress},nodelay"]);
+            deployment.StartHelper(
+                $"proxy-{node.Name}",
+                [.. deployment.Network.Lab.OnRouter(), "socat", $"TCP-LISTEN:{port},bind={address},fork,reuseaddr,nodelay", $"TCP:{node.ListenAddress},nodelay"]);
             node.Settings["Mesh:AdvertiseAddress"] = $"{address}:{port}";
         }
     }

@@ -51,7 +51,8 @@ internal static class Selection
         var runs = cases.SelectMany(RunsOf).Where(run => name == wanted || name.Equals($"{run.Setup}/{wanted}", StringComparison.OrdinalIgnoreCase)).ToArray();
         return runs.Length > 0
             ? runs
-            : throw new ArgumentException($"There is no case '{name}'. The cases are: {string.Join(", ", NamedCases.All.Select(static one => one.Name))}, random-SEED, or all. Put mesh/ or orleans/ in front to run one setup.");
+            : throw new ArgumentException(
+                $"There is no case '{name}'. The cases are: {string.Join(", ", NamedCases.All.Select(static one => one.Name))}, random-SEED, or all. Put mesh/ or orleans/ in front to run one setup.");
     }
 
     /// <summary>Returns runs without end: the healthy ones, then the other named ones in the seed's order with a random sequence after every four, then only random sequences.</summary>

@@ -19,7 +19,9 @@ internal sealed class CertificateChecker() : Checker("certificates", resumeSecon
     protected override IEnumerable<string> Tasks(History history) => history.Workers.SelectMany(worker => history.Nodes.Select(node => TaskOf(worker, node)));
 
     protected override IEnumerable<Success> Successes(History history, double since)
-        => history.Of<Sent>().Where(sent => sent.Flow == Flow.Control && sent.Began >= since && sent.Outcome == Outcome.Confirmed).Select(static sent => new Success(TaskOf(sent.Process, sent.To), sent.At));
+        => history.Of<Sent>()
+            .Where(sent => sent.Flow == Flow.Control && sent.Began >= since && sent.Outcome == Outcome.Confirmed)
+            .Select(static sent => new Success(TaskOf(sent.Process, sent.To), sent.At));
 
     private static string TaskOf(string process, string node) => $"{node} accepts the certificate of {process}";
 }

@@ -13,7 +13,8 @@ internal abstract class DeliveryChecker(string name, double resumeSeconds) : Che
     protected static string Describe(Sent sent) => $"{sent.Flow} {sent.Number} from {sent.Process} to '{sent.To}' ({sent.Outcome} {sent.Detail})";
 
     /// <summary>Returns one task for each process and target.</summary>
-    protected static IEnumerable<string> TasksOf(History history, Flow flow, IEnumerable<string> targets) => history.Workers.SelectMany(worker => targets.Select(target => TaskOf(flow, worker, target)));
+    protected static IEnumerable<string> TasksOf(History history, Flow flow, IEnumerable<string> targets)
+        => history.Workers.SelectMany(worker => targets.Select(target => TaskOf(flow, worker, target)));
 
     /// <summary>Returns the operations whose callers were told of success.</summary>
     protected static IEnumerable<Success> Answered(History history, Flow flow, double since)
@@ -57,11 +58,17 @@ internal abstract class DeliveryChecker(string name, double resumeSeconds) : Che
     protected static IEnumerable<Finding> OutOfOrder(History history, Flow flow)
     {
         var accepted = SentOf(history, flow).Where(static sent => sent.Outcome is Outcome.Confirmed or Outcome.Queued).Select(IdOf).ToHashSet();
-        var firsts = HandledOf(history, flow).Where(handled => accepted.Contains(IdOf(handled))).OrderBy(static handled => handled.Began).DistinctBy(static handled => (IdOf(handled), CopyOf(handled)));
+        var firsts = HandledOf(history, flow)
+            .Where(handled => accepted.Contains(IdOf(handled)))
+            .OrderBy(static handled => handled.Began)
+            .DistinctBy(static handled => (IdOf(handled), CopyOf(handled)));
         return from sequence in firsts.GroupBy(static handled => (handled.Sender, handled.Key, CopyOf(handled)))
                from pair in sequence.Zip(sequence.Skip(1))
                where pair.Second.Number < pair.First.Number
-               select new Finding("out-of-order", pair.Second.At, $"{pair.Second.Process} handled {flow} {pair.Second.Number} from {pair.Second.Sender} after {pair.First.Process} had handled {pair.First.Number}");
+               select new Finding(
+                   "out-of-order",
+                   pair.Second.At,
+                   $"{pair.Second.Process} handled {flow} {pair.Second.Number} from {pair.Second.Sender} after {pair.First.Process} had handled {pair.First.Number}");
     }
 
     protected static IEnumerable<Sent> SentOf(History history, Flow flow) => history.Of<Sent>().Where(sent => sent.Flow == flow);

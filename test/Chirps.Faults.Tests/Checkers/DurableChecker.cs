@@ -45,10 +45,14 @@ internal sealed class DurableChecker() : DeliveryChecker("durable", resumeSecond
     /// <summary>Finds handlers of one key that ran at the same time. Nothing can prevent that for a handler that was frozen while it ran.</summary>
     private static IEnumerable<Finding> TwoHandlers(History history)
     {
-        var runs = HandledOf(history, Flow.Channel).Where(run => !history.Faults.Exists(fault => fault.Kind == FaultKind.Freeze && fault.Node == run.Node && run.Began <= fault.From + 0.1 && fault.From <= run.At));
+        var runs = HandledOf(history, Flow.Channel)
+            .Where(run => !history.Faults.Exists(fault => fault.Kind == FaultKind.Freeze && fault.Node == run.Node && run.Began <= fault.From + 0.1 && fault.From <= run.At));
         return from key in runs.OrderBy(static run => run.Began).GroupBy(static run => (run.Sender, run.Key))
                from pair in key.Zip(key.Skip(1))
                where pair.Second.Began < pair.First.At
-               select new Finding("two-handlers", pair.Second.Began, $"{pair.First.Process} handled {pair.First.Number} and {pair.Second.Process} handled {pair.Second.Number} of key {key.Key} at the same time");
+               select new Finding(
+                   "two-handlers",
+                   pair.Second.Began,
+                   $"{pair.First.Process} handled {pair.First.Number} and {pair.Second.Process} handled {pair.Second.Number} of key {key.Key} at the same time");
     }
 }

@@ -2,7 +2,9 @@ using Chirps.Faults.Histories;
 
 namespace Chirps.Faults.Checkers;
 
-/// <summary>Emitted messages: an announced subscriber misses none unless the receipt names it, or the sender did not have it as a member and reports that later. Nothing is handled twice or out of order.</summary>
+/// <summary>
+/// Emitted messages: an announced subscriber misses none unless the receipt names it, or the sender did not have it as a member and reports that later. Nothing is handled twice or out of order.
+/// </summary>
 internal sealed class EmitChecker() : DeliveryChecker("emit", resumeSeconds: 10)
 {
     /// <summary>How long a delivered message may wait in its subscriber's queue.</summary>
@@ -23,7 +25,10 @@ internal sealed class EmitChecker() : DeliveryChecker("emit", resumeSeconds: 10)
                let subscription = subscribed[(receiver.Name, emitted.Topic)].LastOrDefault(one => one.At < emitted.Began)
                where subscription is not null && HasReached(subscription, processes[emitted.Process])
                where !unsubscribed[(receiver.Name, emitted.Topic)].Any(at => at >= subscription.Began && at <= emitted.At)
-               select new Finding("lost", emitted.At, $"{receiver.Name} missed {emitted.Number} from {emitted.Process} on {emitted.Topic}, {emitted.Began - subscription.At:F3} s after its announcement");
+               select new Finding(
+                   "lost",
+                   emitted.At,
+                   $"{receiver.Name} missed {emitted.Number} from {emitted.Process} on {emitted.Topic}, {emitted.Began - subscription.At:F3} s after its announcement");
     }
 
     /// <summary>Finds subscribers that a sender skipped as dead or unknown, and has not told although both processes ran to the end.</summary>

@@ -47,7 +47,9 @@ internal sealed class HealthChecker(Setup setup) : Checker(
     {
         var periods = idle.Select(first => (First: first, Last: Array.Find(idle, last => last.At >= first.At + QuietSeconds)))
             .Where(static period => period.Last is not null)
-            .Select(static period => (Connections: period.Last!.Connections - period.First.Connections, Share: (period.Last.ProcessorTime - period.First.ProcessorTime) / (period.Last.At - period.First.At)))
+            .Select(
+                static period
+                    => (Connections: period.Last!.Connections - period.First.Connections, Share: (period.Last.ProcessorTime - period.First.ProcessorTime) / (period.Last.At - period.First.At)))
             .ToArray();
         if (periods.Length == 0)
         {

@@ -23,5 +23,7 @@ internal sealed class StreamChecker() : DeliveryChecker("streams", resumeSeconds
     protected override IEnumerable<Success> Successes(History history, double since) => _flows.SelectMany(flow => Answered(history, flow, since));
 
     private static IEnumerable<Finding> Hung(History history, Flow flow)
-        => SentOf(history, flow).Where(static sent => sent.At - sent.Began > TransferSecondsMax).Select(static sent => new Finding("hung", sent.Began, $"{Describe(sent)} took {sent.At - sent.Began:F1} s"));
+        => SentOf(history, flow)
+            .Where(static sent => sent.At - sent.Began > TransferSecondsMax)
+            .Select(static sent => new Finding("hung", sent.Began, $"{Describe(sent)} took {sent.At - sent.Began:F1} s"));
 }

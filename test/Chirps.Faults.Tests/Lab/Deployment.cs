@@ -122,7 +122,8 @@ internal sealed class Deployment(Setup setup, string directory) : IAsyncDisposab
     }
 
     /// <summary>Runs the program <c>chirps</c> against a node, on its machine.</summary>
-    public static Task<string> CommandAsync(Node node, params string[] arguments) => ChildProcess.RunAsync([.. node.Machine.Launcher, .. Programs.Chirps, .. arguments, "--node", $"{node.Url}/chirps"]);
+    public static Task<string> CommandAsync(Node node, params string[] arguments)
+        => ChildProcess.RunAsync([.. node.Machine.Launcher, .. Programs.Chirps, .. arguments, "--node", $"{node.Url}/chirps"]);
 
     /// <summary>Sends one of <see cref="Commands"/> to all running workers.</summary>
     public void Tell(string command) => _processes.Where(static process => process.IsRunning).ToList().ForEach(process => process.Child.WriteLine(command));

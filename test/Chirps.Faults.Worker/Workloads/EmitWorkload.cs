@@ -43,7 +43,9 @@ public sealed class EmitWorkload(Worker worker, IMesh mesh) : Workload(worker, m
     private async Task SubscribeBrieflyAsync((string Topic, string? Pattern) next)
     {
         await using var subscription = next.Pattern is null ? Mesh.Subscribe(next.Topic, Recorder(Flow.Emit)) : Mesh.SubscribeMatching(next.Pattern, Recorder(Flow.Emit));
-        await Task.WhenAll(RecordAnnouncementAsync(Permanent, _permanent), RecordAnnouncementAsync(next.Topic, subscription)).WaitAsync(Worker.LoadEnded).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(RecordAnnouncementAsync(Permanent, _permanent), RecordAnnouncementAsync(next.Topic, subscription))
+            .WaitAsync(Worker.LoadEnded)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!Worker.LoadEnded.IsCancellationRequested)
         {
             _ = Mesh.EmitAsync(next.Topic, MessageProfile.Control, Trigger).AsTask();

@@ -35,7 +35,8 @@ public abstract class Workload(Worker worker, IMesh mesh) : BackgroundService
 
     /// <summary>Returns the live members that run workloads, including this node.</summary>
     protected IEnumerable<string> Peers()
-        => mesh.Members.Where(member => member.State is MemberState.Alive or MemberState.Suspect && mesh.TryGetState<string>(member.Id, Worker.StartedKey, out _)).Select(static member => member.Id.Value);
+        => mesh.Members.Where(member => member.State is MemberState.Alive or MemberState.Suspect && mesh.TryGetState<string>(member.Id, Worker.StartedKey, out _))
+            .Select(static member => member.Id.Value);
 
     /// <summary>Runs a step three times a second until the load ends. A slow step delays the next one.</summary>
     protected async Task RepeatAsync(Func<Task> step)

@@ -104,7 +104,8 @@ public sealed class ClusterTests
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var serving = RefuseAllAsync(listener);
-        await using (var client = new IggyClient(IggyClientOptions.FromUrl(string.Format(null, url, ((IPEndPoint)listener.LocalEndpoint).Port)) with { ReconnectDelayMax = TimeSpan.FromMilliseconds(100) }))
+        await using (var client = new IggyClient(
+            IggyClientOptions.FromUrl(string.Format(null, url, ((IPEndPoint)listener.LocalEndpoint).Port)) with { ReconnectDelayMax = TimeSpan.FromMilliseconds(100) }))
         {
             _ = client.ConnectAsync().AsTask().ContinueWith(static done => done.Exception, TaskScheduler.Default);
 

@@ -336,7 +336,8 @@ public sealed class EmbeddedServerTests
     {
         await using var kit = await ServerKit.StartAsync();
 
-        var error = await Assert.ThrowsAnyAsync<IOException>(() => Chirps.Iggy.Embedded.EmbeddedIggyServer.StartAsync(kit.Options, TimeProvider.System, Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance));
+        var error = await Assert.ThrowsAnyAsync<IOException>(
+            () => Chirps.Iggy.Embedded.EmbeddedIggyServer.StartAsync(kit.Options, TimeProvider.System, Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance));
 
         Assert.EndsWith("another process uses this store. Stop its node or server first", error.Message, StringComparison.Ordinal);
     }

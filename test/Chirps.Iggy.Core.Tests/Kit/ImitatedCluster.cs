@@ -33,7 +33,12 @@ internal sealed class ImitatedCluster : IAsyncDisposable
     {
         var port = TakeThreePorts();
         var script = Path.Combine(Path.GetDirectoryName(IndependentServerFactAttribute.Script)!, "cluster.py");
-        var start = new ProcessStartInfo(IndependentServerFactAttribute.Python, [script, port.ToString(CultureInfo.InvariantCulture), .. settings]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(IndependentServerFactAttribute.Python,
+        [
+            script,
+            port.ToString(CultureInfo.InvariantCulture),
+            .. settings,
+        ]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         var cluster = new ImitatedCluster(Process.Start(start)!, port);
         try
         {

@@ -36,7 +36,8 @@ internal sealed class IndependentServer : IAsyncDisposable
     /// <param name="settings">Settings of the server, such as the newest version it accepts.</param>
     public static async Task<IndependentServer> StartAsync(params string[] settings)
     {
-        var process = Process.Start(new ProcessStartInfo(IndependentServerFactAttribute.Python, ["-c", Launcher, IndependentServerFactAttribute.Script, .. settings]) { RedirectStandardOutput = true })!;
+        var process = Process.Start(
+            new ProcessStartInfo(IndependentServerFactAttribute.Python, ["-c", Launcher, IndependentServerFactAttribute.Script, .. settings]) { RedirectStandardOutput = true })!;
         using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
         while (await process.StandardOutput.ReadLineAsync(timeout.Token) is { } line)
         {

@@ -181,8 +181,26 @@ public sealed class ProtocolFuzzTests(ITestOutputHelper output)
     /// <summary>Valid input of every kind: frames and their content.</summary>
     private static IEnumerable<byte[]> Seeds()
     {
-        byte[][] classic = [Vectors.Login, Vectors.CreateStreamReply, Vectors.CreateTopic, Vectors.Send, Vectors.Poll, Vectors.PollReply, Vectors.StoreOffset, Vectors.GetOffsetReply, Vectors.JoinGroup];
-        byte[][] vsr = [Vectors.VsrPing, Vectors.VsrLogin, Vectors.VsrLoginReply, Vectors.VsrStreamExists, Frames.Send(VsrDialect.Instance, "orders", 0, Partitioning.To(1), [new IggyMessage("hello"u8.ToArray())])];
+        byte[][] classic =
+        [
+            Vectors.Login,
+            Vectors.CreateStreamReply,
+            Vectors.CreateTopic,
+            Vectors.Send,
+            Vectors.Poll,
+            Vectors.PollReply,
+            Vectors.StoreOffset,
+            Vectors.GetOffsetReply,
+            Vectors.JoinGroup,
+        ];
+        byte[][] vsr =
+        [
+            Vectors.VsrPing,
+            Vectors.VsrLogin,
+            Vectors.VsrLoginReply,
+            Vectors.VsrStreamExists,
+            Frames.Send(VsrDialect.Instance, "orders", 0, Partitioning.To(1), [new IggyMessage("hello"u8.ToArray())]),
+        ];
         var bodies = ClassicDialect.Instance.Bodies;
         var topic = new TopicInfo(1, 2, 1, TopicSettings.Default, 3, 4, "t");
         byte[][] payloads =
@@ -200,7 +218,9 @@ public sealed class ProtocolFuzzTests(ITestOutputHelper output)
             Payload(buffer => new ClientInfo(1, 0, ClientTransport.Tcp, "127.0.0.1:1", 1).Write(buffer), new GroupMembership(1, 2, 3).Write),
             Payload(buffer => bodies.WriteTopicRecord(buffer, topic), buffer => new PartitionInfo(1, 2, 3, 4, 5, 6).Write(buffer)),
             Payload(buffer => VsrDialect.Instance.Bodies.WriteTopicRecord(buffer, topic)),
-            Payload(buffer => VsrDialect.Latest.Bodies.WriteTopicRecord(buffer, topic), buffer => VsrDialect.Latest.Bodies.WritePartition(buffer, new PartitionInfo(1, 2, 3, 4, 5, 6), new PartitionContext(7))),
+            Payload(
+                buffer => VsrDialect.Latest.Bodies.WriteTopicRecord(buffer, topic),
+                buffer => VsrDialect.Latest.Bodies.WritePartition(buffer, new PartitionInfo(1, 2, 3, 4, 5, 6), new PartitionContext(7))),
             [.. new byte[40], .. Vectors.VsrBatch],
             Payload(buffer => new CreateUserRequest("user", "password", 1, new byte[] { 1 }).Write(buffer, bodies)),
             Payload(buffer => new CreateTopicRequest("s", 1, new TopicDefinition("t", new TopicSettings { ExpiryMicroseconds = 1 })).Write(buffer, VsrDialect.Instance.Bodies)),

@@ -80,7 +80,10 @@ public sealed class RoundTripTests
         AssertRecord(new ClientInfo(1, null, ClientTransport.Tcp, "127.0.0.1:9", 2), (buffer, record) => record.Write(buffer), ClientInfo.TryRead);
         AssertRecord(new TokenInfo("t", 0), (buffer, record) => record.Write(buffer), TokenInfo.TryRead);
         AssertRecord(new ClusterNode("n", "10.0.0.1", 1, 2, 3, 4, 0, 0), (buffer, record) => record.Write(buffer), ClusterNode.TryRead);
-        AssertRecord(new ServerStats { ProcessId = 1, CpuPercent = 2.5f, Messages = 7, HostName = "h", ServerVersion = "0.8.0", ServerVersionNumber = 8000, TotalDiskBytes = 9 }, (buffer, record) => record.Write(buffer), ServerStats.TryRead);
+        AssertRecord(
+            new ServerStats { ProcessId = 1, CpuPercent = 2.5f, Messages = 7, HostName = "h", ServerVersion = "0.8.0", ServerVersionNumber = 8000, TotalDiskBytes = 9 },
+            (buffer, record) => record.Write(buffer),
+            ServerStats.TryRead);
     }
 
     [Theory]
@@ -159,7 +162,10 @@ public sealed class RoundTripTests
 
     private static bool SameShape(TopicDefinition left, TopicDefinition right)
         => left.Name == right.Name
-            && (left.Settings.Compression, left.Settings.ExpiryMicroseconds, left.Settings.SizeBytesMax) == (right.Settings.Compression, right.Settings.ExpiryMicroseconds, right.Settings.SizeBytesMax);
+            && (
+                left.Settings.Compression,
+                left.Settings.ExpiryMicroseconds,
+                left.Settings.SizeBytesMax) == (right.Settings.Compression, right.Settings.ExpiryMicroseconds, right.Settings.SizeBytesMax);
 
     private static void AssertRequest<T>(IIggyDialect dialect, T request, Func<T, T, bool>? same = null)
         where T : IRequest<T>

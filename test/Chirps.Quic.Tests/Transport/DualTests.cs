@@ -59,7 +59,11 @@ public sealed class DualTests : IDisposable
     [NeedsQuic]
     public async Task A_peer_on_System_Net_Quic_and_one_on_ngtcp2_use_TCP()
     {
-        using var server = new DualEndpoint(Pair.Options(TestPki.Server) with { UdpProvider = TransportProvider.System }, _server, NullLogger.Instance, static (options, side, _) => QuicTransport.Open(options with { Provider = TransportProvider.System }, side));
+        using var server = new DualEndpoint(
+            Pair.Options(TestPki.Server) with { UdpProvider = TransportProvider.System },
+            _server,
+            NullLogger.Instance,
+            static (options, side, _) => QuicTransport.Open(options with { Provider = TransportProvider.System }, side));
         using var client = Open(TransportProvider.Auto, TestPki.Client, _client);
 
         client.Connect(server.LocalEndPoint, "server");
@@ -286,11 +290,24 @@ public sealed class DualTests : IDisposable
     private static DualDial Dial() => new(new IPEndPoint(IPAddress.Loopback, 1), "server", TimeSpan.Zero) { Preferred = null! };
 
     private static ITransportEndpoint Open(TransportProvider provider, TlsMaterial tls, Recorder recorder, int port = 0, RecordingLogger? log = null, TimeSpan? handshake = null)
-        => QuicTransport.Open(Pair.Options(tls) with { Provider = provider, Bind = new IPEndPoint(IPAddress.Loopback, port), HandshakeTimeout = handshake ?? Expect.WaitTimeout, QuicAgainAfter = TimeSpan.FromMilliseconds(50) }, recorder, log);
+        => QuicTransport.Open(
+            Pair.Options(tls) with
+            {
+                Provider = provider,
+                Bind = new IPEndPoint(IPAddress.Loopback, port),
+                HandshakeTimeout = handshake ?? Expect.WaitTimeout,
+                QuicAgainAfter = TimeSpan.FromMilliseconds(50),
+            },
+            recorder,
+            log);
 
     /// <summary>Opens the endpoint of a machine with System.Net.Quic. ngtcp2 takes its place, because few machines have libmsquic.</summary>
     private static DualEndpoint OpenPreferringTcp(TlsMaterial tls, Recorder recorder)
-        => new(Pair.Options(tls) with { UdpProvider = TransportProvider.System }, recorder, NullLogger.Instance, static (options, side, _) => QuicTransport.Open(options with { Provider = TransportProvider.Ngtcp2 }, side));
+        => new(
+            Pair.Options(tls) with { UdpProvider = TransportProvider.System },
+            recorder,
+            NullLogger.Instance,
+            static (options, side, _) => QuicTransport.Open(options with { Provider = TransportProvider.Ngtcp2 }, side));
 
     /// <summary>Opens the TCP half of a server that names a provider for UDP, which does not answer.</summary>
     private ITransportEndpoint OpenWithoutUdp(int port, TransportProvider named = TransportProvider.Ngtcp2)

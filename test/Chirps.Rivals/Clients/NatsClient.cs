@@ -49,7 +49,9 @@ internal sealed class NatsClient(WorkerSettings settings, FlowControl flow) : ID
             try
             {
                 using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2));
-                var stream = await new NatsJSContext(_nats).CreateStreamAsync(new StreamConfig(channel, [channel]) { NumReplicas = settings.Ports.Length, Storage = StreamConfigStorage.File }, timeout.Token);
+                var stream = await new NatsJSContext(_nats).CreateStreamAsync(
+                    new StreamConfig(channel, [channel]) { NumReplicas = settings.Ports.Length, Storage = StreamConfigStorage.File },
+                    timeout.Token);
                 var leader = settings.Ports.Length == 1 ? 0 : Array.IndexOf(Array.ConvertAll(settings.Ports, static port => $"s{port}"), stream.Info.Cluster!.Leader);
                 _leaders[channel] = new NatsJSContext(await ConnectAsync(leader));
                 return leader;

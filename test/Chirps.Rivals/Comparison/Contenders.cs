@@ -57,7 +57,9 @@ internal sealed class Contenders(string directory, string natsServer) : IDisposa
     private async Task<Contender> StartAsync(string name, string system, string variant, int workers, int[] ports, LoggedProcess[] servers)
     {
         var started = Enumerable.Range(0, workers)
-            .Select(index => Start($"{system}-{ports[0]}-{index}", "dotnet", [typeof(Contenders).Assembly.Location, "worker", .. new WorkerSettings(system, variant, index, directory, ports).ToArguments()]))
+            .Select(
+                index
+                    => Start($"{system}-{ports[0]}-{index}", "dotnet", [typeof(Contenders).Assembly.Location, "worker", .. new WorkerSettings(system, variant, index, directory, ports).ToArguments()]))
             .ToArray();
         await Task.WhenAll(started.Select(static worker => worker.NextAnswerAsync()));
         return new Contender(name, started, servers);

@@ -16,7 +16,13 @@ internal sealed class LoggedProcess : IDisposable
     public LoggedProcess(string log, string program, params string[] arguments)
     {
         _log = log;
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = Path.GetDirectoryName(log) };
+        var start = new ProcessStartInfo(program, arguments)
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = Path.GetDirectoryName(log),
+        };
 
         // ./chirps sets this for a faster start. All systems are measured with the defaults of the runtime.
         start.Environment.Remove("DOTNET_EnableWriteXorExecute");

@@ -17,8 +17,10 @@ internal static class StreamComparison
             await contenders.StartAsync("memory streams", "silo", "memory", workers: 1),
             await contenders.StartNatsSiloAsync("NATS"),
         ];
-        await runner.RunAsync(new Row(Name, "Orleans streams: events of 256 streams, until they are handled", all, static (system, time) => system.Sender.MeasureAsync($"publish 256 {time}")) { WarmUps = 12 });
-        await runner.RunAsync(new Row(Name, "Orleans streams: from OnNextAsync to the handler", all, static (system, time) => system.Sender.MeasureAsync($"publish-slowly {time}")) { ComparesTimes = true });
+        await runner.RunAsync(
+            new Row(Name, "Orleans streams: events of 256 streams, until they are handled", all, static (system, time) => system.Sender.MeasureAsync($"publish 256 {time}")) { WarmUps = 12 });
+        await runner.RunAsync(
+            new Row(Name, "Orleans streams: from OnNextAsync to the handler", all, static (system, time) => system.Sender.MeasureAsync($"publish-slowly {time}")) { ComparesTimes = true });
 
         var bytes = long.Parse(await all[0].Sender.AskAsync($"activate {ManyStreams}"), CultureInfo.InvariantCulture);
         Console.WriteLine($"\nChirps with {ManyStreams:N0} active streams and their grains, under a heap limit of 1 GiB: {bytes >> 20} MiB in use");

@@ -21,7 +21,11 @@ public sealed partial class TestSelection
     private sealed class Runner(ITestAssembly assembly, IEnumerable<IXunitTestCase> tests, IMessageSink diagnostics, IMessageSink results, ITestFrameworkExecutionOptions options)
         : XunitTestAssemblyRunner(assembly, tests, diagnostics, results, options)
     {
-        protected override async Task<RunSummary> RunTestCollectionAsync(IMessageBus messageBus, ITestCollection testCollection, IEnumerable<IXunitTestCase> testCases, CancellationTokenSource cancellationTokenSource)
+        protected override async Task<RunSummary> RunTestCollectionAsync(
+            IMessageBus messageBus,
+            ITestCollection testCollection,
+            IEnumerable<IXunitTestCase> testCases,
+            CancellationTokenSource cancellationTokenSource)
         {
             using var bus = new CheckingBus(messageBus, WarningWatch.BeginCollection());
             var summary = await base.RunTestCollectionAsync(bus, testCollection, testCases, cancellationTokenSource);

@@ -115,7 +115,9 @@ internal sealed class TomlKeys(IReadOnlyList<OptionEntry> options)
             }
         }
 
-        return dotted.Length > 0 && options.Any(option => option.IsList && Same(string.Concat(option.Key.Split(':')[1..^1]), string.Concat(path))) ? $"{MeshOptions.Section}:{string.Join(':', path)}" : null;
+        return dotted.Length > 0 && options.Any(option => option.IsList && Same(string.Concat(option.Key.Split(':')[1..^1]), string.Concat(path)))
+            ? $"{MeshOptions.Section}:{string.Join(':', path)}"
+            : null;
     }
 
     private string Unknown(string dotted)

@@ -5,7 +5,9 @@ using System.Text;
 
 namespace Chirps.Node.Credentials;
 
-/// <summary>The public keys of authorities, which verify the statements of <see cref="SigningAuthority.Sign"/>. Loading a key costs more than using it, so use one instance for many statements.</summary>
+/// <summary>
+/// The public keys of authorities, which verify the statements of <see cref="SigningAuthority.Sign"/>. Loading a key costs more than using it, so use one instance for many statements.
+/// </summary>
 /// <param name="authorities">The authorities, each as a separate PEM text.</param>
 internal sealed class AuthorityKeys(IEnumerable<string> authorities) : IDisposable
 {

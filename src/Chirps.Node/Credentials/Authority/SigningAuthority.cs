@@ -55,7 +55,8 @@ internal sealed record SigningAuthority(DevelopmentAuthority Issuing, IReadOnlyL
     /// <exception cref="AuthorityException">The authority has expired.</exception>
     public string Issue(TransportIdentity identity, PublicKey key, DateTimeOffset now, TimeSpan lifetime, DateTimeOffset? revoked)
     {
-        if (CertificateText.Validity(Issuing.CertificatePem).Until is var until && until <= now)
+        var until = CertificateText.Validity(Issuing.CertificatePem).Until;
+        if (until <= now)
         {
             throw new AuthorityException($"the authority expired at {until:u}");
         }

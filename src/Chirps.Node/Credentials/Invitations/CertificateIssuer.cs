@@ -37,7 +37,15 @@ internal sealed partial class CertificateIssuer
     /// <param name="metrics">Counts requests.</param>
     /// <param name="clock">The clock for validity.</param>
     /// <param name="logger">Receives each certificate and each refusal.</param>
-    public CertificateIssuer(MeshOptions options, MemberId self, Func<MemberId, bool> isPresent, Func<bool> isUpToDate, RevocationList revocations, MeshMetrics metrics, TimeProvider clock, ILogger logger)
+    public CertificateIssuer(
+        MeshOptions options,
+        MemberId self,
+        Func<MemberId, bool> isPresent,
+        Func<bool> isUpToDate,
+        RevocationList revocations,
+        MeshMetrics metrics,
+        TimeProvider clock,
+        ILogger logger)
     {
         (_options, _self, _isPresent, _isUpToDate, _revocations, _metrics, _clock, _logger) = (options, self, isPresent, isUpToDate, revocations, metrics, clock, logger);
         _uses = new InvitationUses(options.Mesh.DataDirectory, self);
@@ -247,7 +255,11 @@ internal sealed partial class CertificateIssuer
     private CertificateAnswer Issue(SigningAuthority authority, MemberId node, PublicKey key)
     {
         var identity = new TransportIdentity(_options.Mesh.Cluster, node.ToString());
-        return new CertificateAnswer(authority.Issue(identity, key, _clock.GetUtcNow(), _options.Tls.CertificateLifetime, _revocations.TimeOf(node)), authority.TrustedPem, CertificateRefusal.None, "");
+        return new CertificateAnswer(
+            authority.Issue(identity, key, _clock.GetUtcNow(), _options.Tls.CertificateLifetime, _revocations.TimeOf(node)),
+            authority.TrustedPem,
+            CertificateRefusal.None,
+            "");
     }
 
     /// <summary>Limits the renewals of each member, so that no member can keep this node busy with signing.</summary>

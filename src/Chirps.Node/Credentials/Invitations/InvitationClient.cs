@@ -105,7 +105,9 @@ internal sealed partial class InvitationClient(MeshOptions options, MemberId sel
         if (CertificateText.Split(proof.Authorities).FirstOrDefault(pem => CertificateText.FingerprintOf(pem) == invitation.Fingerprint) is not { } authority)
         {
             // Nothing was sent yet that an impostor could use.
-            return CertificateAnswer.Refuse(CertificateRefusal.Unavailable, "does not have the authority that the invitation names: it belongs to another cluster, or the authority was replaced and a new invitation is needed");
+            return CertificateAnswer.Refuse(
+                CertificateRefusal.Unavailable,
+                "does not have the authority that the invitation names: it belongs to another cluster, or the authority was replaced and a new invitation is needed");
         }
 
         if (!Invitation.TryVerify(invitation.Secret, [authority], out _))

@@ -40,7 +40,10 @@ internal sealed record InvitationLine(IReadOnlyList<string> Addresses, string Fi
     public static bool TryParse(string text, out InvitationLine line)
     {
         line = null!;
-        if (text.Trim().Trim(Quotes.ToCharArray()).Trim().Split('/') is not [var addresses, var fingerprint, var secret] || fingerprint.Length != FingerprintLength || !fingerprint.All(char.IsAsciiHexDigit) || !Invitation.TryRead(secret, out _))
+        if (text.Trim().Trim(Quotes.ToCharArray()).Trim().Split('/') is not [var addresses, var fingerprint, var secret]
+            || fingerprint.Length != FingerprintLength
+            || !fingerprint.All(char.IsAsciiHexDigit)
+            || !Invitation.TryRead(secret, out _))
         {
             return false;
         }

@@ -10,9 +10,9 @@ namespace Chirps.Node.Credentials;
 /// The protocol between a node without a certificate and one that may sign, on the TCP port of the mesh. Documented in <c>docs/reference/wire-format.md</c>.
 /// </summary>
 /// <remarks>
-/// The new node sends the preamble, and receives a <see cref="SignerProof"/>. Its invitation contains the fingerprint of the authority, so it can verify the authority although the proof is not encrypted. In the TLS
-/// handshake that follows, it verifies the certificate of the server by that authority. That alone would let any member ask for the secret, so the authority must also have signed that this certificate belongs to a
-/// node with its key. Only then does the new node send its secret.
+/// The new node sends the preamble, and receives a <see cref="SignerProof"/>. Its invitation contains the fingerprint of the authority, so it can verify the authority although the proof is
+/// not encrypted. In the TLS handshake that follows, it verifies the certificate of the server by that authority. That alone would let any member ask for the secret, so the authority must
+/// also have signed that this certificate belongs to a node with its key. Only then does the new node send its secret.
 /// </remarks>
 internal static partial class InvitationProtocol
 {

@@ -8,7 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Node.Credentials;
 
 /// <summary>
-/// Serves nodes that have no certificate yet, on the TCP port of the mesh. Nothing else is reachable there without a certificate: such a connection never reaches the transport, and ends after its one answer.
+/// Serves nodes that have no certificate yet, on the TCP port of the mesh.
+/// Nothing else is reachable there without a certificate: such a connection never reaches the transport, and ends after its one answer.
 /// </summary>
 internal sealed partial class InvitationServer : IDisposable
 {
@@ -121,7 +122,8 @@ internal sealed partial class InvitationServer : IDisposable
             {
                 await ServeAsync(socket, address.ToString()).ConfigureAwait(false);
             }
-            catch (Exception exception) when (exception is IOException or SocketException or AuthenticationException or OperationCanceledException or ObjectDisposedException or TlsMaterialException or AuthorityException)
+            catch (Exception exception) when (exception is IOException or SocketException or AuthenticationException
+                or OperationCanceledException or ObjectDisposedException or TlsMaterialException or AuthorityException)
             {
                 LogBroken(address.ToString(), exception.Message);
             }

@@ -147,7 +147,9 @@ internal sealed class RevocationSync
     {
         Revocation[] revocations =
         [
-            .. entries.Where(static entry => entry.Key != HashKey).Take(RevocationList.Max).Select(static entry => new Revocation(entry.Key[Prefix.Length..], Encoding.UTF8.GetString(entry.Value.Span))),
+            .. entries.Where(static entry => entry.Key != HashKey)
+                .Take(RevocationList.Max)
+                .Select(static entry => new Revocation(entry.Key[Prefix.Length..], Encoding.UTF8.GetString(entry.Value.Span))),
         ];
         if (revocations.Length > 0)
         {
