@@ -15,7 +15,7 @@ public sealed class BareSiloTests
     private const int Topics = 24;
 
     [Fact]
-    [Expects(4127, "Orleans.Runtime.Messaging.MessageCenter", "message_drops:no_subscriber")]
+    [Expects(LogEvent.SiloWithoutNode, "Orleans.Runtime.Messaging.MessageCenter", "message_drops:no_subscriber")]
     public async Task A_silo_without_a_node_is_reported_and_gets_no_grain_that_needs_one()
     {
         var log = new RecordingLogger();
@@ -41,7 +41,7 @@ public sealed class BareSiloTests
     }
 
     [Fact]
-    [Expects(4127, "Orleans.Runtime.Messaging.MessageCenter")]
+    [Expects(LogEvent.SiloWithoutNode, "Orleans.Runtime.Messaging.MessageCenter")]
     public async Task Clients_can_connect_to_a_silo_without_a_node_if_it_is_set_up_as_documented()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 2);

@@ -16,7 +16,7 @@ public sealed class DurableFaultTests
     private const int Small = 4096;
 
     [Fact]
-    [Expects(4100, "Orleans.Streams")]
+    [Expects(LogEvent.StreamDeadLetter, "Orleans.Streams")]
     public async Task A_message_that_one_subscriber_rejects_becomes_a_dead_letter_and_all_others_reach_both()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -35,7 +35,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
-    [Expects(3272, 4100, "Orleans.Streams")]
+    [Expects(LogEvent.DeadLetterNotStored, LogEvent.StreamDeadLetter, "Orleans.Streams")]
     public async Task A_subscription_waits_and_is_reported_while_its_dead_letter_cannot_be_stored()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -68,7 +68,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
-    [Expects(4100, "Orleans.Streams")]
+    [Expects(LogEvent.StreamDeadLetter, "Orleans.Streams")]
     public async Task A_batch_subscriber_misses_only_the_message_that_it_rejects()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -121,7 +121,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
-    [Expects(4100, "Orleans.Streams")]
+    [Expects(LogEvent.StreamDeadLetter, "Orleans.Streams")]
     public async Task A_dead_letter_says_where_it_comes_from_and_why()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -140,7 +140,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
-    [Expects(4100, "Orleans.Streams")]
+    [Expects(LogEvent.StreamDeadLetter, "Orleans.Streams")]
     public async Task Each_subscription_that_rejects_a_message_gets_its_own_dead_letter()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -252,7 +252,7 @@ public sealed class DurableFaultTests
     }
 
     [EmbeddedFact]
-    [Expects(4111)]
+    [Expects(LogEvent.ProgressNotStored)]
     public async Task Reading_resumes_without_loss_when_the_server_returns()
     {
         await using var cluster = await DurableCluster.StartAsync();

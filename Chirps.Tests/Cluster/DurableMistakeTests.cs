@@ -52,7 +52,7 @@ public sealed class DurableMistakeTests
     }
 
     [Fact]
-    [Expects(4113)]
+    [Expects(LogEvent.ImplicitClassDoesNotFit)]
     public async Task A_class_with_Guid_keys_gets_its_channel_and_causes_no_errors_for_the_others()
     {
         await using var cluster = await StartAsync<GuidListener>();
@@ -65,7 +65,7 @@ public sealed class DurableMistakeTests
     }
 
     [Fact]
-    [Expects(4100, "Orleans")]
+    [Expects(LogEvent.StreamDeadLetter, "Orleans")]
     public async Task Another_namespace_is_refused_and_another_type_makes_dead_letters()
     {
         await using var cluster = await DurableCluster.StartAsync();

@@ -128,7 +128,7 @@ public sealed class DurableStreamTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(4111, "Orleans")]
+    [Expects(LogEvent.ProgressNotStored, "Orleans")]
     public async Task A_named_reader_resumes_at_its_stored_progress_after_a_crash_of_the_silo()
     {
         await _cluster.PublishAsync(0, 10);

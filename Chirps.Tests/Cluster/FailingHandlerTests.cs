@@ -16,7 +16,7 @@ public sealed class FailingHandlerTests
     private readonly string _topic = $"t-{Guid.NewGuid()}";
 
     [Fact]
-    [Expects(4011, "Orleans.Streams")]
+    [Expects(LogEvent.StreamMessageGivenUp, "Orleans.Streams")]
     public async Task Each_subscription_misses_only_the_message_that_it_rejects()
     {
         var log = new RecordingLogger();

@@ -48,7 +48,7 @@ public sealed class SharedStreamTests
     [InlineData(OwnedPartition.CrashesMax, false)]
     [InlineData(OwnedPartition.CrashesMax + 1, true)]
     [Trait("Group", "faults")]
-    [Expects(4100, "Orleans.Streams")]
+    [Expects(LogEvent.StreamDeadLetter, "Orleans.Streams")]
     public async Task A_message_that_keeps_ending_its_process_becomes_a_dead_letter(int crashes, bool isGivenUp)
     {
         await using var cluster = await DurableCluster.StartAsync();

@@ -190,7 +190,7 @@ public sealed class SiloClusterTests
     }
 
     [Fact]
-    [Expects(4010)]
+    [Expects(LogEvent.StreamSubscriberTooSlow)]
     public async Task A_hanging_handler_only_delays_itself()
     {
         await using var cluster = await SiloCluster.StartAsync();

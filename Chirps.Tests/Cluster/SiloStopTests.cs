@@ -43,7 +43,7 @@ public sealed class SiloStopTests
     }
 
     [Fact]
-    [Expects(4012, "Orleans")]
+    [Expects(LogEvent.StreamsNotDrained, "Orleans")]
     public async Task Undelivered_messages_are_logged_after_the_timeout()
     {
         var (log, hanging) = (new RecordingLogger(), new TaskCompletionSource());

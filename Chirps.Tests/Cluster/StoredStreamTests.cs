@@ -39,7 +39,7 @@ public sealed class StoredStreamTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(4011, "Orleans.Streams")] // Orleans logs the exception of the handler, unless the silo stops first
+    [Expects(LogEvent.StreamMessageGivenUp, "Orleans.Streams")] // Orleans logs the exception of the handler, unless the silo stops first
     public async Task Unfinished_messages_are_redelivered_after_a_restart()
     {
         await SubscribeAsync(static text => text == "two" ? throw new InvalidOperationException("Not now.") : Task.CompletedTask);

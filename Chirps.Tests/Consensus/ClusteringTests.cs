@@ -43,7 +43,7 @@ public sealed class ClusteringTests : IAsyncLifetime
 
     /// <summary>Orleans alone would try for two minutes, which is longer than the fixture waits.</summary>
     [Fact]
-    [Expects(4161, 4163, "Orleans")]
+    [Expects(LogEvent.MembershipTableNotStored, LogEvent.SiloStatusNotStored, "Orleans")]
     public async Task A_silo_stops_without_a_majority_of_the_voters()
     {
         _mesh.NamedVoters = "abc";
@@ -58,7 +58,7 @@ public sealed class ClusteringTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(4161, 4162, 4163, 6002, 6022, "Orleans")]
+    [Expects(LogEvent.MembershipTableNotStored, LogEvent.SiloRemovedFromTable, LogEvent.SiloStatusNotStored, LogEvent.LeftSecondGroupOfVoters, LogEvent.VotersFoundedByOperator, "Orleans")]
     public async Task A_silo_ends_before_new_silos_begin_with_an_empty_table()
     {
         _mesh.AreSilos = false;

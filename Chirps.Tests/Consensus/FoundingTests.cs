@@ -54,7 +54,7 @@ public sealed class FoundingTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(6002, 6022)]
+    [Expects(LogEvent.LeftSecondGroupOfVoters, LogEvent.VotersFoundedByOperator)]
     public async Task A_member_that_never_voted_remembers_the_group_until_an_operator_gives_it_up()
     {
         await FillAsync();

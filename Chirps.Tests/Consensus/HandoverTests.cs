@@ -18,7 +18,7 @@ public sealed class HandoverTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(6020)]
+    [Expects(LogEvent.LeasesUnavailable)]
     public async Task A_holder_logs_the_loss_of_its_lease_when_the_other_voters_crash()
     {
         var lease = await _mesh.Get<ILeases>('a').AcquireAsync("jobs");

@@ -158,7 +158,7 @@ public sealed class LeaseTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(6002)]
+    [Expects(LogEvent.LeftSecondGroupOfVoters)]
     public async Task When_two_groups_meet_the_younger_one_ends_and_fences_still_increase()
     {
         _mesh.LeaseTime = ConsensusMesh.LongLease;

@@ -47,7 +47,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(6002, 6003)]
+    [Expects(LogEvent.LeftSecondGroupOfVoters, LogEvent.VoterRecovered)]
     public async Task After_a_recovery_on_a_voter_that_was_behind_fences_and_versions_are_higher_than_all_before()
     {
         await _mesh.StartAsync("abc");
@@ -71,7 +71,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(6002, 6003)]
+    [Expects(LogEvent.LeftSecondGroupOfVoters, LogEvent.VoterRecovered)]
     public async Task The_latest_former_voter_recovers_the_group_when_the_last_voter_is_lost()
     {
         await _mesh.StartAsync("abc");
@@ -90,7 +90,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(6025)]
+    [Expects(LogEvent.VoterDiskBehind)]
     public async Task A_follower_that_was_restored_from_a_backup_gets_the_data_again()
     {
         await _mesh.StartAsync("abc");

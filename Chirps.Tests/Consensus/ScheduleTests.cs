@@ -75,7 +75,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
-    [Expects(6104)]
+    [Expects(LogEvent.ScheduledRunCrashed)]
     public async Task An_occurrence_whose_node_is_killed_is_repeated_by_another_one()
     {
         await using var mesh = await TestMesh.StartAsync(2, static (builder, _) => builder.Services.AddChirpsConsensus(static options => options.Voters = ["node-1"]));
@@ -133,7 +133,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     [Theory]
     [InlineData(3, 0, 4)]
     [InlineData(4, 1, 1)] // a later occurrence is due
-    [Expects(6104)]
+    [Expects(LogEvent.ScheduledRunCrashed)]
     public async Task The_attempt_counts_the_crashes_of_the_same_occurrence(int crashes, int daysLater, int attempt)
     {
         await StoreCrashesAsync(crashes);
@@ -146,7 +146,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
-    [Expects(6104, 6105)]
+    [Expects(LogEvent.ScheduledRunCrashed, LogEvent.ScheduledRunGivenUp)]
     public async Task After_four_crashes_an_occurrence_is_given_up_and_the_next_one_runs()
     {
         var host = nodes.Hosts[0];
@@ -178,7 +178,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
-    [Expects(6103)]
+    [Expects(LogEvent.ScheduleInFuture)]
     public async Task A_schedule_that_ran_with_a_fast_clock_continues_when_it_is_rewound()
     {
         Schedule(nodes.Hosts[0], static (_, _) => Task.CompletedTask, _stop.Token);
@@ -195,7 +195,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     [Theory]
     [InlineData(typeof(IOException))]
     [InlineData(typeof(TaskCanceledException))] // a timeout of HttpClient
-    [Expects(6101)]
+    [Expects(LogEvent.ScheduledRunFailed)]
     public async Task Work_that_throws_is_counted_and_the_schedule_continues_with_the_next_occurrence(Type exception)
     {
         var host = nodes.Hosts[0];

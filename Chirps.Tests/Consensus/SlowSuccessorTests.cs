@@ -7,7 +7,7 @@ namespace Chirps.Tests.Consensus;
 public sealed class SlowSuccessorTests
 {
     [Fact]
-    [Expects(6004)]
+    [Expects(LogEvent.VoterWorkFailed)]
     public async Task The_only_successor_is_asked_again_if_it_has_not_answered_in_time()
     {
         await using var mesh = new VoterMesh { Seeds = "a" };

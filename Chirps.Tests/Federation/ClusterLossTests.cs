@@ -42,7 +42,7 @@ public sealed class ClusterLossTests
     private long _last;
 
     [Fact]
-    [Expects(4133, "Orleans")]
+    [Expects(LogEvent.ClusterNameInUse, "Orleans")]
     public async Task Callers_know_what_was_executed()
     {
         await using var clusters = new ClusterPair();

@@ -22,7 +22,7 @@ public sealed class BrokenLogTests : IAsyncLifetime
     [InlineData(MessageProfile.Control, false)]
     [InlineData(MessageProfile.Durable, true)]
     [InlineData(MessageProfile.Durable, false)]
-    [Expects(2700, 2701, 2703)]
+    [Expects(LogEvent.HandlerFailed, LogEvent.DurableHandlerFailed, LogEvent.DurableMessageGivenUp)]
     public async Task A_subscriber_gets_the_next_message(MessageProfile profile, bool isLogBroken)
     {
         var mesh = await StartAsync(isLogBroken);
@@ -37,7 +37,7 @@ public sealed class BrokenLogTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Expects(3270, 3271)]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task A_consumer_gets_the_next_message(bool isLogBroken)
     {
         var mesh = await StartAsync(isLogBroken);
@@ -52,7 +52,7 @@ public sealed class BrokenLogTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task A_caller_learns_of_the_failure_and_the_next_request_is_answered(bool isLogBroken)
     {
         var mesh = await StartAsync(isLogBroken);

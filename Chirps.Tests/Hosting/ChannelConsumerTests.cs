@@ -57,7 +57,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
             await MeshFixture.Eventually("all is handled", () => handled.Count == 50);
         }
 
-        Assert.Equal(0, _warnings.Count(3253));
+        Assert.Equal(0, _warnings.Count(LogEvent.PartitionGap));
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3270)]
+    [Expects(LogEvent.ConsumerFailed)]
     public async Task While_a_message_is_retried_others_continue_and_a_restart_neither_repeats_them_nor_resets_the_count()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];
@@ -143,7 +143,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3270, 3271)]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task A_dead_letter_has_the_sender_of_the_message_and_the_reason()
     {
         var host = await _hosts.StartHostAsync("a");
@@ -169,7 +169,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700, 2701, 2703, 3270, 3271)]
+    [Expects(LogEvent.HandlerFailed, LogEvent.DurableHandlerFailed, LogEvent.DurableMessageGivenUp, LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task A_dead_letter_is_resent_once_and_only_to_the_consumer_that_failed()
     {
         var host = await _hosts.StartHostAsync("a");
@@ -227,7 +227,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
         await MeshFixture.Eventually("the progress is stored", async () => handled.Count == before && await channels.LagAsync("jobs") is [{ Lag: 0 }]);
 
         await channels.EmptyAsync("jobs");
-        await MeshFixture.Eventually("the consumer has noticed it", () => _warnings.Count(3252) > 0);
+        await MeshFixture.Eventually("the consumer has noticed it", () => _warnings.Count(LogEvent.PartitionWentBack) > 0);
         await PublishAsync(mesh, before, before + 10);
 
         await MeshFixture.Eventually("the new messages are handled", () => handled.Count >= before + 10);
@@ -235,7 +235,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3273)]
+    [Expects(LogEvent.IdleConsumers)]
     public async Task Members_without_a_partition_are_named_in_a_warning()
     {
         await _hosts.StartHostAsync("a", configure: static options => options.Backends.Iggy.Partitions = 1);
@@ -250,7 +250,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2706)]
+    [Expects(LogEvent.ReplaySkippedUnreadable)]
     public async Task A_channel_has_typed_values_and_can_be_read_again()
     {
         var meshes = await _hosts.StartAsync("a", "b");

@@ -41,7 +41,7 @@ public sealed class DurableHeaderTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Expects(2700, 2703, 3271)]
+    [Expects(LogEvent.HandlerFailed, LogEvent.DurableMessageGivenUp, LogEvent.ConsumerGaveUp)]
     public async Task A_dead_letter_keeps_its_headers_in_a_replay_and_when_it_is_resent(bool isPublished)
     {
         var services = (await _hosts.StartHostAsync("a")).Services;
@@ -64,7 +64,7 @@ public sealed class DurableHeaderTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Expects(2700, 2703, 3271)]
+    [Expects(LogEvent.HandlerFailed, LogEvent.DurableMessageGivenUp, LogEvent.ConsumerGaveUp)]
     public async Task A_message_that_is_given_up_and_resent_twice_keeps_its_id(bool isPublished)
     {
         var services = (await _hosts.StartHostAsync("a")).Services;
@@ -91,7 +91,7 @@ public sealed class DurableHeaderTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3003)]
+    [Expects(LogEvent.ServerConnectFailed)]
     public async Task A_message_in_the_outbox_keeps_its_headers_across_a_restart()
     {
         var port = FreePort.Take();

@@ -217,7 +217,7 @@ public sealed class EmitTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2707)]
+    [Expects(LogEvent.OnMissedFailed)]
     public async Task A_subscriber_that_was_declared_dead_is_told_who_emitted_meanwhile_also_if_another_callback_throws()
     {
         var meshes = await _hosts.StartAsync("sender", "subscriber");

@@ -42,7 +42,7 @@ public sealed class FirstDurableMessageTests : IAsyncLifetime
         Assert.Equal(SendOutcome.Persisted, receipt.Outcome);
         Assert.Equal("first", await received.Task.WaitAsync(MeshFixture.WaitTimeout));
         Assert.Equal(["iggy", "outbox"], Stored());
-        Assert.Equal((0, 0, 0), (_warnings.Count(3002), _warnings.Count(3003), _warnings.Count(3201)));
+        Assert.Equal((0, 0, 0), (_warnings.Count(LogEvent.ServerConnectionLost), _warnings.Count(LogEvent.ServerConnectFailed), _warnings.Count(LogEvent.NoDurableServer)));
     }
 
     [Fact]

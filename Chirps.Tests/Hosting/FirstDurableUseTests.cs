@@ -15,7 +15,7 @@ public sealed class FirstDurableUseTests : IAsyncLifetime
     public Task DisposeAsync() => _hosts.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(3201)] // if the server starts late
+    [Expects(LogEvent.NoDurableServer)] // if the server starts late
     public async Task A_node_gets_a_server_although_the_member_that_first_asked_for_one_has_left()
     {
         var host = (await _hosts.StartAsync("host"))[0];

@@ -36,7 +36,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003, 3273)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.IdleConsumers)]
     public async Task The_handler_of_a_member_that_loses_the_server_is_canceled_before_another_member_gets_the_message()
     {
         var a = await StartAsync("a", claimSeconds: 4);
@@ -61,7 +61,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003, 3271, 3273)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.ConsumerGaveUp, LogEvent.IdleConsumers)]
     public async Task A_message_that_ends_its_process_becomes_a_dead_letter_and_the_next_one_is_handled()
     {
         var last = await StartAsync("last");
@@ -92,7 +92,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3270)]
+    [Expects(LogEvent.ConsumerFailed)]
     public async Task Retries_and_takeovers_create_and_delete_no_channel()
     {
         var a = await StartAsync("a");
@@ -149,7 +149,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     [Theory]
     [InlineData(0, 300_000)]
     [InlineData(300_000, 100)]
-    [Expects(3273, 3276)]
+    [Expects(LogEvent.IdleConsumers, LogEvent.DurableHeldUp)]
     public async Task A_handler_that_ignores_its_token_is_reported_and_neither_blocks_the_handover_nor_fails_after_it(int handoverMilliseconds, int timeoutMilliseconds)
     {
         var a = await StartAsync("a");
@@ -172,7 +172,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3276)]
+    [Expects(LogEvent.DurableHeldUp)]
     public async Task A_member_that_joins_gets_a_partition_whose_handlers_have_outlasted_their_timeout()
     {
         const int Keys = 8;
@@ -213,7 +213,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3255, 3273)]
+    [Expects(LogEvent.PartitionUnreadable, LogEvent.IdleConsumers)]
     public async Task A_partition_that_its_owner_cannot_read_goes_to_another_member()
     {
         var (a, b) = (await StartAsync("a"), await StartAsync("b"));
@@ -244,7 +244,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3270, 3271)]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task Retries_follow_the_clock_of_the_host()
     {
         var clock = new FastClock();

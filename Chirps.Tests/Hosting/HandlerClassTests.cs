@@ -29,7 +29,7 @@ public sealed class HandlerClassTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task A_responder_answers_another_node_and_its_exception_reaches_the_caller()
     {
         var caller = MeshOf(await StartAsync("a", static _ => { }));

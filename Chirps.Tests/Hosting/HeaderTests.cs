@@ -97,7 +97,7 @@ public sealed class HeaderTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task The_error_callback_gets_the_headers()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];

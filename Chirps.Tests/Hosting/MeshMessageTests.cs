@@ -157,7 +157,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700, 2702)]
+    [Expects(LogEvent.HandlerFailed, LogEvent.MessageUnreadable)]
     public async Task Failed_and_unreadable_messages_are_reported_and_the_next_one_is_delivered()
     {
         var meshes = await _hosts.StartAsync("a", "b");
@@ -185,7 +185,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task A_handler_that_hangs_is_canceled_after_its_limit_and_the_next_message_is_handled()
     {
         var meshes = await _hosts.StartAsync("a", "b");
@@ -203,7 +203,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2702)]
+    [Expects(LogEvent.MessageUnreadable)]
     public async Task A_message_loop_skips_unreadable_messages()
     {
         var meshes = await _hosts.StartAsync("a", "b");
@@ -257,7 +257,7 @@ public sealed class MeshMessageTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700, 2701, 2703)]
+    [Expects(LogEvent.HandlerFailed, LogEvent.DurableHandlerFailed, LogEvent.DurableMessageGivenUp)]
     public async Task A_failed_durable_message_is_retried_and_then_becomes_a_dead_letter()
     {
         var host = await _hosts.StartHostAsync("a");

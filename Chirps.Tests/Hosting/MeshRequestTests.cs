@@ -34,7 +34,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task All_members_that_answer_are_asked_at_once_and_each_has_its_own_outcome()
     {
         var meshes = await _hosts.StartAsync("a", "b", "c", "d");
@@ -111,7 +111,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700, 2702)]
+    [Expects(LogEvent.HandlerFailed, LogEvent.MessageUnreadable)]
     public async Task The_exception_says_what_happened_and_whether_the_request_may_have_been_handled()
     {
         var meshes = await _hosts.StartAsync("a", "b");
@@ -321,7 +321,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2019)]
+    [Expects(LogEvent.ResponderNotAnnounced)]
     public async Task A_topic_that_cannot_be_announced_is_logged()
     {
         var log = new RecordingLogger();
@@ -409,7 +409,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2702)]
+    [Expects(LogEvent.MessageUnreadable)]
     public async Task A_request_with_a_timeout_beyond_the_timer_limit_is_answered()
     {
         using var host = await _hosts.StartHostAsync("a");

@@ -33,7 +33,7 @@ public sealed class ReceivedBytesTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task OnError_gets_the_payload_as_it_was_sent_after_the_handler_has_changed_it()
     {
         var options = new SubscribeOptions { OnError = (message, _) => _received.Writer.TryWrite(message.Payload.ToArray()) };

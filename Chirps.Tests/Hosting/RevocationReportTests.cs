@@ -16,7 +16,7 @@ public sealed class RevocationReportTests : IAsyncLifetime
     public Task DisposeAsync() => _hosts.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(2102, 2322, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task Members_that_have_confirmed_refuse_the_node_and_the_others_are_named()
     {
         AuthorityStore.Create(_hosts.DataDirectory, "root", TimeSpan.FromDays(3650), replace: false);

@@ -24,7 +24,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     public Task DisposeAsync() => _hosts.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task A_cancellation_callback_may_throw_when_a_handler_times_out_and_so_may_OnError()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];
@@ -38,7 +38,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2700)] // if the deadline passes before the handler registers its callback
+    [Expects(LogEvent.HandlerFailed)] // if the deadline passes before the handler registers its callback
     public async Task A_cancellation_callback_may_throw_when_a_request_times_out()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];
@@ -73,7 +73,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2702)]
+    [Expects(LogEvent.MessageUnreadable)]
     public async Task A_serializer_that_throws_loses_one_message()
     {
         var host = await _hosts.StartHostAsync("a", static services => services.AddKeyedSingleton<IMeshSerializer>("jobs", new OddSerializer()));
@@ -170,7 +170,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2600)]
+    [Expects(LogEvent.RaftCallbackFailed)]
     public async Task A_consensus_group_keeps_its_messages_when_its_callback_throws()
     {
         await using var mesh = new MeshFixture();

@@ -43,7 +43,7 @@ public sealed class ConsumerLifeCycleTests : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
-    [Expects(3270, 3271)]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task After_an_exception_and_its_retries_the_next_message_follows(Form form)
     {
         var app = await StartAsync("a", Consumer(form));
@@ -57,7 +57,7 @@ public sealed class ConsumerLifeCycleTests : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
-    [Expects(3270, 3271)]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task A_timeout_counts_as_an_exception(Form form)
     {
         var app = await StartAsync("a", Consumer(form, TimeSpan.FromMilliseconds(1)));

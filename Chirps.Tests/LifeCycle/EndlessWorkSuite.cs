@@ -9,7 +9,7 @@ public abstract class EndlessWorkSuite : LeaseLifeCycleSuite
     [Theory]
     [InlineData(typeof(IOException))]
     [InlineData(typeof(TaskCanceledException))] // a timeout of HttpClient
-    [Expects(6110)]
+    [Expects(LogEvent.LeaseClassFailed)]
     public async Task After_an_exception_a_class_runs_again_with_a_new_lease_and_scope(Type exception)
     {
         var app = await StartWorkAsync("a", Form.Class);

@@ -45,7 +45,7 @@ public abstract class LeaseLifeCycleSuite : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
-    [Expects(6104)]
+    [Expects(LogEvent.ScheduledRunCrashed)]
     public async Task After_a_crash_another_node_runs_it(Form form)
     {
         LeaseTime = TimeSpan.Zero;

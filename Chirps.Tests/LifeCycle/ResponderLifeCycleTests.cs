@@ -54,7 +54,7 @@ public sealed class ResponderLifeCycleTests : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task An_exception_reaches_the_caller(Form form)
     {
         var app = await StartAsync("a", Responder(form));
@@ -67,7 +67,7 @@ public sealed class ResponderLifeCycleTests : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task A_timeout_counts_as_an_exception(Form form)
     {
         var app = await StartAsync("a", Responder(form, TimeSpan.FromMilliseconds(1)));

@@ -19,7 +19,7 @@ public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
-    [Expects(6101)]
+    [Expects(LogEvent.ScheduledRunFailed)]
     public async Task After_an_exception_the_next_occurrence_follows(Form form)
     {
         var app = await StartWorkAsync("a", form);
@@ -68,7 +68,7 @@ public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
     }
 
     [Fact]
-    [Expects(6106)]
+    [Expects(LogEvent.BothDayFields)]
     public async Task An_expression_with_both_day_fields_causes_one_warning()
     {
         var log = new RecordingLogger();

@@ -8,7 +8,7 @@ public sealed class ShardLifeCycleTests : EndlessWorkSuite
     private int _shards = 1;
 
     [Fact]
-    [Expects(6110)]
+    [Expects(LogEvent.LeaseClassFailed)]
     public async Task An_exception_of_a_class_leaves_its_other_shards_running()
     {
         _shards = 2;

@@ -32,7 +32,7 @@ public sealed class SubscriberLifeCycleTests : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task After_an_exception_the_next_message_follows(Form form)
     {
         var app = await StartAsync("a", Subscriber(form));
@@ -46,7 +46,7 @@ public sealed class SubscriberLifeCycleTests : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
-    [Expects(2700)]
+    [Expects(LogEvent.HandlerFailed)]
     public async Task A_timeout_counts_as_an_exception(Form form)
     {
         var app = await StartAsync("a", Subscriber(form, _short));

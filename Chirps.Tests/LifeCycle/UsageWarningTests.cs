@@ -11,7 +11,7 @@ public sealed class UsageWarningTests : LifeCycleSuite
     private readonly RecordingLogger _log = new();
 
     [Fact]
-    [Expects(2730)]
+    [Expects(LogEvent.OptionIgnored)]
     public async Task An_option_that_cannot_apply_causes_one_warning()
     {
         var options = new SubscribeOptions { Retry = new RetryOptions(), OnMissed = static _ => { } };
@@ -30,7 +30,7 @@ public sealed class UsageWarningTests : LifeCycleSuite
     }
 
     [Fact]
-    [Expects(2731)]
+    [Expects(LogEvent.EmitToConsumedName)]
     public async Task Emitting_to_a_consumed_channel_warns_once_unless_the_topic_has_a_subscriber()
     {
         var app = await StartAsync("a", services => Logged(services)
@@ -45,7 +45,7 @@ public sealed class UsageWarningTests : LifeCycleSuite
     }
 
     [Fact]
-    [Expects(2732)]
+    [Expects(LogEvent.PublishToSubscribedName)]
     public async Task Publishing_to_a_subscribed_topic_warns_once_unless_the_channel_has_a_reader()
     {
         var app = await StartAsync("a", services => Logged(services).AddSubscriber<string, Script>("prices").AddSubscriber<string, Script>("both"));

@@ -21,7 +21,7 @@ public sealed class GenerationTests : IAsyncLifetime
     [InlineData(MembershipCarrier.Quic, true)]
     [InlineData(MembershipCarrier.Udp, false)]
     [InlineData(MembershipCarrier.Udp, true)]
-    [Expects(2006, 2007, 2008, 2112, "udp_packets_dropped:former_process")]
+    [Expects(LogEvent.TwoProcessesClaimName, LogEvent.GenerationRaised, LogEvent.RejectedByMembers, LogEvent.ClockDiffers, "udp_packets_dropped:former_process")]
     public async Task A_node_with_lost_data_and_a_slow_clock_can_rejoin(MembershipCarrier carrier, bool leaves)
     {
         await File.WriteAllTextAsync(Kept, $"{YearsAhead} 0");

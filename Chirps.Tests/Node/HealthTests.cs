@@ -29,7 +29,7 @@ public sealed class HealthTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2111)]
+    [Expects(LogEvent.AnnouncedAddressSilent)]
     public async Task A_node_that_others_cannot_reach_at_its_address_reports_that()
     {
         using var silent = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
@@ -73,7 +73,7 @@ public sealed class HealthTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2003)]
+    [Expects(LogEvent.MembershipLoopFailed)]
     public async Task A_failed_loop_is_not_alive()
     {
         var node = await _mesh.StartAsync(_mesh.Options("a"));

@@ -46,7 +46,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(BadStreams))]
-    [Expects(2104, "message_drops:malformed", "message_drops:no_subscriber", "message_drops:too_large")]
+    [Expects(LogEvent.InvalidDataFromPeer, "message_drops:malformed", "message_drops:no_subscriber", "message_drops:too_large")]
     public async Task An_invalid_stream_closes_its_connection(string what, byte[] bytes)
     {
         var connection = await _peer.ConnectAsync(_node);
@@ -59,7 +59,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2104, "message_drops:malformed")]
+    [Expects(LogEvent.InvalidDataFromPeer, "message_drops:malformed")]
     public async Task A_lane_on_a_second_stream_is_refused()
     {
         var connection = await _peer.ConnectAsync(_node);

@@ -26,7 +26,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2102, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task A_node_of_another_authority_is_refused()
     {
         var member = await _mesh.StartAsync(_mesh.Options("a"));
@@ -40,7 +40,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2102, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task A_node_of_another_cluster_is_refused()
     {
         var member = await _mesh.StartAsync(_mesh.Options("a"));
@@ -59,7 +59,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
 
     [Fact]
     [NeedsQuic]
-    [Expects(2102, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task A_refusal_is_logged_as_one_warning_by_the_refusing_node()
     {
         var member = await _mesh.StartAsync(_mesh.Options("a"));
@@ -97,7 +97,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2107)]
+    [Expects(LogEvent.PeerHasSameName)]
     public async Task Two_nodes_with_the_same_name_both_report_it()
     {
         var issued = AuthorityStore.At(Path.Combine(_mesh.Directory, "authority")).IssueFiles("chirps", "a");
@@ -115,7 +115,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
 
     /// <summary>The process itself sees no fault, so the other members must tell it.</summary>
     [Fact]
-    [Expects(2006, 2007, 2008)]
+    [Expects(LogEvent.TwoProcessesClaimName, LogEvent.GenerationRaised, LogEvent.RejectedByMembers)]
     public async Task A_process_whose_name_was_taken_by_a_later_one_reports_it_and_is_not_ready()
     {
         var authority = AuthorityStore.At(Path.Combine(_mesh.Directory, "authority"));
@@ -142,7 +142,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2112)]
+    [Expects(LogEvent.ClockDiffers)]
     public async Task A_member_with_a_different_clock_is_reported()
     {
         var member = await _mesh.StartAsync(_mesh.Options("a"));

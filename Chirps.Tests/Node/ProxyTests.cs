@@ -74,7 +74,7 @@ public sealed class ProxyTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2111)]
+    [Expects(LogEvent.AnnouncedAddressSilent)]
     public async Task A_proxy_that_leads_to_no_node_is_reported()
     {
         var a = await _mesh.StartAsync(BehindProxy("a"));

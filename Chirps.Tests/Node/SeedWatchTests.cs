@@ -178,7 +178,7 @@ public sealed class SeedWatchTests
     }
 
     [Fact]
-    [Expects(2030)]
+    [Expects(LogEvent.NameHasNoAddress)]
     public async Task A_node_whose_seeds_have_no_address_yet_has_not_joined()
     {
         await using var fixture = new MeshFixture();

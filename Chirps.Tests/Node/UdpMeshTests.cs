@@ -150,7 +150,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2411)]
+    [Expects(LogEvent.NewMembershipKeysUnusable)]
     public async Task An_invalid_key_file_changes_nothing_and_is_counted()
     {
         var node = await _mesh.StartAsync(Options("a"));

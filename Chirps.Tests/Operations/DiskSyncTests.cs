@@ -44,7 +44,7 @@ public sealed class DiskSyncTests : IDisposable
 
     [Fact]
     [NeedsLoopDevice]
-    [Expects(6011)]
+    [Expects(LogEvent.ReplicaFailed)]
     public async Task A_voter_confirms_no_write_whose_sync_failed_and_keeps_those_after_its_restart()
     {
         using var disk = new ThinDisk();

@@ -63,7 +63,7 @@ public sealed class LogTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task No_secret_of_the_configuration_is_ever_logged()
     {
         await _silos.StartAsync(

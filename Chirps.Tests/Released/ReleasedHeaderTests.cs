@@ -15,7 +15,7 @@ public sealed class ReleasedHeaderTests
     [InlineData("0.1", false)]
     [InlineData("0.2", false)]
     [InlineData("0.3", true)]
-    [Expects(2017)] // a member runs version 0.1.0
+    [Expects(LogEvent.MemberOfFirstRelease)] // a member runs version 0.1.0
     public async Task An_old_node_is_sent_no_headers_and_stores_and_reads_a_channel_that_has_some(string version, bool supportsRequests)
     {
         await using var hosts = new MeshHosts();

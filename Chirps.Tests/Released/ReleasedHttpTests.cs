@@ -26,7 +26,7 @@ public sealed class ReleasedHttpTests : IAsyncLifetime
 
     /// <summary>A request that several versions recorded under the same file name is sent once.</summary>
     [Fact]
-    [Expects(2322, 4111)]
+    [Expects(LogEvent.RevocationApplied, LogEvent.ProgressNotStored)]
     public async Task Every_route_still_exists_and_its_response_has_every_field()
     {
         var problems = ReleasedVersion.All.ToDictionary(version => version, _ => new List<string>());

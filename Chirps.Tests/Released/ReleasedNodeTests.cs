@@ -13,7 +13,7 @@ namespace Chirps.Tests.Released;
 [Trait("Group", "releases")]
 [NeedsQuic]
 [NeedsReleasedPrograms]
-[Expects(2017)] // a member runs version 0.1.0
+[Expects(LogEvent.MemberOfFirstRelease)] // a member runs version 0.1.0
 public sealed class ReleasedNodeTests : IDisposable
 {
     private const string FreePort = "127.0.0.1:0";
@@ -36,7 +36,7 @@ public sealed class ReleasedNodeTests : IDisposable
     [InlineData("0.1", "0.2")]
     [InlineData("0.3", "0.3")]
     [InlineData("0.4", "0.4")]
-    [Expects(3002, 3003, "Orleans")]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, "Orleans")]
     public async Task A_mesh_works_while_it_is_upgraded_node_by_node(string hostVersion, string lastVersion)
     {
         // An old node hosts the durable messages; a new one joins.

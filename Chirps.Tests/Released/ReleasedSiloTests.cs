@@ -13,7 +13,7 @@ namespace Chirps.Tests.Released;
 /// <summary>A silo of today's version in the Orleans cluster of a released one, as during an upgrade.</summary>
 [Trait("Group", "releases")]
 [NeedsReleasedPrograms]
-[Expects(2017)] // a member runs version 0.1.0
+[Expects(LogEvent.MemberOfFirstRelease)] // a member runs version 0.1.0
 public sealed class ReleasedSiloTests
 {
     [Fact]

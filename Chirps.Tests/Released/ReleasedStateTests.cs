@@ -88,7 +88,7 @@ public sealed class ReleasedStateTests : IAsyncLifetime
     [Theory]
     [InlineData("0.3")]
     [InlineData("0.4")]
-    [Expects(2102, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task An_invited_node_joins_with_its_stored_certificate_and_a_revoked_one_stays_refused(string release)
     {
         await ReleasedVersion.Of(release).UnpackAsync(Archive, _mesh.Directory);

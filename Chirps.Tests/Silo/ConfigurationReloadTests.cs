@@ -40,7 +40,7 @@ public sealed class ConfigurationReloadTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(5101, 5102)]
+    [Expects(LogEvent.RestartNeeded, LogEvent.ChangedConfigurationInvalid)]
     public async Task Options_that_need_a_restart_are_reported_and_an_invalid_file_changes_nothing()
     {
         var logger = new RecordingLogger();

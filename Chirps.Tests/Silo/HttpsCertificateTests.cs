@@ -26,7 +26,7 @@ public sealed class HttpsCertificateTests : IDisposable
         using var expected = X509CertificateLoader.LoadCertificateFromFile(files.CertPath);
 
         Assert.All(kept, one => Assert.Same(first, one));
-        Assert.Equal(1, _log.Count(5031));
+        Assert.Equal(1, _log.Count(LogEvent.HttpsCertificateUnusable));
         Assert.Equal(expected.Thumbprint, certificate.Current().TargetCertificate.Thumbprint);
     }
 

@@ -15,7 +15,7 @@ public sealed class InviteCommandTests : IAsyncLifetime
     public Task DisposeAsync() => _silo.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(2322)]
+    [Expects(LogEvent.RevocationApplied)]
     public async Task A_node_with_the_key_of_the_authority_invites_and_revokes()
     {
         AuthorityStore.Create(_silo.Directory, "root", TimeSpan.FromDays(3650), replace: false);

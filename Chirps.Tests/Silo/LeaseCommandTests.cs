@@ -17,7 +17,7 @@ public sealed class LeaseCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("bootstrap")]
     [InlineData("found")]
-    [Expects(6022)]
+    [Expects(LogEvent.VotersFoundedByOperator)]
     public async Task A_node_names_the_voters_that_it_waits_for_and_an_operator_can_override_that(string command)
     {
         await using var silo = new RunningSilo();

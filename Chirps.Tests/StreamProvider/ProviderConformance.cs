@@ -169,7 +169,7 @@ public abstract partial class ProviderConformance(StreamCluster cluster)
     }
 
     [Fact]
-    [Expects(3270, "Orleans")]
+    [Expects(LogEvent.ConsumerFailed, "Orleans")]
     public async Task A_failed_event_is_repeated_for_that_subscriber_only()
     {
         var (failing, healthy, attempts) = (await cluster.SubscribeAsync<int>(_id), await cluster.SubscribeAsync<int>(_id), 0);

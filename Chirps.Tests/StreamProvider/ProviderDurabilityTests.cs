@@ -42,7 +42,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3270)]
+    [Expects(LogEvent.ConsumerFailed)]
     public async Task An_unhandled_event_survives_a_stop_of_the_cluster_and_is_not_read_by_another_service()
     {
         await _cluster.InitializeAsync();
@@ -128,7 +128,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3270, 3271)]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task A_failing_event_becomes_a_dead_letter_that_is_resent_only_to_its_grain()
     {
         _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 2 };
@@ -148,7 +148,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(4182, 4183)]
+    [Expects(LogEvent.RewindRetried, LogEvent.RewindSkipped)]
     public async Task An_event_that_fails_during_a_rewind_is_reported_and_costs_no_other()
     {
         _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 2 };
@@ -164,7 +164,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3270, 3271)]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task Neither_a_failing_stream_nor_a_foreign_message_delays_its_partition()
     {
         _cluster.Options = static options => options.Partitions = 1;
@@ -180,7 +180,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3252, 3253)]
+    [Expects(LogEvent.PartitionWentBack, LogEvent.PartitionGap)]
     public async Task A_subscriber_gets_the_events_of_an_emptied_channel_although_their_offsets_are_not_new()
     {
         await _cluster.InitializeAsync();
@@ -194,7 +194,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3270, "Orleans")] // calls to grains of the stopping silo
+    [Expects(LogEvent.ConsumerFailed, "Orleans")] // calls to grains of the stopping silo
     public async Task Subscriptions_get_each_event_once_while_silos_come_and_go()
     {
         await _cluster.InitializeAsync();
@@ -214,7 +214,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     [InlineData("away", 3_600_000, true)]
     [InlineData("away", 100, false)]
     [InlineData("hosted-127.0.0.1:1@1", 3_600_000, false)]
-    [Expects(3270, 3271, "Orleans", "Polly")]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp, "Orleans", "Polly")]
     public async Task A_client_without_a_gateway_keeps_its_subscription_while_it_may_return(string client, int dropMilliseconds, bool isKept)
     {
         _cluster.Options = static options => options.Retry = new RetryOptions { Duration = TimeSpan.FromSeconds(1) };
@@ -232,7 +232,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3270, 3271, 4181)]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp, LogEvent.StreamFilterFailed)]
     public async Task An_event_of_a_renamed_class_fails_with_advice()
     {
         _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 1 };

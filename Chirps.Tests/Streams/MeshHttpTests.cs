@@ -262,7 +262,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2721)]
+    [Expects(LogEvent.NameInvalidInUri)]
     public async Task A_node_whose_name_is_invalid_in_a_URI_reports_it()
     {
         var log = new RecordingLogger();

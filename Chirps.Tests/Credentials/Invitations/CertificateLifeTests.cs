@@ -18,7 +18,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(2303, 2319)]
+    [Expects(LogEvent.CertificateExpiresSoon, LogEvent.NoSignerForRenewal)]
     public async Task A_certificate_is_renewed_over_the_mesh_before_it_expires()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -49,7 +49,14 @@ public sealed class CertificateLifeTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2102, 2311, 2317, 2322, 2327, 2503, 2572)]
+    [Expects(
+        LogEvent.PeerRefused,
+        LogEvent.CertificateRefused,
+        LogEvent.WaitingForCertificate,
+        LogEvent.RevocationApplied,
+        LogEvent.InvitationNeeded,
+        LogEvent.RefusedByQuicPeer,
+        LogEvent.RefusedByTcpPeer)]
     public async Task A_revoked_member_is_disconnected_by_all_and_returns_only_with_a_new_certificate()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -85,7 +92,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2102, 2322, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task A_node_that_signs_is_revoked_by_another_one_only_and_returns_at_once_when_it_restarts()
     {
         var first = await _mesh.StartSignerAsync("node-1");
@@ -109,7 +116,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2102, 2112, 2322, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.ClockDiffers, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task A_node_whose_clock_is_behind_gets_a_certificate_right_after_its_revocation()
     {
         var signer = await _mesh.StartSignerAsync("node-1");

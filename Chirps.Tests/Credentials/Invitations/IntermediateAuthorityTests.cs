@@ -21,7 +21,7 @@ public sealed class IntermediateAuthorityTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Expects(2319)]
+    [Expects(LogEvent.NoSignerForRenewal)]
     public async Task Nodes_join_and_renew(bool withRoot)
     {
         _mesh.UseAuthority(_team.KeyPem, withRoot ? _root.Pem + _team.Pem : _team.Pem);
@@ -64,7 +64,7 @@ public sealed class IntermediateAuthorityTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2305)]
+    [Expects(LogEvent.AuthorityExpiresSoon)]
     public async Task The_status_of_every_node_warns_of_a_root_that_expires_before_the_intermediate()
     {
         var root = new CompanyAuthority("company", days: 20);

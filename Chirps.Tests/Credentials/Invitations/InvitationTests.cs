@@ -42,7 +42,7 @@ public sealed class InvitationTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2311, 2317)]
+    [Expects(LogEvent.CertificateRefused, LogEvent.WaitingForCertificate)]
     public async Task The_name_of_a_live_member_is_refused()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -65,7 +65,7 @@ public sealed class InvitationTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2317)]
+    [Expects(LogEvent.WaitingForCertificate)]
     public async Task A_member_that_cannot_sign_never_receives_the_secret()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

@@ -16,7 +16,7 @@ public sealed class ReplacedAuthorityTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(2102, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task A_new_invitation_replaces_the_stored_authority_and_an_old_one_does_not_bring_it_back()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -43,7 +43,14 @@ public sealed class ReplacedAuthorityTests : IAsyncLifetime
 
     /// <summary>The signer logs 2318 or 2324 if it reads the new certificate of the authority before the new key is written.</summary>
     [Fact]
-    [Expects(2102, 2311, 2317, 2318, 2324, 2503, 2572)]
+    [Expects(
+        LogEvent.PeerRefused,
+        LogEvent.CertificateRefused,
+        LogEvent.WaitingForCertificate,
+        LogEvent.RenewalRefused,
+        LogEvent.AuthorityInvalid,
+        LogEvent.RefusedByQuicPeer,
+        LogEvent.RefusedByTcpPeer)]
     public async Task Running_nodes_take_the_new_authority_and_disconnect_the_thief()
     {
         var signer = await _mesh.StartSignerAsync("node-1");

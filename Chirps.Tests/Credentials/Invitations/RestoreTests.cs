@@ -25,7 +25,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(2102, 2311, 2322, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.CertificateRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task A_signer_without_its_disk_learns_the_revocations_from_a_member_before_it_signs()
     {
         var stolen = _mesh.StoreCertificate("laptop", age: 2, days: 30);
@@ -47,7 +47,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Expects(2322)]
+    [Expects(LogEvent.RevocationApplied)]
     public async Task A_restored_signer_gets_the_revocations_from_a_seed_or_a_former_member_before_it_has_joined(bool isSeed)
     {
         var member = await StartMemberAsync(Revocation.OfNode(_laptop));
@@ -66,7 +66,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Expects(2102, 2322, 2327, 2328, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.InvitationNeeded, LogEvent.RevokedAgain, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task A_certificate_that_a_signer_gave_before_it_met_a_member_is_revoked_again(bool isInvitationRevoked)
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -84,7 +84,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2322)]
+    [Expects(LogEvent.RevocationApplied)]
     public async Task A_new_node_knows_two_thousand_revocations_before_it_is_ready()
     {
         var member = await StartMemberAsync([.. Enumerable.Range(0, 2000).Select(static number => Revocation.OfNode(MemberId.Parse($"gone-{number}")))]);
@@ -102,7 +102,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2322, 2327)]
+    [Expects(LogEvent.RevocationApplied, LogEvent.InvitationNeeded)]
     public async Task A_node_is_not_ready_from_the_moment_that_it_knows_of_its_revocation()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -115,7 +115,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2322)]
+    [Expects(LogEvent.RevocationApplied)]
     public async Task A_node_with_a_certificate_from_after_its_revocation_is_ready()
     {
         var member = await StartMemberAsync(Revocation.OfNode(_laptop));
@@ -127,7 +127,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2321, 2322)]
+    [Expects(LogEvent.RevocationsNotStored, LogEvent.RevocationApplied)]
     public async Task Revocations_that_could_not_be_stored_are_stored_later()
     {
         var signer = await _mesh.StartSignerAsync("node-1");

@@ -19,7 +19,14 @@ public sealed class RunningRepairTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(2102, 2303, 2304, 2317, 2319, 2503, 2572)]
+    [Expects(
+        LogEvent.PeerRefused,
+        LogEvent.CertificateExpiresSoon,
+        LogEvent.CertificateExpired,
+        LogEvent.WaitingForCertificate,
+        LogEvent.NoSignerForRenewal,
+        LogEvent.RefusedByQuicPeer,
+        LogEvent.RefusedByTcpPeer)]
     public async Task A_node_whose_certificate_has_expired_uses_its_invitation()
     {
         var address = MeshFixture.ReservedAddress();
@@ -36,7 +43,14 @@ public sealed class RunningRepairTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Expects(2102, 2311, 2317, 2322, 2327, 2503, 2572)]
+    [Expects(
+        LogEvent.PeerRefused,
+        LogEvent.CertificateRefused,
+        LogEvent.WaitingForCertificate,
+        LogEvent.RevocationApplied,
+        LogEvent.InvitationNeeded,
+        LogEvent.RefusedByQuicPeer,
+        LogEvent.RefusedByTcpPeer)]
     public async Task A_revoked_node_returns_when_its_file_has_a_new_invitation(bool knowsIt)
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -57,7 +71,7 @@ public sealed class RunningRepairTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2301, 2319)]
+    [Expects(LogEvent.NewCertificatesUnusable, LogEvent.NoSignerForRenewal)]
     public async Task Deleted_certificates_are_replaced()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -70,7 +84,7 @@ public sealed class RunningRepairTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2317)]
+    [Expects(LogEvent.WaitingForCertificate)]
     public async Task A_node_that_waits_for_its_first_certificate_reads_a_corrected_invitation()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -84,7 +98,7 @@ public sealed class RunningRepairTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2314, 2317)]
+    [Expects(LogEvent.InvitationPortUnavailable, LogEvent.WaitingForCertificate)]
     public async Task A_signer_takes_its_port_for_invitations_when_it_becomes_free()
     {
         var (address, keys) = (MeshFixture.ReservedAddress(), Path.Combine(_mesh.Mesh.Directory, "membership.keys"));

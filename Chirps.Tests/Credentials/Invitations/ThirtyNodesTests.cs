@@ -26,7 +26,7 @@ public sealed class ThirtyNodesTests(ITestOutputHelper output) : IAsyncLifetime
     /// <summary>A minute is the shortest lifetime that the configuration allows.</summary>
     [Theory]
     [InlineData(1)]
-    [Expects(2303, 2317, 2319)]
+    [Expects(LogEvent.CertificateExpiresSoon, LogEvent.WaitingForCertificate, LogEvent.NoSignerForRenewal)]
     public async Task Thirty_nodes_join_at_once_and_renew_while_the_signer_restarts_without_losing_a_message(int minutes)
     {
         _lifetime = TimeSpan.FromMinutes(minutes);

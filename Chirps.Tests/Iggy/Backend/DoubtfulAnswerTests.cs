@@ -133,7 +133,7 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
     }
 
     [IndependentServerFact]
-    [Expects(3002, 3003, 3276)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.DurableHeldUp)]
     public async Task Without_a_primary_the_end_of_a_backup_is_not_believed()
     {
         await _mesh.StartAsync("--release 0.9-edge --election 3600");
@@ -156,7 +156,7 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
     }
 
     [IndependentServerFact]
-    [Expects(3002, 3003, 3276)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.DurableHeldUp)]
     public async Task An_outbox_that_does_not_move_is_a_problem_until_it_does()
     {
         await _mesh.StartAsync(OneServer);

@@ -106,7 +106,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3257)]
+    [Expects(LogEvent.MessagesNeverDisposed)]
     public async Task A_subscriber_that_never_disposes_its_messages_still_gets_new_ones()
     {
         var node = await StartAsync(_mesh.Options("a"));
@@ -120,7 +120,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
             Assert.Equal($"{number}", Encoding.UTF8.GetString((await subscription.Messages.ReadAsync(timeout.Token)).Payload.Span));
         }
 
-        await MeshFixture.Eventually("the log contains a warning", () => _mesh.Warnings.Count(3257) == 1);
+        await MeshFixture.Eventually("the log contains a warning", () => _mesh.Warnings.Count(LogEvent.MessagesNeverDisposed) == 1);
     }
 
     [Fact]
@@ -143,7 +143,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [EmbeddedFact]
-    [Expects(3253)]
+    [Expects(LogEvent.PartitionGap)]
     public async Task A_damaged_message_is_skipped_and_reported_to_the_subscriber()
     {
         var node = await StartAsync(_mesh.Options("a"));
@@ -159,11 +159,11 @@ public sealed class DurableReadingTests : IAsyncLifetime
         Assert.Equal(intact, await DurableMesh.TakeAsync(subscription, 9));
         Assert.True(subscription.Gaps.TryRead(out var gap));
         Assert.Equal(new MessageGap(Inbox, 0, 5, 6), gap);
-        Assert.Equal(1, _mesh.Warnings.Count(3253));
+        Assert.Equal(1, _mesh.Warnings.Count(LogEvent.PartitionGap));
     }
 
     [EmbeddedFact]
-    [Expects(3002, 3003, 3255)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.PartitionUnreadable)]
     public async Task An_unreadable_partition_is_reported_and_does_not_affect_others()
     {
         await using var server = await ServerKit.StartAsync();
@@ -179,7 +179,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
         Assert.Equal(new MessageGap(Inbox, 0, 0, 0), await subscription.Gaps.ReadAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout));
         await MeshFixture.Eventually("the lag counts what cannot be read", () => Metric(node, "chirps_durable_lag_inbox") == 3);
         Assert.Contains($"\n+ iggy: partition 0 of channel {Inbox} cannot be read: ", HealthEndpoints.Describe(node.Health()), StringComparison.Ordinal);
-        Assert.Equal(1, _mesh.Warnings.Count(3255));
+        Assert.Equal(1, _mesh.Warnings.Count(LogEvent.PartitionUnreadable));
 
         faulty.Unreadable = null;
         Assert.Equal(Numbers(0, 3), await DurableMesh.TakeAsync(subscription, 3));
@@ -187,7 +187,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [EmbeddedFact]
-    [Expects(3002, 3003, 3252)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.PartitionWentBack)]
     public async Task New_messages_are_delivered_after_the_server_has_lost_its_newest_ones()
     {
         await using var server = await ServerKit.StartAsync();
@@ -211,11 +211,11 @@ public sealed class DurableReadingTests : IAsyncLifetime
         Assert.Equal(Numbers(9, 7), await DurableMesh.TakeAsync(subscription, 7));
         Assert.True(subscription.Gaps.TryRead(out var gap));
         Assert.Equal(new MessageGap(Inbox, 0, 9, 5), gap);
-        Assert.Equal(1, _mesh.Warnings.Count(3252));
+        Assert.Equal(1, _mesh.Warnings.Count(LogEvent.PartitionWentBack));
     }
 
     [EmbeddedFact]
-    [Expects(3002, 3003, 3252)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.PartitionWentBack)]
     public async Task A_node_that_was_down_while_the_server_lost_messages_gets_the_new_ones()
     {
         await using var server = await ServerKit.StartAsync();
@@ -243,7 +243,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3252)]
+    [Expects(LogEvent.PartitionWentBack)]
     public async Task An_inbox_that_another_client_has_deleted_is_created_again_and_read()
     {
         var node = await StartAsync(_mesh.Options("a"));
@@ -260,7 +260,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [EmbeddedFact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task Messages_of_other_programs_arrive_without_waiting_for_the_poll_interval()
     {
         await using var server = await ServerKit.StartAsync();

@@ -13,7 +13,7 @@ public sealed class FullDiskStartTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(2020, 3102, 3221)]
+    [Expects(LogEvent.DiskFull, LogEvent.StoreDiskFull, LogEvent.OutboxWriteFailed)]
     public async Task It_serves_stored_messages_and_reports_the_full_disk()
     {
         var options = _mesh.Options("a");

@@ -39,18 +39,18 @@ public sealed class HostOutageTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task A_crash_of_the_host_is_a_warning()
     {
         var nodes = await _mesh.StartAsync("a", "b");
 
         await nodes[0].DisposeAsync();
 
-        await MeshFixture.Eventually("b warns", () => _mesh.Warnings.Count(3002) == 1 && _mesh.Warnings.Count(3003) > 0);
+        await MeshFixture.Eventually("b warns", () => _mesh.Warnings.Count(LogEvent.ServerConnectionLost) == 1 && _mesh.Warnings.Count(LogEvent.ServerConnectFailed) > 0);
     }
 
     [Fact]
-    [Expects(3201)]
+    [Expects(LogEvent.NoDurableServer)]
     public async Task A_host_that_opens_its_store_is_reported_as_starting()
     {
         var first = _mesh.Options("a");

@@ -74,7 +74,7 @@ public sealed class HostedServerTests : IAsyncLifetime
     [Theory]
     [InlineData(IggyDialect.Classic)]
     [InlineData(IggyDialect.Vsr)]
-    [Expects(3127)]
+    [Expects(LogEvent.InboxAccessDenied)]
     public async Task A_node_cannot_change_the_inbox_or_the_position_of_another_node(IggyDialect dialect)
     {
         await _nodes[0].SendAsync(MemberId.Parse("b"), "x"u8.ToArray(), Profile.Durable, "t");
@@ -159,7 +159,7 @@ public sealed class HostedServerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(2102, 2322, 2503, 2572)]
+    [Expects(LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task A_revoked_node_is_disconnected_and_cannot_connect_again()
     {
         var revoked = _store.Issue(Cluster, "c");

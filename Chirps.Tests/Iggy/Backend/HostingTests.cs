@@ -21,7 +21,7 @@ public sealed class HostingTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(3002, 3003, 3211, 3212)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
     public async Task A_host_that_joins_later_hands_over_its_messages_and_all_can_be_read()
     {
         var nodes = await _mesh.StartAsync("b", "c");
@@ -42,7 +42,7 @@ public sealed class HostingTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003, 3211, 3212)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
     public async Task A_mesh_keeps_its_host_when_a_node_with_an_older_store_joins()
     {
         var late = await _mesh.StartAsync(_mesh.Options("a"));
@@ -60,7 +60,7 @@ public sealed class HostingTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task A_node_that_has_stored_messages_hosts_them_even_if_it_has_seeds()
     {
         var nodes = await _mesh.StartAsync("a", "b");
@@ -77,7 +77,7 @@ public sealed class HostingTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Expects(3212)]
+    [Expects(LogEvent.ThisHostChosen)]
     public async Task An_announced_older_store_is_ignored_if_its_server_does_not_answer(bool isOffered)
     {
         var nodes = await _mesh.StartAsync("b", "c");
@@ -98,7 +98,7 @@ public sealed class HostingTests : IAsyncLifetime
 
     /// <summary>Stored messages are moved first. Messages that are sent in the meantime follow.</summary>
     [Fact]
-    [Expects(3002, 3003, 3211, 3212)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
     public async Task A_handover_keeps_the_order_of_a_key()
     {
         const int Before = 3000;
@@ -152,7 +152,7 @@ public sealed class HostingTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task A_wrong_password_is_reported_without_revealing_it()
     {
         await using var server = await ServerKit.StartAsync();
@@ -169,7 +169,7 @@ public sealed class HostingTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task An_incompatible_server_is_reported_with_the_versions_that_it_accepts()
     {
         await using var server = new ScriptedServer(VsrDialect.Latest);

@@ -13,7 +13,7 @@ using Xunit.Abstractions;
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>Nodes whose store is the imitation of a cluster of Iggy 0.10. Their URL names only server 0.</summary>
-[Expects(3002, 3003)] // the servers stop before the nodes
+[Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)] // the servers stop before the nodes
 public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly DurableMesh _mesh = new();
@@ -39,7 +39,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     public Task With_all_primaries_on_one_server_none_of_1500_messages_is_queued() => SendWhileHealthyAsync("leader", 1500);
 
     [IndependentServerFact]
-    [Expects(3255)]
+    [Expects(LogEvent.PartitionUnreadable)]
     public async Task Subscribers_get_each_message_once_and_in_order_while_primaries_and_the_leader_change()
     {
         var node = await StartAsync("--election", "0.5", "--change", "0.05");
@@ -56,11 +56,11 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 
         Assert.Equal(expected, await DurableMesh.TakeAsync(subscription, expected.Count));
         Assert.Equal(expected, await Cluster.StoredAsync(DurableChannels.Broadcast));
-        Assert.Equal(0, _mesh.Warnings.Count(3252));
+        Assert.Equal(0, _mesh.Warnings.Count(LogEvent.PartitionWentBack));
     }
 
     [IndependentServerFact]
-    [Expects(3255, 3276)]
+    [Expects(LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp)]
     public async Task The_status_names_the_servers_that_are_missing_from_the_majority()
     {
         var node = await StartAsync();
@@ -89,7 +89,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
-    [Expects(3255)]
+    [Expects(LogEvent.PartitionUnreadable)]
     public async Task Messages_to_a_partition_without_its_primary_wait_and_are_reported_while_others_are_stored()
     {
         _cluster = await ImitatedCluster.StartAsync();
@@ -99,7 +99,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
         var (away, other) = (await Cluster.PrimariesAsync("one"), await Cluster.PrimariesAsync("two"));
         Assert.NotEqual(away, other);
         await Cluster.RunAsync($"stop {away[0]}");
-        await MeshFixture.Eventually("the loss is noticed", () => _mesh.Warnings.Count(3002) > 0);
+        await MeshFixture.Eventually("the loss is noticed", () => _mesh.Warnings.Count(LogEvent.ServerConnectionLost) > 0);
 
         Assert.Equal(Outcome.Queued, await PublishAsync(node, "one", "waits"));
         await PublishAsync(node, "two", "passes");
@@ -126,7 +126,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
-    [Expects(3006)]
+    [Expects(LogEvent.ServerLimitReached)]
     public async Task Messages_wait_while_the_stream_has_too_many_topics()
     {
         var node = await StartAsync("--topics-max", "3");
@@ -137,11 +137,11 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
         await _mesh.Channels(node).DeleteAsync("old");
 
         await MeshFixture.Eventually("the message is stored", async () => await Cluster.StoredAsync("new") is ["waits"]);
-        Assert.Equal(1, _mesh.Warnings.Count(3006));
+        Assert.Equal(1, _mesh.Warnings.Count(LogEvent.ServerLimitReached));
     }
 
     [IndependentServerFact]
-    [Expects(3244)]
+    [Expects(LogEvent.OutboxMessageRejected)]
     public async Task A_queued_message_that_the_server_rejects_for_good_is_kept_in_a_file()
     {
         var node = await StartAsync();
@@ -173,7 +173,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
-    [Expects(3255)]
+    [Expects(LogEvent.PartitionUnreadable)]
     public async Task An_unknown_error_of_a_poll_skips_no_message()
     {
         var node = await StartAsync();

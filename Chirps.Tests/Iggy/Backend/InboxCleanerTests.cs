@@ -42,7 +42,7 @@ public sealed class InboxCleanerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3261)]
+    [Expects(LogEvent.UnreadInboxDeleted)]
     public async Task Unread_messages_are_deleted_only_after_the_configured_time_and_that_is_logged()
     {
         var (host, cleaner) = await StartAsync(TimeSpan.FromMilliseconds(1));
@@ -56,7 +56,7 @@ public sealed class InboxCleanerTests : IAsyncLifetime
             return await InboxAsync(host) is null;
         });
 
-        Assert.Equal(1, _mesh.Warnings.Count(3261));
+        Assert.Equal(1, _mesh.Warnings.Count(LogEvent.UnreadInboxDeleted));
     }
 
     [Fact]

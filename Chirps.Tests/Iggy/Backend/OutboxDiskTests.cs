@@ -15,7 +15,7 @@ public sealed class OutboxDiskTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(3102, 3221, 3222, 3223)]
+    [Expects(LogEvent.StoreDiskFull, LogEvent.OutboxWriteFailed, LogEvent.OutboxPositionNotStored, LogEvent.OutboxCloseFailed)]
     public async Task New_messages_are_rejected_and_queued_ones_arrive_once_and_in_order()
     {
         var options = _mesh.Options("a");

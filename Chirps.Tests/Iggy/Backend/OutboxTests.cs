@@ -78,7 +78,7 @@ public sealed class OutboxTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task A_restart_of_the_server_under_load_loses_no_confirmed_message_and_keeps_the_order()
     {
         var nodes = await _mesh.StartAsync("a", "b");
@@ -172,7 +172,7 @@ public sealed class OutboxTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003, 3206)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.ChannelAcceptsNothing)]
     public async Task A_partition_that_accepts_nothing_does_not_delay_others()
     {
         // Each channel has one partition here, so two channels are enough for the test.
@@ -208,7 +208,7 @@ public sealed class OutboxTests : IAsyncLifetime
     [InlineData(89)] // the server is not the primary of the partition
     [InlineData(10006)] // it could not write to its disk
     [InlineData(77777)] // a status of a later version
-    [Expects(3002, 3003, 3206)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.ChannelAcceptsNothing)]
     public async Task A_refusal_that_is_not_about_the_message_keeps_it_in_the_outbox(uint status)
     {
         await using var server = await ServerKit.StartAsync();
@@ -227,7 +227,7 @@ public sealed class OutboxTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003, 3230)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.MessagesRejected)]
     public async Task A_message_that_is_too_large_for_the_server_is_rejected()
     {
         await using var server = await ServerKit.StartAsync();

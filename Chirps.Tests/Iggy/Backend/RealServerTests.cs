@@ -9,7 +9,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>Nodes with a configured server that gives recorded answers of Iggy 0.8 and 0.9, or answers from their protocol reference.</summary>
-[Expects(3002, 3003)] // the servers stop before the nodes
+[Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)] // the servers stop before the nodes
 public sealed class RealServerTests : IAsyncLifetime
 {
     /// <summary>A topic of one partition on Iggy 0.8 after a full disk: 50 messages, the newest at offset 49.</summary>
@@ -27,7 +27,7 @@ public sealed class RealServerTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(3253, 3255)]
+    [Expects(LogEvent.PartitionGap, LogEvent.PartitionUnreadable)]
     public async Task Messages_that_a_server_counts_but_does_not_return_are_reported_as_a_gap()
     {
         await using var server = new AnsweringServer(ClassicDialect.Instance, static request => (IggyStatus.Ok, request.Head.Command switch
@@ -50,11 +50,11 @@ public sealed class RealServerTests : IAsyncLifetime
 
         Assert.Equal((0ul, 50ul), (gap.Wanted, gap.First));
         Assert.Equal(new ReplayGap(0, 50, 50), Assert.Single(items).Gap);
-        Assert.True(_mesh.Warnings.Count(3253) > 0);
+        Assert.True(_mesh.Warnings.Count(LogEvent.PartitionGap) > 0);
     }
 
     [Fact]
-    [Expects(3206, 3276)]
+    [Expects(LogEvent.ChannelAcceptsNothing, LogEvent.DurableHeldUp)]
     public async Task A_user_with_rights_only_on_the_stream_can_create_channels_and_refusals_are_reported()
     {
         var isRefused = true;
@@ -117,7 +117,7 @@ public sealed class RealServerTests : IAsyncLifetime
 
     /// <summary>A new version does not read the old files, and deletes them when the stream is created again.</summary>
     [Fact]
-    [Expects(3204, 3206, 3276)]
+    [Expects(LogEvent.ServerStreamMissing, LogEvent.ChannelAcceptsNothing, LogEvent.DurableHeldUp)]
     public async Task On_a_server_of_another_version_the_stream_is_created_only_after_an_operator_confirms_it()
     {
         var streams = 0;
@@ -132,7 +132,7 @@ public sealed class RealServerTests : IAsyncLifetime
         var node = await StartAsync(server, "vsr", options);
         Assert.Equal(Outcome.Queued, (await _mesh.Channels(node).PublishAsync("orders", "x"u8.ToArray())).Outcome);
         await MeshFixture.Eventually("the way to confirm is shown", () => _mesh.Channels(node).Status.Problem?.Contains("--accept-server", StringComparison.Ordinal) == true);
-        Assert.Equal((0, 1), (streams, _mesh.Warnings.Count(3204)));
+        Assert.Equal((0, 1), (streams, _mesh.Warnings.Count(LogEvent.ServerStreamMissing)));
 
         _mesh.Channels(node).AcceptServer();
 

@@ -76,7 +76,7 @@ public sealed class RetentionTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003, 3211, 3212)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
     public async Task An_inbox_keeps_its_retention_when_it_is_handed_over()
     {
         var first = await _mesh.StartAsync(_mesh.Options("b"));

@@ -14,7 +14,7 @@ public sealed class ServerLimitsTests
         var warnings = Array.ConvertAll([3276, 3277, 4000, 3276, 3277], (int count) =>
         {
             limits.Check("s", Names("channel", count), offsetsOfNode: 1);
-            return _log.Count(3262);
+            return _log.Count(LogEvent.NearChannelLimit);
         });
 
         Assert.Equal([0, 1, 1, 1, 2], warnings);
@@ -27,7 +27,7 @@ public sealed class ServerLimitsTests
     {
         new ServerLimits(_log).Check("s", [.. Names("chirps.inbox.node", 300), .. Names("channel", 300)], offsetsOfNode);
 
-        Assert.Equal(warnings, _log.Count(3263));
+        Assert.Equal(warnings, _log.Count(LogEvent.NearOffsetLimit));
     }
 
     private static string[] Names(string prefix, int count) => [.. Enumerable.Range(0, count).Select(number => $"{prefix}{number}")];

@@ -30,7 +30,7 @@ public sealed class StoppingServerTests : IAsyncLifetime
     [InlineData(IggyStatus.Disconnected, Outcome.Queued)]
     [InlineData(IggyStatus.TransientNotAccepted, Outcome.Queued)]
     [InlineData(IggyStatus.PayloadTooBig, Outcome.Rejected)]
-    [Expects(3230)]
+    [Expects(LogEvent.MessagesRejected)]
     public async Task Messages_that_it_may_accept_later_are_queued_and_others_are_rejected(IggyStatus status, Outcome expected)
     {
         _serving = ServeAsync();

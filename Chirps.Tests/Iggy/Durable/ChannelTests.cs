@@ -146,7 +146,7 @@ public sealed class ChannelTests : IAsyncLifetime
     }
 
     [EmbeddedFact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task A_follower_gets_everything_published_after_its_start_even_if_the_server_restarts()
     {
         await Publish("orders", "k", 0, 3);

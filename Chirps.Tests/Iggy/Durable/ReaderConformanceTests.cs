@@ -75,7 +75,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     public void Dispose() => _ending.Dispose();
 
     [Fact]
-    [Expects(3255, HealthLog)]
+    [Expects(LogEvent.PartitionUnreadable, HealthLog)]
     public async Task Refused_reads_are_reported_and_reading_continues_afterwards()
     {
         await StartAsync(before: 3);
@@ -91,7 +91,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    [Expects(3276, HealthLog)]
+    [Expects(LogEvent.DurableHeldUp, HealthLog)]
     public async Task Refused_progress_is_reported_and_stored_later()
     {
         await StartAsync(before: 3);
@@ -108,7 +108,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Expects(3252)]
+    [Expects(LogEvent.PartitionWentBack)]
     public async Task A_channel_that_is_replaced_and_filled_beyond_the_position_between_two_polls_is_read_once(bool isDeleted)
     {
         await StartAsync(before: 3);
@@ -140,7 +140,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task After_a_change_of_the_host_readers_continue_and_a_replay_says_why_it_ends()
     {
         var former = (await _hosting.StartHostAsync("former", configure: static options => options.Backends.Iggy.Partitions = 1)).Services.GetRequiredService<IggyBackendFactory>().Host(starts: true);
@@ -157,7 +157,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    [Expects(3253, 3104)]
+    [Expects(LogEvent.PartitionGap, LogEvent.StoreWriteFailed)]
     public async Task A_damaged_message_is_skipped_and_the_others_are_read()
     {
         var client = _server.Connect();
@@ -178,7 +178,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    [Expects(2700, 2703, 3206, 3271, 3272)]
+    [Expects(LogEvent.HandlerFailed, LogEvent.DurableMessageGivenUp, LogEvent.ChannelAcceptsNothing, LogEvent.ConsumerGaveUp, LogEvent.DeadLetterNotStored)]
     public async Task A_message_stays_unprocessed_while_neither_the_server_nor_the_outbox_takes_its_dead_letter()
     {
         var once = new RetryOptions { AttemptsMax = 1 };

@@ -93,7 +93,7 @@ public sealed class ReplayGapTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task A_configured_server_that_does_not_return_is_reported_as_unavailable()
     {
         await Publish(1);

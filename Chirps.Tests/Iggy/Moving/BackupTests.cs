@@ -23,7 +23,7 @@ public sealed class BackupTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    [Expects(3219)]
+    [Expects(LogEvent.StoreTakenOver)]
     public async Task A_node_continues_with_a_backup_that_was_taken_while_another_one_ran()
     {
         await using (var silo = new RunningSilo())

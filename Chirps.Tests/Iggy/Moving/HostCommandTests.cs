@@ -25,7 +25,7 @@ public sealed class HostCommandTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task A_move_keeps_offsets_and_progress_while_messages_are_sent_and_can_be_reversed()
     {
         var nodes = await _mesh.StartAsync("a", "b", "c");
@@ -51,7 +51,7 @@ public sealed class HostCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task A_move_does_not_repeat_a_message_whose_progress_was_not_stored()
     {
         var nodes = await _mesh.StartAsync("a", "b");
@@ -67,7 +67,7 @@ public sealed class HostCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     public async Task A_former_host_without_seeds_waits_for_the_new_one_after_a_restart()
     {
         var nodes = await _mesh.StartAsync("a", "b");
@@ -84,7 +84,7 @@ public sealed class HostCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3218)]
+    [Expects(LogEvent.StoreMoveFailed)]
     public async Task The_host_continues_if_the_target_cannot_store_the_messages()
     {
         var nodes = await _mesh.StartAsync("a", "b");
@@ -102,7 +102,7 @@ public sealed class HostCommandTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Expects(3002, 3003, 3219)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.StoreTakenOver)]
     public async Task A_node_takes_over_from_a_lost_host_with_an_empty_or_a_restored_store(bool restores)
     {
         var nodes = await _mesh.StartAsync("a", "b", "c");
@@ -127,7 +127,7 @@ public sealed class HostCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(3002, 3003, 3208)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.UnreadInFormerStore)]
     public async Task A_host_that_gets_a_url_reports_the_messages_that_were_neither_processed_nor_copied()
     {
         await using var server = await ServerKit.StartAsync();

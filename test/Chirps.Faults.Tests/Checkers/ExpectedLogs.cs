@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Chirps.Faults.Histories;
+using Chirps.Tests;
 
 namespace Chirps.Faults.Checkers;
 
@@ -47,10 +48,10 @@ internal static partial class ExpectedLogs
 
     private static int[] Listed(FaultKind kind) => kind switch
     {
-        FaultKind.Join => [2322, 3273], // a new node learns of the revocation, and a fifth consumer gets none of four partitions
-        FaultKind.Stop => [3002, 3003, 3201], // the host of the embedded server is away
-        FaultKind.Revocation => [2102, 2322, 2503, 2572],
-        FaultKind.DiskFull => [2020, 3102, 3210, 3221, 6004, 6011, 6026],
+        FaultKind.Join => [LogEvent.RevocationApplied, LogEvent.IdleConsumers], // a new node learns of the revocation, and a fifth consumer gets none of four partitions
+        FaultKind.Stop => [LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.NoDurableServer], // the host of the embedded server is away
+        FaultKind.Revocation => [LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer],
+        FaultKind.DiskFull => [LogEvent.DiskFull, LogEvent.StoreDiskFull, LogEvent.HostingFailed, LogEvent.OutboxWriteFailed, LogEvent.VoterWorkFailed, LogEvent.ReplicaFailed, LogEvent.VoterDiskFull],
         _ => [],
     };
 }

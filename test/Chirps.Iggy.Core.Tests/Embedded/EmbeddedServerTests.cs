@@ -237,7 +237,7 @@ public sealed class EmbeddedServerTests
     }
 
     [Fact]
-    [Expects(3125)]
+    [Expects(LogEvent.MissingFromCatalog)]
     public async Task Without_its_catalog_the_server_moves_all_messages_aside_and_new_topics_inherit_nothing()
     {
         await using var kit = await ServerKit.StartAsync();
@@ -270,7 +270,7 @@ public sealed class EmbeddedServerTests
     }
 
     [Fact]
-    [Expects(3125)]
+    [Expects(LogEvent.MissingFromCatalog)]
     public async Task An_interrupted_removal_is_completed_and_everything_else_is_kept()
     {
         await using var kit = await ServerKit.StartAsync();

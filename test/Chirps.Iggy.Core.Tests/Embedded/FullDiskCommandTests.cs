@@ -40,7 +40,7 @@ public sealed class FullDiskCommandTests
 
     [Theory]
     [MemberData(nameof(Commands))]
-    [Expects(3102)]
+    [Expects(LogEvent.StoreDiskFull)]
     public async Task A_rejected_command_has_no_effect(string command)
     {
         FillingDisk disk = null!;
@@ -69,7 +69,7 @@ public sealed class FullDiskCommandTests
     }
 
     [Fact]
-    [Expects(3102)]
+    [Expects(LogEvent.StoreDiskFull)]
     public async Task Items_deleted_on_a_full_disk_leave_nothing_to_new_ones()
     {
         FillingDisk disk = null!;

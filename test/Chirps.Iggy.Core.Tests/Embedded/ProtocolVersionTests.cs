@@ -126,7 +126,7 @@ public sealed class ProtocolVersionTests
     }
 
     [Fact]
-    [Expects(3126)]
+    [Expects(LogEvent.ClientVersionRejected)]
     public async Task A_client_with_an_unsupported_version_receives_the_supported_ones()
     {
         await using var kit = await ServerKit.StartAsync();
