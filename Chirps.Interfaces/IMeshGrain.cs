@@ -26,7 +26,10 @@ public interface IMeshGrain : IGrainWithStringKey
     [AlwaysInterleave, Alias("Members")]
     Task<IReadOnlyList<MemberInfo>> Members();
 
-    /// <summary>Sends a message to one member.</summary>
+    /// <summary>
+    /// Sends a message to one member.
+    /// Receive it from the stream <see cref="ChirpsStreams.Messages"/>, or with <see cref="IMesh.Subscribe"/>.
+    /// </summary>
     /// <param name="target">The member; this node itself is allowed.</param>
     /// <param name="payload">
     /// At most 4 MiB with <see cref="MessageProfile.Control"/>, 64 KiB with <see cref="MessageProfile.Ephemeral"/>,
@@ -45,6 +48,7 @@ public interface IMeshGrain : IGrainWithStringKey
     /// <summary>
     /// Sends a message to every member that is alive or suspect, except this node, to all at the same time. With <see cref="MessageProfile.Durable"/> it is stored once
     /// for all members, including this node and absent ones.
+    /// Receive it from the stream <see cref="ChirpsStreams.Messages"/>, or with <see cref="IMesh.Subscribe"/>.
     /// </summary>
     /// <returns>One receipt per member, or one for the stored message.</returns>
     /// <inheritdoc cref="SendTo" />

@@ -23,7 +23,10 @@ public interface IMesh
     /// <summary>Completes when this node has joined the mesh. Already completed if the node has no seeds.</summary>
     Task Joined { get; }
 
-    /// <summary>Sends a message to one member, which can be this node.</summary>
+    /// <summary>
+    /// Sends a message to one member, which can be this node.
+    /// Receive it with <see cref="Subscribe"/> or <c>AddSubscriber</c>.
+    /// </summary>
     /// <param name="target">The receiving member.</param>
     /// <param name="message">The message. If it is a buffer, do not modify it until the call has returned.</param>
     /// <param name="profile">The delivery guarantee.</param>
@@ -37,6 +40,7 @@ public interface IMesh
 
     /// <summary>
     /// Sends a message to all other members that are alive or suspect. A <see cref="MessageProfile.Durable"/> message is stored once for all members, including this node and members that are offline.
+    /// Receive it with <see cref="Subscribe"/> or <c>AddSubscriber</c>.
     /// </summary>
     /// <inheritdoc cref="SendToAsync" />
     ValueTask<BroadcastReceipt> BroadcastAsync<T>(T message, MessageProfile profile, string topic, SendOptions? options = null, CancellationToken cancellationToken = default);
@@ -44,6 +48,7 @@ public interface IMesh
     /// <summary>
     /// Sends a <see cref="MessageProfile.Control"/> or <see cref="MessageProfile.Ephemeral"/> message to the members that have subscribed to its topic, including this node.
     /// Members without a subscription cost nothing and cause no delay.
+    /// Receive it with <see cref="Subscribe"/>, <see cref="SubscribeMatching"/> or <c>AddSubscriber</c>. It does not reach <see cref="Consume"/>.
     /// </summary>
     /// <remarks>The copies are sent independently. The call completes when each one is acknowledged or has failed.</remarks>
     /// <exception cref="ArgumentException">The topic is not valid, or the profile is <see cref="MessageProfile.Durable"/>.</exception>
@@ -81,7 +86,10 @@ public interface IMesh
     /// <param name="cancellationToken">Ends the enumeration.</param>
     IAsyncEnumerable<MeshMessage<T>> SubscribeAsync<T>(string topic, CancellationToken cancellationToken = default);
 
-    /// <summary>Stores a message in a durable channel. Creates the channel if it does not exist.</summary>
+    /// <summary>
+    /// Stores a message in a durable channel. Creates the channel if it does not exist.
+    /// Receive it with <see cref="Consume"/>, <c>AddConsumer</c> or <see cref="ReplayAsync"/>. It does not reach <see cref="Subscribe"/>.
+    /// </summary>
     /// <param name="channel">The channel: 1 to 255 bytes of UTF-8 that do not start with <c>chirps.</c></param>
     /// <param name="message">The message. If it is a buffer, do not modify it until the call has returned.</param>
     /// <param name="options">
@@ -114,7 +122,10 @@ public interface IMesh
     /// <param name="cancellationToken">Ends the enumeration.</param>
     IAsyncEnumerable<MeshMessage<T>> ReplayAsync<T>(string channel, ReplayOptions? options = null, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
-    /// <summary>Sends a request to one member and returns its reply.</summary>
+    /// <summary>
+    /// Sends a request to one member and returns its reply.
+    /// Answer it with <see cref="Respond"/> or <c>AddResponder</c>.
+    /// </summary>
     /// <param name="target">The member, which can be this node.</param>
     /// <param name="request">The request.</param>
     /// <param name="topic">The topic, which the member answers with <see cref="Respond"/>.</param>
@@ -124,7 +135,10 @@ public interface IMesh
     /// <exception cref="ArgumentOutOfRangeException">The deadline is zero, negative or longer than 24 days.</exception>
     Task<TReply> RequestAsync<TRequest, TReply>(NodeId target, TRequest request, string topic, TimeSpan? deadline = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Sends a request with options, such as headers, to one member and returns its reply.</summary>
+    /// <summary>
+    /// Sends a request with options, such as headers, to one member and returns its reply.
+    /// Answer it with <see cref="Respond"/> or <c>AddResponder</c>.
+    /// </summary>
     /// <exception cref="MeshRequestException">No reply was received. The exception has the reason, and whether the request may have been handled.</exception>
     [OverloadResolutionPriority(-1)] // a call with null or default means the deadline
     Task<TReply> RequestAsync<TRequest, TReply>(NodeId target, TRequest request, string topic, MeshRequestOptions options, CancellationToken cancellationToken = default)
@@ -133,12 +147,14 @@ public interface IMesh
     /// <summary>
     /// Sends a request to one of the live members that answer the topic, preferring ready ones, then those of this node's zone, then those with fewer open requests
     /// of this node, then near ones. If it is certain that the request was not handled, it is sent to the next member.
+    /// Answer it with <see cref="Respond"/> or <c>AddResponder</c>.
     /// </summary>
     /// <inheritdoc cref="RequestAsync{TRequest, TReply}(NodeId, TRequest, string, TimeSpan?, CancellationToken)" />
     Task<TReply> RequestAnyAsync<TRequest, TReply>(string topic, TRequest request, TimeSpan? deadline = null, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Sends a request to one of the live members that answer the topic. With <see cref="MeshRequestOptions.IsIdempotent"/>, it is also sent to the next member if the first one dies.
+    /// Answer it with <see cref="Respond"/> or <c>AddResponder</c>.
     /// </summary>
     /// <exception cref="MeshRequestException">No reply was received. The exception has the reason, and whether the request may have been handled.</exception>
     [OverloadResolutionPriority(-1)] // a call with null or default means the deadline
@@ -147,6 +163,7 @@ public interface IMesh
 
     /// <summary>
     /// Sends a request to all members that answer the topic, including this node, and yields the replies as they arrive. Ends when each member has replied or failed, or when the deadline has passed.
+    /// Answer it with <see cref="Respond"/> or <c>AddResponder</c>.
     /// </summary>
     /// <param name="topic">The topic, which the members answer with <see cref="Respond"/>.</param>
     /// <param name="request">The request. Do not modify it until the enumeration has ended.</param>
@@ -156,7 +173,10 @@ public interface IMesh
     IAsyncEnumerable<MeshAnswer<TReply>> RequestAllAsync<TRequest, TReply>(string topic, TRequest request, TimeSpan? deadline = null, CancellationToken cancellationToken = default)
         => RequestAll.AskAsync<TRequest, TReply>(this, static _ => true, topic, request, new MeshRequestOptions { Deadline = deadline }, cancellationToken);
 
-    /// <summary>Sends a request with options, such as headers, to all members that answer the topic, including this node, and yields the replies as they arrive.</summary>
+    /// <summary>
+    /// Sends a request with options, such as headers, to all members that answer the topic, including this node, and yields the replies as they arrive.
+    /// Answer it with <see cref="Respond"/> or <c>AddResponder</c>.
+    /// </summary>
     [OverloadResolutionPriority(-1)]
     IAsyncEnumerable<MeshAnswer<TReply>> RequestAllAsync<TRequest, TReply>(string topic, TRequest request, MeshRequestOptions options, CancellationToken cancellationToken = default)
         => RequestAllAsync<TRequest, TReply>(topic, request, MeshRequestOptions.DeadlineOnly(options), cancellationToken);
@@ -172,7 +192,10 @@ public interface IMesh
     /// <exception cref="InvalidOperationException">This node already answers the topic.</exception>
     IMeshSubscription Respond<TRequest, TReply>(string topic, Func<TRequest, MeshMessage<TRequest>, CancellationToken, ValueTask<TReply>> handler, SubscribeOptions? options = null);
 
-    /// <summary>Opens a byte stream to a member that accepts streams for the service. The member can be this node.</summary>
+    /// <summary>
+    /// Opens a byte stream to a member that accepts streams for the service. The member can be this node.
+    /// Accept it with <see cref="AcceptStreams"/>.
+    /// </summary>
     /// <param name="target">The member.</param>
     /// <param name="service">The name of the service: 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Stops waiting for the member to accept.</param>
@@ -189,7 +212,10 @@ public interface IMesh
     /// <exception cref="InvalidOperationException">This node already accepts streams for the service.</exception>
     IDisposable AcceptStreams(string service, Func<MeshStream, CancellationToken, Task> handler) => throw new NotSupportedException();
 
-    /// <summary>Writes one of this node's key-values, which are replicated to all nodes.</summary>
+    /// <summary>
+    /// Writes one of this node's key-values, which are replicated to all nodes.
+    /// Read it with <see cref="TryGetState"/> or <see cref="WatchStateAsync(string, bool, CancellationToken)"/>.
+    /// </summary>
     /// <param name="key">The key: 1 to 255 bytes of UTF-8.</param>
     /// <param name="value">The value. Its serialized size is limited by <c>State:ValueBytesMax</c>, 64 KiB by default.</param>
     /// <param name="timeToLive">When the key expires unless it is written again; <see langword="null"/> for never.</param>

@@ -10,7 +10,8 @@ namespace Chirps;
 /// <param name="MessageId">Control and Durable: the id of the message. Set it to be able to send the message again after <see cref="SendOutcome.Unknown"/> without a duplicate.
 /// Control: the receiving node ignores a repeated id if it is among the last 4,096 such ids from this node and the receiver has not restarted. Durable: the embedded server ignores a
 /// repeated id if it is among the last 65,536 ids of the partition, by default. <see langword="null"/>: a new id for each call.</param>
-/// <param name="OrderingKey">Durable: messages of a channel with the same key keep their order. 1 to 255 bytes of UTF-8. <see langword="null"/>: the topic.</param>
+/// <param name="OrderingKey">Durable: messages of a channel with the same key keep their order. 1 to 255 bytes of UTF-8. Without a key, the messages of
+/// <see cref="IMesh.PublishAsync"/> have no order, and other sends use their topic as the key.</param>
 [GenerateSerializer, Immutable, Alias("Chirps.SendOptions")]
 public sealed record SendOptions(
     [property: Id(0)] TimeSpan? Deadline = null,

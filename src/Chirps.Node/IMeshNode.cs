@@ -1,12 +1,14 @@
+using System.ComponentModel;
 using Chirps.Engine.Membership;
 using Chirps.Engine.State;
 
 namespace Chirps.Node;
 
 /// <summary>
-/// One node of the mesh. Thread-safe. Sends never throw because of a peer or the network: the result states what is
-/// certain.
+/// One node of the mesh, for advanced uses: raw bytes in pooled buffers, or a node without a host. Most programs use <c>IMesh</c> instead.
+/// Thread-safe. Sends never throw because of a peer or the network: the result states what is certain.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Advanced)]
 public interface IMeshNode
 {
     /// <summary>The name of the cluster. Peers of other clusters are refused.</summary>

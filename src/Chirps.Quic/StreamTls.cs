@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using System.ComponentModel;
 using System.Net.Security;
 using System.Runtime.CompilerServices;
 using System.Security.Authentication;
@@ -11,6 +12,7 @@ namespace Chirps.Quic;
 /// Options for mutual TLS over a byte stream with the certificates of the mesh. Chain, time, purpose and identity are checked by the same rules as for
 /// its QUIC connections. The handshake with a refused peer throws an <see cref="AuthenticationException"/> that begins with the <see cref="PeerRefusal"/>. Any thread.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StreamTls
 {
     /// <summary>TLS 1.3, and 1.2 where <c>SslStream</c> supports no newer one.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Carrier;
 
 /// <summary>Why a packet of the UDP carrier was dropped. A closed set: the names become metric tags.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PacketFault
 {
     /// <summary>No fault.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Chirps.Engine.Membership;
 
 namespace Chirps.Engine.Carrier;
@@ -9,6 +10,7 @@ namespace Chirps.Engine.Carrier;
 /// <param name="PeerPacketsPerSecond">The sustained rate of one known source.</param>
 /// <param name="PeerBurst">The burst of one known source.</param>
 /// <param name="PeersMax">The number of sources, and of senders, to remember. Beyond it, the one silent for the longest time is forgotten.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PacketLimits(int PacketBytesMax, int PacketsPerSecond, int Burst, int PeerPacketsPerSecond, int PeerBurst, int PeersMax)
 {
     /// <summary>The smallest <see cref="PacketBytesMax"/> a node can use.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
@@ -9,6 +10,7 @@ namespace Chirps.Engine.Carrier;
 /// Cheap checks run first, the cipher last. A packet that is not authentic is not remembered. An authentic packet proves that its sender
 /// has the key, not which member it is: any holder of the key can send as any member.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PacketOpener : IDisposable
 {
     private readonly ulong _cluster;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
 using Chirps.Engine.Membership;
@@ -15,6 +16,7 @@ namespace Chirps.Engine.Carrier;
 /// in the same millisecond from copies of one data directory, or a lost directory and a clock that was set back. The argument above does not need it.
 /// Senders are identified by the 64-bit hash of their names, as everywhere in membership: among 1,000 names a collision has a probability of 3e-14.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PacketSealer : IDisposable
 {
     /// <summary>The bytes a packet adds to the membership datagram.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.ComponentModel;
 using Chirps.Engine.Messaging;
 
 namespace Chirps.Engine.Interest;
@@ -8,6 +9,7 @@ namespace Chirps.Engine.Interest;
 /// Encodes and decodes the body of <see cref="FrameKind.Interest"/>, big-endian: <c>generation u64 | version u64 | flags u8 | changes</c>. A change is
 /// <c>flags u8 | hash u64</c>, followed by <c>tokens u8 | wildcards u32</c> for a pattern.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class InterestCodec
 {
     /// <summary>The longest frame, with its length field.</summary>

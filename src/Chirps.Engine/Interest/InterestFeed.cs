@@ -1,9 +1,11 @@
 using System.Buffers;
+using System.ComponentModel;
 
 namespace Chirps.Engine.Interest;
 
 /// <summary>Announces the interest of this node on one connection: a snapshot, then changes. Not thread-safe.</summary>
 /// <remarks>One update is in flight at a time. So changes are combined while the peer is slow, and a frozen peer costs no more memory than one snapshot.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InterestFeed
 {
     private ulong _sent;
@@ -49,6 +51,7 @@ public sealed class InterestFeed
 }
 
 /// <summary>What an <see cref="InterestFeed"/> has written.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum InterestUpdate
 {
     /// <summary>Nothing: the peer is up to date, or has not acknowledged the last update yet.</summary>

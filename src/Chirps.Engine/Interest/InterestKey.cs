@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using Chirps.Engine.Membership;
 
@@ -6,6 +7,7 @@ namespace Chirps.Engine.Interest;
 /// <summary>A topic or a pattern as members announce it. If two have the same hash, a member gets a message that it then refuses; none is lost.</summary>
 /// <param name="Shape">The shape of the pattern; the default value for a topic.</param>
 /// <param name="Hash">The hash of the text.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct InterestKey(PatternShape Shape, ulong Hash)
 {
     /// <summary>The pattern <c>&gt;</c>, which matches every topic.</summary>
@@ -26,4 +28,5 @@ public readonly record struct InterestKey(PatternShape Shape, ulong Hash)
 /// <summary>A key that a member has begun or ceased to want.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="IsRemoved">Whether its last subscription has ended.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct InterestChange(InterestKey Key, bool IsRemoved);

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 
 namespace Chirps.Engine.Interest;
 
 /// <summary>The topics and patterns that this node wants, and their latest changes, which the <see cref="InterestFeed"/> of each connection reads. Not thread-safe.</summary>
 /// <param name="limits">The limits.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InterestLog(InterestLimits limits)
 {
     private readonly Dictionary<InterestKey, int> _subscriptions = [];

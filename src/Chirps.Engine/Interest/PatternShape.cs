@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Interest;
 
 /// <summary>The positions of the wildcards in a pattern, without its other tokens. The default value stands for a plain topic.</summary>
@@ -7,6 +9,7 @@ namespace Chirps.Engine.Interest;
 /// <param name="Tokens">The number of tokens, without a final <c>&gt;</c>.</param>
 /// <param name="Wildcards">One bit for each token that is <c>*</c>; the lowest is for the first token.</param>
 /// <param name="HasTail">Whether the pattern ends with <c>&gt;</c>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PatternShape(byte Tokens, uint Wildcards, bool HasTail)
 {
     /// <summary>The maximum number of tokens before a final <c>&gt;</c>.</summary>

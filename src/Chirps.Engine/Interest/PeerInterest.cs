@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Interest;
 
 /// <summary>What this node knows of the subscriptions of one peer. Where that is nothing, the peer counts as wanting every topic. Not thread-safe.</summary>
@@ -6,6 +8,7 @@ namespace Chirps.Engine.Interest;
 /// bring an older state than this node has acknowledged on the old one. So only the latest state that was ever received is used.
 /// </remarks>
 /// <param name="limits">Limits the memory for each connection.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerInterest(InterestLimits limits)
 {
     private readonly Dictionary<long, InterestTable> _byConnection = [];

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Interest;
 
 /// <summary>Counts patterns by their shape, and ignores plain topics. Not thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShapeCounts
 {
     private readonly Dictionary<PatternShape, int> _counts = [];

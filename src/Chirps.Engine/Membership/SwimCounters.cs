@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Chirps.Engine.Wire;
 
 namespace Chirps.Engine.Membership;
 
 /// <summary>What an engine has done since it was created. Counters only grow; lengths are current values. Only the owner of the engine may read them.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SwimCounters
 {
     /// <summary>The number of message kinds, including the unused code 0.</summary>

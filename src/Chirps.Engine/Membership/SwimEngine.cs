@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Chirps.Engine.Detection;
@@ -13,6 +14,7 @@ namespace Chirps.Engine.Membership;
 /// <see cref="NextDeadline"/> and call <see cref="Advance"/> when it is due. Time must not go back; an earlier instant counts as the latest seen.</para>
 /// <para>Only a member itself can announce its leave. If another member reports it, this node probes the member.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SwimEngine
 {
     private readonly SwimSettings _settings;

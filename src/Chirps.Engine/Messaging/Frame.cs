@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Messaging;
 
 /// <summary>A decoded frame; its spans point into the bytes it was read from.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct Frame
 {
     /// <summary>The kind. Each other property is valid for the kinds that its documentation names.</summary>

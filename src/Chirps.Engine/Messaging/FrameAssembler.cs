@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Chirps.Engine.Messaging;
@@ -9,6 +10,7 @@ namespace Chirps.Engine.Messaging;
 /// only a frame that is split over several reads is copied. Not thread-safe.
 /// </summary>
 /// <param name="frameBytesMax">The longest frame accepted, without its length field. Limits the memory that a peer can make this node use.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FrameAssembler(int frameBytesMax)
 {
     /// <summary>A larger buffer is rented from the shared pool and returned once its frame was used, so that an idle stream costs little.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace Chirps.Engine.Messaging;
 
@@ -7,6 +8,7 @@ namespace Chirps.Engine.Messaging;
 /// counts the bytes after it. A best-effort message in a QUIC datagram has no length, and <see cref="DatagramMark"/> instead of its
 /// kind. See docs/reference/wire-format.md.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class FrameCodec
 {
     /// <summary>The version sent in <see cref="FrameKind.Hello"/>. Peers with another version are refused.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Messaging;
 
 /// <summary>The kind of a frame: the byte after its length.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum FrameKind : byte
 {
     /// <summary>The first frame of a connection in each direction: the sender's process, its limits and its features.</summary>
@@ -41,6 +44,7 @@ public enum FrameKind : byte
 }
 
 /// <summary>Why bytes are not a valid frame. A closed set: the names become metric labels.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum FrameFault
 {
     /// <summary>No fault.</summary>

@@ -1,11 +1,13 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Text;
 using System.Text.Unicode;
 
 namespace Chirps.Engine.Messaging;
 
 /// <summary>Encodes and decodes the headers of a message. Each is <c>name length u8 | name | value length u16 | value</c>, big-endian, with the value in UTF-8.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HeaderBlock
 {
     /// <summary>The maximum number of headers.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Messaging;
 
 /// <summary>The fields of the frame that opens a lane.</summary>
@@ -7,6 +9,7 @@ namespace Chirps.Engine.Messaging;
 /// <param name="Epoch">The epoch. Sequence numbers restart with each epoch, and the epochs of a sender only increase.</param>
 /// <param name="First">The number of the first message that follows. All earlier ones are settled for the sender.</param>
 /// <param name="Window">The maximum number of unsettled messages, at most <see cref="FrameCodec.WindowMax"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LaneOpening(
     byte Lane,
     ulong Generation,

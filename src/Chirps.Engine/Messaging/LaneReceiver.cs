@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Messaging;
 
 /// <summary>How the lane that a peer opens continues the messages received before.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LaneContinuation
 {
     /// <summary>A new epoch, starting with its first message.</summary>
@@ -17,6 +20,7 @@ public enum LaneContinuation
 }
 
 /// <summary>How to handle a numbered message.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum LaneReceipt
 {
     /// <summary>The next message: process it.</summary>
@@ -35,6 +39,7 @@ public enum LaneReceipt
 /// </summary>
 /// <remarks>A refusal is remembered until the sender must know of it, that is, until its window has moved past it. So a
 /// connection that is lost with an acknowledgment in flight does not change the outcome of a message.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LaneReceiver
 {
     // In ascending order. At most one window of them, since older ones are removed: this limits what a peer can make this node remember.

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Messaging;
 
 /// <summary>The features that a node announces in its hello, beyond the first version of the format. Unknown bits are ignored.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PeerFeatures : byte
 {
     /// <summary>No features. The same as a hello that ends before the field.</summary>

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Messaging;
 
 /// <summary>The ids of the last delivered messages that may be sent again. Not thread-safe.</summary>
 /// <param name="capacity">The number of ids to remember; the oldest is dropped first.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RecentIds(int capacity)
 {
     private readonly Dictionary<Guid, int> _ids = []; // with the hash of the topic

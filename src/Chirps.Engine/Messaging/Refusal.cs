@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Messaging;
 
 /// <summary>Why a node did not deliver a message.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RefusalReason : byte
 {
     /// <summary>The node has no subscriber for the topic.</summary>
@@ -16,4 +19,5 @@ public enum RefusalReason : byte
 /// <summary>A message that an acknowledgment settles as not delivered.</summary>
 /// <param name="Sequence">Its sequence number on the lane.</param>
 /// <param name="Reason">The reason.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Refusal(ulong Sequence, RefusalReason Reason);

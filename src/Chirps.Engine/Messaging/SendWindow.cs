@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Messaging;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace Chirps.Engine.Messaging;
 /// bytes; uses little memory while few messages are unsettled. Not thread-safe.
 /// </summary>
 /// <typeparam name="T">The data stored for each message.</typeparam>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SendWindow<T>
     where T : class
 {

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using Chirps.Engine.Membership;
 
 namespace Chirps.Engine.State;
 
 /// <summary>Signs this node's key-values and verifies the signatures of other nodes. Called by the owner of the engine; must not throw.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IStateSigner
 {
     /// <summary>The certificate that proves the origin of this node's signatures. The same memory until it is replaced; empty when this node cannot sign.</summary>

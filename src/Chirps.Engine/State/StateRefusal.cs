@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Chirps.Engine.Membership;
 
 namespace Chirps.Engine.State;
@@ -6,4 +7,5 @@ namespace Chirps.Engine.State;
 /// <param name="Owner">The node that wrote it.</param>
 /// <param name="Key">The key.</param>
 /// <param name="Bytes">The length of its value.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StateRefusal(MemberId Owner, string Key, int Bytes);

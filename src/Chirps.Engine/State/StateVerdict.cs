@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.State;
 
 /// <summary>The result of verifying the signature of another node's key-values.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum StateVerdict
 {
     /// <summary>The node has signed them.</summary>

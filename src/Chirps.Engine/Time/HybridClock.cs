@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Time;
 
 /// <summary>A hybrid logical clock: close to the wall clock, and later than every timestamp that it created or observed. Not thread-safe.</summary>
 /// <param name="aheadMaxMilliseconds">How far ahead of the wall clock an observed timestamp may be. The limit keeps one wrong clock from advancing all others.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HybridClock(long aheadMaxMilliseconds = 60_000)
 {
     private ulong _last;

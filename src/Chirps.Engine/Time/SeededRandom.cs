@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Numerics;
 
 namespace Chirps.Engine.Time;
@@ -8,6 +9,7 @@ namespace Chirps.Engine.Time;
 /// The algorithms are those of Blackman and Vigna (public domain, prng.di.unimi.it). Not for secrets. Not thread-safe:
 /// it belongs to the state machine that received it.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SeededRandom
 {
     // The recorded seed of a simulation stands for a run with exactly this sequence. A change to

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Wire;
 
 /// <summary>Why a datagram could not be decoded. A closed set: the names become metric tags.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum DecodeFault
 {
     /// <summary>No fault.</summary>

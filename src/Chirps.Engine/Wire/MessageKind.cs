@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Wire;
 
 /// <summary>The kind of a datagram: byte 1 of the header.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MessageKind : byte
 {
     /// <summary>Only facts; needs no answer.</summary>

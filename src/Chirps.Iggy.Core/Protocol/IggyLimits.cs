@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Iggy.Protocol;
 
 /// <summary>Limits of the Iggy protocol and its servers.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class IggyLimits
 {
     /// <summary>Maximum length of stream, topic and group names, tokens, header keys and values, and routing keys, in bytes of UTF-8. The minimum is 1.</summary>

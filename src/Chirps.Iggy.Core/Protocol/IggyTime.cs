@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Iggy.Protocol;
 
 /// <summary>Converts between .NET times and the microseconds of Iggy.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class IggyTime
 {
     /// <summary>Returns the microseconds since the Unix epoch, rounded down; 0 for earlier times.</summary>

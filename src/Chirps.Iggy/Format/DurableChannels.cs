@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
 using Chirps.Engine.Membership;
@@ -9,6 +10,7 @@ namespace Chirps.Iggy.Backend;
 /// The names of channels and consumers. A channel is a topic of the same name in the cluster's only Iggy stream. These names are part of the
 /// contract with other readers and are documented in <c>docs/reference/durable-format.md</c>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DurableChannels
 {
     /// <summary>The channel of broadcasts. Each message is stored once for all nodes.</summary>

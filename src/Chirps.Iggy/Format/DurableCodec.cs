@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
@@ -8,6 +9,7 @@ using Chirps.Node.Tracing;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>Converts durable messages to Iggy messages: the payload is unchanged, everything else is in user headers. The format is documented in <c>docs/reference/durable-format.md</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DurableCodec
 {
     /// <summary>The header of the message id: 16 bytes in the order of its text.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Iggy.Backend;
 
 /// <summary>Why a stored message is not a valid Chirps message.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum DurableFault
 {
     /// <summary>The message is valid.</summary>

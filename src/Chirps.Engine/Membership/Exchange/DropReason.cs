@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Membership;
 
 /// <summary>Why a well-formed input or an output was dropped. A closed set: the names become metric tags.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum DropReason
 {
     /// <summary>The datagram belongs to another cluster.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Chirps.Engine.Time;
 
 namespace Chirps.Engine.Membership;
@@ -8,4 +9,5 @@ namespace Chirps.Engine.Membership;
 /// <param name="Held">The address of the process that is kept.</param>
 /// <param name="Claimed">The address of the other process, if known.</param>
 /// <param name="At">When the conflict was detected.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record IdentityConflict(MemberId Member, Generation Generation, MemberAddress Held, MemberAddress Claimed, MeshInstant At);

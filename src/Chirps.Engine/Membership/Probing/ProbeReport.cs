@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Chirps.Engine.Membership;
 
 /// <summary>The result of one probe, for metrics.</summary>
@@ -7,5 +9,6 @@ namespace Chirps.Engine.Membership;
 /// <param name="RoundTrip">The time from the ping to the first ack; zero when none arrived.</param>
 /// <param name="NacksExpected">The number of helpers asked.</param>
 /// <param name="NacksReceived">The number of helpers that reported that they got no ack either.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProbeReport(
     MemberId Target, bool Succeeded, bool Indirect, TimeSpan RoundTrip, int NacksExpected, int NacksReceived);

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Chirps.Iggy.Protocol.Records;
 
 /// <summary>A user of a server.</summary>
@@ -5,4 +7,5 @@ namespace Chirps.Iggy.Protocol.Records;
 /// <param name="CreatedMicroseconds">When it was created, in microseconds since the Unix epoch.</param>
 /// <param name="Status">1 active, 2 inactive.</param>
 /// <param name="Name">The user name.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UserInfo(uint Id, ulong CreatedMicroseconds, byte Status, string Name);
