@@ -61,6 +61,19 @@ public sealed class TypedInputTests : IAsyncLifetime
         Assert.Contains(warning, typed.ErrorLine, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("--empty")]
+    [InlineData("--delete")]
+    public async Task A_count_does_not_pass_as_a_limit_of_what_is_deleted(string action)
+    {
+        await _silo.RunAsync("publish", "orders", "kept");
+
+        var typed = await _silo.RunAsync("channels", "orders", action, "--count", "1", "--yes");
+
+        Assert.Equal(ExitCode.Usage, typed.Code);
+        Assert.Contains("kept", (await _silo.RunAsync("replay", "orders")).Output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_negative_number_and_a_text_after_two_dashes_cause_no_warning()
     {

@@ -71,6 +71,11 @@ internal static class ChannelsCommand
 
             if (call.Get(empty) || call.Get(delete))
             {
+                if (call.IsGiven(limit))
+                {
+                    throw new CommandException(ExitCode.Usage, $"{actions[0].Name} deletes all messages, and cannot be limited with {limit.Name}");
+                }
+
                 await RemoveAsync(call, wanted, call.Get(delete), call.Get(yes), cancellationToken);
                 return ExitCode.Ok;
             }
