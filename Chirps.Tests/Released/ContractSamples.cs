@@ -16,7 +16,7 @@ internal static class ContractSamples
         var isFirst = version == "0.1";
         NodeId a = new("node-a"), b = new("b"), observer = isFirst ? default : new NodeId("observer");
         Chirps.MemberInfo member = new(a, MemberState.Suspect, 7, 8, "10.0.0.1:42000", _at);
-        if (!(version is "0.1" or "0.2" or "0.3"))
+        if (version is not ("0.1" or "0.2" or "0.3"))
         {
             member = member with { Roles = ["web", "cache"], Zone = "west" };
         }
