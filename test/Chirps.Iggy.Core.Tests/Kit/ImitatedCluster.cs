@@ -38,7 +38,8 @@ internal sealed class ImitatedCluster : IAsyncDisposable
             script,
             port.ToString(CultureInfo.InvariantCulture),
             .. settings,
-        ]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        ])
+        { RedirectStandardInput = true, RedirectStandardOutput = true };
         var cluster = new ImitatedCluster(Process.Start(start)!, port);
         try
         {
