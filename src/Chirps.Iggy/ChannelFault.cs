@@ -15,6 +15,6 @@ public enum ChannelFault
     /// <summary>The channel has no such partition.</summary>
     UnknownPartition,
 
-    /// <summary>The server refused the request. The message contains its error code.</summary>
+    /// <summary>The request was refused. The message contains the reason, or the server's error code.</summary>
     Refused,
 }

@@ -65,7 +65,7 @@ public interface IDurableChannels
 
     /// <summary>Deletes the progress of a group or reader that no longer runs, so that it has no lag any longer. Offsets of other programs are never deleted.</summary>
     /// <param name="channel">The channel.</param>
-    /// <param name="reader">The name, as <see cref="LagAsync"/> reports it. Stop the reader first, or it stores its progress again.</param>
+    /// <param name="reader">The name, as <see cref="LagAsync"/> reports it. Stop the reader first. A group that runs is refused.</param>
     /// <param name="cancellationToken">Stops waiting. The next call continues.</param>
     /// <returns><see langword="false"/> if the channel has no such reader of Chirps.</returns>
     /// <exception cref="ChannelException">The server or the channel is not available, or the server refused the request.</exception>

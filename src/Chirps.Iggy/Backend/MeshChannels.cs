@@ -2,6 +2,7 @@ using Chirps.Engine.Messaging;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
+using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Records;
 using Chirps.Node;
@@ -174,6 +175,11 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         return RequestAsync(async (backend, client) =>
         {
             var topic = await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
+            if (await GroupProbe.IsRunningAsync(client, backend.Link.Stream, channel, reader, cancellationToken).ConfigureAwait(false))
+            {
+                throw new ChannelException(ChannelFault.Refused, $"group '{reader}' is running, and would handle its messages again. Stop it on all nodes first");
+            }
+
             var records = await ReaderRecords.LoadAsync(client, backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false);
             return await records.RemoveAsync(reader, topic.Partitions.Count, cancellationToken).ConfigureAwait(false);
         });
