@@ -57,7 +57,7 @@ public sealed class LongLifeTests : IAsyncLifetime
         }
 
         await page.TakeSnapshotAsync([], default);
-        Assert.Equal((1, 1), (PrivateField.CountOf(raft, "_outboxes"), PrivateField.CountOf(node.Streams, "_peers")));
+        Assert.Equal((1, 1), (PrivateField.CountOf(PrivateField.Get<object>(raft, "_urgent"), "_queues"), PrivateField.CountOf(node.Streams, "_peers")));
         Assert.Equal((0, 0), (PrivateField.CountOf(page, "_links"), PrivateField.CountOf(page, "_traffic")));
     }
 

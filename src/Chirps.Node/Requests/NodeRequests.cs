@@ -192,6 +192,7 @@ internal sealed class NodeRequests : IAsyncDisposable
         await _watching.ConfigureAwait(false);
         _open.Dispose();
         _pending.Dispose();
+        _responders.Clear(); // a stopped node must not keep the services of its host alive
     }
 
     /// <summary>Ends a request that its requester has canceled, and notifies the handler.</summary>
