@@ -1,8 +1,12 @@
 using System.Threading.Channels;
 using Chirps.Hosting;
+using Chirps.Tests.Fakes;
+using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Chirps.Tests.Hosting;
 
@@ -74,6 +78,7 @@ public sealed class HandlerClassTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.MessagesAbandoned)]
     public async Task A_handler_that_outlasts_the_shutdown_time_is_canceled_and_the_node_still_leaves()
     {
         var sender = MeshOf(await StartAsync("a", static _ => { }));
@@ -92,6 +97,24 @@ public sealed class HandlerClassTests : IAsyncLifetime
 
         Assert.Equal(["scope 1 ended"], await _journal.NextAsync(1));
         await MeshFixture.Eventually("b has left", () => sender.Members.Any(static member => member.State == MemberState.Left));
+    }
+
+    [Fact]
+    [Expects(LogEvent.MessagesAbandoned)]
+    public async Task Handlers_are_canceled_in_time_while_the_web_server_holds_up_the_stop_and_the_loss_is_logged()
+    {
+        var log = new WarningLog();
+        var host = await StartAsync("a", services => services.AddSubscriber<string, Recorder>("prices").AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log)));
+        (await MeshOf(host).SendToAsync(new NodeId("a"), "1", MessageProfile.Control, "prices")).EnsureAccepted();
+        Assert.Equal(["1 in scope 1"], await _journal.NextAsync(1));
+        var options = host.Services.GetRequiredService<IOptions<HostOptions>>().Value;
+
+        options.ShutdownTimeout = TimeSpan.FromMilliseconds(100);
+        host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+
+        Assert.Equal(["scope 1 ended"], await _journal.NextAsync(1));
+        Assert.Equal(1, log.Count(LogEvent.MessagesAbandoned));
+        options.ShutdownTimeout = MeshFixture.WaitTimeout;
     }
 
     [Fact]

@@ -91,7 +91,7 @@ internal sealed partial class ClassRunner(LeaseService leases, Scheduler schedul
         }
     }
 
-    [LoggerMessage(6110, LogLevel.Error, "{ClassName} failed for the lease {Name}. This node waits in line again after {Pause}")]
+    [LoggerMessage(6110, LogLevel.Error, "{ClassName} failed for the lease {Name}. This node tries again after {Pause}")]
     private static partial void LogFailed(ILogger logger, Exception exception, string className, string name, TimeSpan pause);
 
     /// <summary>Wraps an exception of the class, so that a timeout of its <c>HttpClient</c>, for example, is not taken for the stop of the node.</summary>

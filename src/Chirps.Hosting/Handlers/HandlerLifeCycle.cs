@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting;
@@ -19,12 +20,16 @@ internal sealed class HandlerLifeCycle : IDisposable
     private readonly Dictionary<HandlerClass, IHandler> _unstarted = [];
     private readonly List<IHandler> _classes = [];
     private readonly HashSet<IHandler> _delegates = [];
+
+    /// <summary>Cancels the handlers in time even if the stop has not reached them, because Kestrel waits for an open response.</summary>
+    private readonly GuardedTimer _overdue;
     private volatile Stopwatch? _sinceStop;
     private Task? _classesDrained;
 
-    public HandlerLifeCycle(IServiceProvider services, IOptions<HostOptions> host)
+    public HandlerLifeCycle(IServiceProvider services, IOptions<HostOptions> host, ILogger<HandlerLifeCycle> log)
     {
         (_services, _host) = (services, host.Value);
+        _overdue = new GuardedTimer(CancelStarted, log);
         _applicationStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
         _applicationStopping.Register(BeginStop);
     }
@@ -109,6 +114,7 @@ internal sealed class HandlerLifeCycle : IDisposable
     /// <summary>Cancels the classes.</summary>
     public void Dispose()
     {
+        _overdue.Dispose();
         lock (_gate)
         {
             CancelUnstarted();
@@ -153,8 +159,17 @@ internal sealed class HandlerLifeCycle : IDisposable
         lock (_gate)
         {
             _sinceStop ??= Stopwatch.StartNew();
+            _overdue.Change(TimeLeft, Timeout.InfiniteTimeSpan);
             CancelUnstarted();
             Array.ForEach<IHandler>([.. _classes, .. _delegates], static handler => handler.BeginStop());
+        }
+    }
+
+    private void CancelStarted()
+    {
+        lock (_gate)
+        {
+            Array.ForEach<IHandler>([.. _classes, .. _delegates], static handler => handler.Dispose());
         }
     }
 

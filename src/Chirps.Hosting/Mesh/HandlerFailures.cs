@@ -77,6 +77,9 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<IggyBackend?> 
     /// <summary>Logs a request that has waited a long time for its handler.</summary>
     public void Queued(string topic, long milliseconds, int concurrency) => LogQueued(logger, topic, milliseconds, concurrency);
 
+    /// <summary>Reports accepted messages that the stop of the host has canceled.</summary>
+    public void Abandoned(string topic, long count) => LogAbandoned(logger, count, topic);
+
     private async ValueTask<bool> StoreDeadLetterAsync(InboundMessage message, Exception exception, HandlerFailure failure, int attempts, Func<bool> hasEnded)
     {
         if (DeadLetterWriter.WhyNone(message.Topic) is not null || backend() is not { } durable)
@@ -114,6 +117,9 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<IggyBackend?> 
     [LoggerMessage(2704, LogLevel.Warning,
         "A request of topic {Topic} waited {Milliseconds} ms for its handler, which answers {Concurrency} at a time. To allow more, set SubscribeOptions.Concurrency")]
     private static partial void LogQueued(ILogger logger, string topic, long milliseconds, int concurrency);
+
+    [LoggerMessage(2733, LogLevel.Warning, "The host stops before its subscriber has handled {Count} messages of topic {Topic}. They are lost unless they are Durable")]
+    private static partial void LogAbandoned(ILogger logger, long count, string topic);
 
     [LoggerMessage(2707, LogLevel.Error, "OnMissed of a subscription to {Topic} failed with the report of {Sender}")]
     private static partial void LogOnMissedFailed(ILogger logger, string topic, string sender, Exception exception);

@@ -35,6 +35,18 @@ internal sealed class HandlerPump<T>
     /// <summary>Completes when the queue is completed and empty, or the token is canceled, and all started handlers have returned.</summary>
     public Task Ended { get; }
 
+    /// <summary>The number of items that wait or are being handled.</summary>
+    public long Unfinished
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _queue.Written - Volatile.Read(ref _next) + _running.Count;
+            }
+        }
+    }
+
     /// <summary>Begins to call the handler. Until then, items wait.</summary>
     public void Open() => _opened.TrySetResult();
 

@@ -63,6 +63,11 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
     public void Dispose()
     {
+        if (IsClass && _services.LifeCycle.IsStopping && !_ending.IsCancellationRequested && _pump.Unfinished is > 0 and var count)
+        {
+            _failures.Abandoned(Topic, count);
+        }
+
         _isDisposed = true;
         _subscription.Dispose();
         _ending.CancelGuarded();
