@@ -72,8 +72,12 @@ public sealed class ReleasedProgramTests : IDisposable
     private async Task<string[]> RunAsync(string program, params string[] arguments)
     {
         var output = AppContext.BaseDirectory;
-        var start = new ProcessStartInfo(Environment.GetEnvironmentVariable("DOTNET_HOST_PATH")
-            ?? "dotnet") { RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = _directory };
+        var start = new ProcessStartInfo(Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet")
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = _directory,
+        };
         string[] all =
         [
             "exec", "--depsfile", Path.Combine(output, "Chirps.Tests.deps.json"), "--runtimeconfig", Path.Combine(output, "Chirps.Tests.runtimeconfig.json"), Path.Combine(output, program),

@@ -33,13 +33,8 @@ internal sealed class ImitatedCluster : IAsyncDisposable
     {
         var port = TakeThreePorts();
         var script = Path.Combine(Path.GetDirectoryName(IndependentServerFactAttribute.Script)!, "cluster.py");
-        var start = new ProcessStartInfo(IndependentServerFactAttribute.Python,
-        [
-            script,
-            port.ToString(CultureInfo.InvariantCulture),
-            .. settings,
-        ])
-        { RedirectStandardInput = true, RedirectStandardOutput = true };
+        string[] arguments = [script, port.ToString(CultureInfo.InvariantCulture), .. settings];
+        var start = new ProcessStartInfo(IndependentServerFactAttribute.Python, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true };
         var cluster = new ImitatedCluster(Process.Start(start)!, port);
         try
         {
