@@ -11,21 +11,15 @@ internal sealed class OutboxWatch : IAsyncDisposable
     private readonly IggyLink _link;
     private readonly DurableHealth _health;
     private readonly TimeProvider _time;
-    private readonly CancellationTokenSource _stopping = new();
-    private readonly Task _running;
+    private readonly GuardedLoop _loop;
 
     public OutboxWatch(Outbox outbox, IggyLink link, DurableHealth health, TimeProvider time, ILogger log)
     {
         (_outbox, _link, _health, _time) = (outbox, link, health, time);
-        _running = Task.Run(() => LoopGuard.RunAsync("Watching the outbox", WatchAsync, log, time, _stopping.Token));
+        _loop = new GuardedLoop("Watching the outbox", WatchAsync, log, time);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
-        _stopping.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     private async Task WatchAsync(CancellationToken stopping)
     {

@@ -19,8 +19,7 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
     private readonly MeshChannels _channels;
     private readonly INodeContext _node;
     private readonly TimeProvider _time;
-    private readonly CancellationTokenSource _stopping = new();
-    private readonly Task _running;
+    private readonly GuardedLoop _loop;
     private Dictionary<string, (TopicInfo Channel, IReadOnlyList<ConsumerLag> Readers)> _measured = [];
     private volatile ReaderLag[] _lags = [];
 
@@ -40,15 +39,10 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
             "The part of chirps.durable.reader.lag in partitions whose progress has not moved since the previous measurement.",
             ["channel", "reader"],
             () => [.. _lags.Select(static one => (one.Labels, one.Stalled))]);
-        _running = Task.Run(() => LoopGuard.RunAsync("Measuring how far readers are behind", WatchAsync, log, time, _stopping.Token));
+        _loop = new GuardedLoop("Measuring how far readers are behind", WatchAsync, log, time);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
-        _stopping.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     /// <summary>Measures once. The labels are the channel and the reader.</summary>
     /// <param name="isComplete">Whether to measure also the unchanged channels whose readers had no lag.</param>

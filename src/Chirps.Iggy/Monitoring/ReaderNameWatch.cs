@@ -25,23 +25,17 @@ internal sealed partial class ReaderNameWatch : IAsyncDisposable
     private readonly INodeContext _node;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<(ulong Name, MemberId Other), (long Since, bool IsLogged)> _shared = [];
-    private readonly Task _running;
+    private readonly GuardedLoop _loop;
     private byte[] _published = [];
 
     public ReaderNameWatch(ReaderNames names, INodeContext node, TimeProvider time, ILogger log)
     {
         (_names, _node, _time, _log) = (names, node, time, log);
-        _running = Task.Run(() => LoopGuard.RunAsync("The watch for readers' names", WatchAsync, log, time, _stopping.Token));
+        _loop = new GuardedLoop("The watch for readers' names", WatchAsync, log, time);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
-        _stopping.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     private async Task WatchAsync(CancellationToken stopping)
     {
@@ -51,7 +45,7 @@ internal sealed partial class ReaderNameWatch : IAsyncDisposable
             var mine = _names.All;
             try
             {
-                await PublishAsync(mine).ConfigureAwait(false);
+                await PublishAsync(mine, stopping).ConfigureAwait(false);
             }
             catch (ObjectDisposedException)
             {
@@ -64,13 +58,13 @@ internal sealed partial class ReaderNameWatch : IAsyncDisposable
         }
     }
 
-    private async Task PublishAsync(ILookup<ulong, ReaderName> mine)
+    private async Task PublishAsync(ILookup<ulong, ReaderName> mine, CancellationToken stopping)
     {
         // Sorted, so that the same names give the same value: each change is sent to all nodes.
         var value = MemoryMarshal.AsBytes(mine.Select(static name => name.Key).Order().Take(NamesMax).ToArray().AsSpan()).ToArray();
         if (!value.AsSpan().SequenceEqual(_published))
         {
-            await _node.SetReservedAsync(Key, value, _stopping.Token).ConfigureAwait(false);
+            await _node.SetReservedAsync(Key, value, stopping).ConfigureAwait(false);
             _published = value;
         }
     }

@@ -18,22 +18,16 @@ internal sealed partial class OffsetReleaser : IAsyncDisposable
     private readonly Func<bool> _isResponsible;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly CancellationTokenSource _stopping = new();
-    private readonly Task _running;
+    private readonly GuardedLoop _loop;
     private HashSet<StoredOffset> _lastRound = [];
 
     public OffsetReleaser(IChannelServer server, Func<bool> isResponsible, TimeProvider time, ILogger log)
     {
         (_server, _isResponsible, _time, _log) = (server, isResponsible, time, log);
-        _running = Task.Run(() => LoopGuard.RunAsync("Releasing offsets that hold expired messages", RunAsync, log, time, _stopping.Token));
+        _loop = new GuardedLoop("Releasing offsets that hold expired messages", RunAsync, log, time);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
-        _stopping.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     /// <summary>Checks all channels with a retention, and releases the offsets that are the same as in the last round. What fails is left to the next one.</summary>
     internal Task RunRoundAsync(IggyClient client, CancellationToken cancellationToken) => TryAsync(async () =>

@@ -25,23 +25,17 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     private readonly ServerLimits _limits;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<MemberId, long> _awaySince = [];
-    private readonly Task _running;
+    private readonly GuardedLoop _loop;
 
     public InboxCleaner(INodeContext node, IggyLink link, Func<int> ownOffsets, TimeProvider time, ILogger log)
     {
         (_node, _link, _ownOffsets, _time, _log) = (node, link, ownOffsets, time, log);
         _limits = new ServerLimits(log);
-        _running = Task.Run(() => LoopGuard.RunAsync("Removing inboxes of nodes that are gone", RunAsync, log, time, _stopping.Token));
+        _loop = new GuardedLoop("Removing inboxes of nodes that are gone", RunAsync, log, time);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stopping.CancelAsync().ConfigureAwait(false);
-        await _running.ConfigureAwait(false);
-        _stopping.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     /// <summary>Checks all inboxes once.</summary>
     /// <param name="absence">How long the owner must have been away.</param>
