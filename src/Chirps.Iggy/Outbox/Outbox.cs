@@ -108,6 +108,16 @@ internal sealed partial class Outbox : IAsyncDisposable
         }
     }
 
+    /// <summary>Waits until all messages have left. New ones may arrive afterwards.</summary>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
+    public async Task WaitUntilEmptyAsync(CancellationToken cancellationToken)
+    {
+        for (var changed = Changed.Next; Count > 0; changed = Changed.Next)
+        {
+            await changed.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Reads messages from a position on, without those that have left.</summary>
     /// <param name="from">The position.</param>
     /// <param name="count">The number of positions to read.</param>
