@@ -56,7 +56,8 @@ internal sealed partial class LinkMonitor(Dialer dialer, MeshOptions options, IP
     {
         // How long sent data has gone unacknowledged, see AckWatch.
         var silence = session.Connection.Unacknowledged;
-        if (session.Stall.Check(silence, session.Connection.GetStatistics().SmoothedRtt))
+        var roundTrip = silence == TimeSpan.Zero ? TimeSpan.Zero : session.Connection.GetStatistics().SmoothedRtt; // too costly to read for each idle link
+        if (session.Stall.Check(silence, roundTrip))
         {
             RedialStalled(link, session, silence);
         }

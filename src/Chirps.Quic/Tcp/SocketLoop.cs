@@ -35,6 +35,8 @@ internal sealed class SocketLoop : IDisposable
 {
     private const int WorkMax = 256; // then sockets have their turn, even if more work waits
 
+    private static readonly TimeSpan _idleWait = TimeSpan.FromSeconds(10);
+
     private readonly ConcurrentQueue<ILoopWork> _work = new();
     private readonly PriorityQueue<Action, long> _later = new(); // by the time they are due
     private readonly Dictionary<Socket, IWatched> _watched = [];
@@ -44,6 +46,7 @@ internal sealed class SocketLoop : IDisposable
     private readonly Socket _alarm; // sends to itself, because only a socket can wake a thread that waits for sockets
     private readonly TimeSpan _period;
     private readonly Action _tick;
+    private readonly Func<bool> _needsTicks;
     private readonly Action<Exception> _crashed;
     private readonly Thread _thread;
     private int _asleep;
@@ -52,11 +55,13 @@ internal sealed class SocketLoop : IDisposable
     /// <param name="name">The name of the thread.</param>
     /// <param name="period">Time between two calls of <paramref name="tick"/>.</param>
     /// <param name="tick">Called regularly, to check timeouts.</param>
+    /// <param name="needsTicks">Whether there is anything to check. When that becomes true, work must be posted.</param>
     /// <param name="crashed">Called with an unhandled exception.</param>
-    public SocketLoop(string name, TimeSpan period, Action tick, Action<Exception> crashed)
+    public SocketLoop(string name, TimeSpan period, Action tick, Func<bool> needsTicks, Action<Exception> crashed)
     {
         _period = period;
         _tick = tick;
+        _needsTicks = needsTicks;
         _crashed = crashed;
         var loopback = Socket.OSSupportsIPv4 ? IPAddress.Loopback : IPAddress.IPv6Loopback;
         _alarm = new Socket(loopback.AddressFamily, SocketType.Dgram, ProtocolType.Udp) { Blocking = false };
@@ -137,7 +142,7 @@ internal sealed class SocketLoop : IDisposable
             }
 
             var now = Stopwatch.GetTimestamp();
-            var left = _period - Stopwatch.GetElapsedTime(ticked, now);
+            var left = _needsTicks() ? _period - Stopwatch.GetElapsedTime(ticked, now) : _idleWait;
             if (_later.TryPeek(out var next, out var due))
             {
                 if (due <= now)
@@ -163,13 +168,14 @@ internal sealed class SocketLoop : IDisposable
 
             try
             {
-                Wait(left);
+                // Rounded up: the system truncates to milliseconds, and the loop would spin for the rest.
+                Wait(TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)));
             }
             catch (Exception e)
             {
                 // Posted work and timeouts continue, so the endpoint can still close its connections and stop.
                 _crashed(e);
-                Thread.Sleep(left);
+                Thread.Sleep(left < _period ? left : _period);
                 continue;
             }
 

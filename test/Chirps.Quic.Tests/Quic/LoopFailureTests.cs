@@ -47,7 +47,7 @@ public sealed class LoopFailureTests
 
     private SocketLoop StartSocketLoop()
     {
-        var loop = new SocketLoop("test", TimeSpan.FromMilliseconds(50), static () => { }, Report);
+        var loop = new SocketLoop("test", TimeSpan.FromMilliseconds(50), static () => { }, static () => true, Report);
         loop.Start();
         return loop;
     }

@@ -120,7 +120,8 @@ internal sealed partial class RevocationList
     }
 
     /// <summary>Stores the entries if that has failed before.</summary>
-    public void RetrySave()
+    /// <returns>Whether the file is up to date.</returns>
+    public bool RetrySave()
     {
         lock (_lock)
         {
@@ -128,6 +129,8 @@ internal sealed partial class RevocationList
             {
                 Save();
             }
+
+            return !_isUnsaved;
         }
     }
 

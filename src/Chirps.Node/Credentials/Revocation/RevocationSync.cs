@@ -20,6 +20,7 @@ internal sealed class RevocationSync
     private const int FailuresMax = 2;
 
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _idleInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>How long the hash of a member may take to arrive. A member without one after that has an older version.</summary>
     private static readonly TimeSpan _hashTimeout = TimeSpan.FromSeconds(5);
@@ -120,18 +121,20 @@ internal sealed class RevocationSync
     /// <summary>Publishes this node's list, and fetches those that differ, until the node stops.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
+        using var members = _node.WatchMembership();
+        _ = _changed.FollowAsync(members.Changes, stopping);
         while (!stopping.IsCancellationRequested)
         {
             var changed = _changed.Next;
-            _list.RetrySave();
+            var isSaved = _list.RetrySave();
             await PublishAsync(stopping).ConfigureAwait(false);
             if (ChooseSource() is var (member, hash))
             {
                 await FetchAsync(member, hash, stopping).ConfigureAwait(false);
             }
 
-            _ = HasCaughtUp();
-            await changed.WaitAsync(_interval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var isDone = HasCaughtUp() && isSaved && _members.All(static one => one.Value.DueAt is null);
+            await changed.WaitAsync(isDone ? _idleInterval : _interval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
