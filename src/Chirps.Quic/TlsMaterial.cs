@@ -47,7 +47,9 @@ public sealed record TlsMaterial(string CertificatePem, string KeyPem, string Au
         }
 
         CheckAuthorities(AuthorityPem, authorityPath);
-        if (ProblemsAt(now).HasFlag(ChainProblems.Weak))
+
+        // Building a chain loads all authorities of the system, although none of them is used. That takes a tenth of a second.
+        if (ChainStrength.MayBeWeak($"{CertificatePem}\n{AuthorityPem}") && ProblemsAt(now).HasFlag(ChainProblems.Weak))
         {
             throw new TlsMaterialException($"{certificatePath}: {ChainStrength.Problem}.");
         }

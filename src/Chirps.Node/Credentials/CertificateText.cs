@@ -1,3 +1,4 @@
+using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Chirps.Quic;
@@ -7,6 +8,8 @@ namespace Chirps.Node.Credentials;
 /// <summary>Functions for certificates in PEM text.</summary>
 internal static class CertificateText
 {
+    private const string EcdsaWithSha256 = "1.2.840.10045.4.3.2";
+
     /// <summary>Returns each certificate in a text as its own text. Empty if there is none, or the text cannot be parsed.</summary>
     public static IReadOnlyList<string> Split(string pem)
     {
@@ -62,6 +65,16 @@ internal static class CertificateText
         if (certificate.Issuer != authority.Subject)
         {
             return false;
+        }
+
+        // What Chirps signs is checked directly, because building a chain first loads all authorities of the system.
+        using var key = certificate.SignatureAlgorithm.Value == EcdsaWithSha256 ? authority.GetECDsaPublicKey() : null;
+        if (key is not null)
+        {
+            var fields = new AsnReader(certificate.RawDataMemory, AsnEncodingRules.BER).ReadSequence();
+            var content = fields.ReadEncodedValue();
+            fields.ReadEncodedValue(); // the algorithm
+            return key.VerifyData(content.Span, fields.ReadBitString(out _), HashAlgorithmName.SHA256, DSASignatureFormat.Rfc3279DerSequence);
         }
 
         // An authority that was renewed with the same key may be younger than the certificate.

@@ -26,9 +26,7 @@ internal sealed partial class CredentialWatcher : IDisposable
     private volatile AuthorityExpiry? _authority;
     private (AuthorityExpiry Authority, int Days)? _authorityWarning;
     private string _inForce;
-
-    // A node's own authority need not be among those that it trusts. But if it was, credentials without it are a mistake, see Check.
-    private bool _trustsItself;
+    private (TlsMaterial Material, DateTimeOffset Since) _used;
     private string _seen;
     private (string Fingerprint, string Problem)? _failure;
 
@@ -49,7 +47,7 @@ internal sealed partial class CredentialWatcher : IDisposable
         _clock = clock;
         _logger = logger;
         _inForce = _seen = CredentialSnapshot.FingerprintOf(inForce);
-        _trustsItself = inForce.IsTrustedAt(clock.GetUtcNow());
+        _used = (inForce, clock.GetUtcNow());
         _alarm = AlarmFor(inForce);
         _authority = AuthorityOf(inForce);
         metrics.ObserveAuthority(() => (_authority?.Until - _clock.GetUtcNow())?.TotalSeconds);
@@ -115,7 +113,8 @@ internal sealed partial class CredentialWatcher : IDisposable
             throw new TlsMaterialException($"{_source.Name}: is the certificate of {identity}, but this node is {_identity}; a node changes its name only by a restart");
         }
 
-        if (_trustsItself && !material.IsTrustedAt(_clock.GetUtcNow()))
+        // A node's own authority need not be among those that it trusts. But if it was, credentials without it are a mistake.
+        if (!material.IsTrustedAt(_clock.GetUtcNow()) && _used.Material.IsTrustedAt(_used.Since))
         {
             throw new TlsMaterialException($"{_source.Name}: leads to none of the authorities that came with it, so nodes with the same authorities would refuse this one");
         }
@@ -124,7 +123,7 @@ internal sealed partial class CredentialWatcher : IDisposable
     private void InForce(TlsMaterial material, string fingerprint)
     {
         _inForce = fingerprint;
-        _trustsItself = material.IsTrustedAt(_clock.GetUtcNow());
+        _used = (material, _clock.GetUtcNow());
         _failure = null;
         _alarm = AlarmFor(material);
         _authority = AuthorityOf(material);

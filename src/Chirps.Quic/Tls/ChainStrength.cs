@@ -1,4 +1,5 @@
 using System.Formats.Asn1;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Chirps.Quic;
@@ -17,6 +18,28 @@ internal static class ChainStrength
     private const string RsaWithMd5 = "1.2.840.113549.1.1.4";
     private const string RsaWithSha1 = "1.2.840.113549.1.1.5";
     private const string EcdsaWithSha1 = "1.2.840.10045.4.1";
+
+    /// <summary>Returns whether a chain of these certificates may be weak, without building it.</summary>
+    public static bool MayBeWeak(string pem)
+    {
+        var certificates = new X509Certificate2Collection();
+        try
+        {
+            certificates.ImportFromPem(pem);
+            return certificates.Any(static certificate => HasShortKey(certificate) || HasWeakSignature(certificate));
+        }
+        catch (CryptographicException)
+        {
+            return true;
+        }
+        finally
+        {
+            foreach (var certificate in certificates)
+            {
+                certificate.Dispose();
+            }
+        }
+    }
 
     public static bool HasShortKey(X509Certificate2 certificate)
     {
