@@ -1,5 +1,6 @@
 using BenchmarkDotNet.Running;
 using Chirps.Benchmarks.Clusters;
+using Chirps.Benchmarks.Crowd;
 using Chirps.Benchmarks.Durable;
 using Chirps.Benchmarks.Emit;
 using Chirps.Benchmarks.Halves;
@@ -47,6 +48,10 @@ return args switch
     ["crowd-node", var directory, var name, .. var seeds] => await CrowdedStart.RunNodeAsync(directory, name, seeds),
     ["links", .. var sections] => await LinkBench.RunAsync(sections),
     ["halves-silo", var directory, var number, var kind, var table] => await HalvesSilo.RunAsync(directory, int.Parse(number, null), Enum.Parse<HalvesKind>(kind), Enum.Parse<HalvesTable>(table)),
+    ["network", "crowd", "quick", .. var sizes] => await CrowdBench.RunAsync(quick: true, Numbers(sizes, CrowdBench.Sizes)),
+    ["network", "crowd", .. var sizes] => await CrowdBench.RunAsync(quick: false, Numbers(sizes, CrowdBench.Sizes)),
+    ["network", "quota", .. var millicores] => await QuotaBench.RunAsync(Numbers(millicores, [100, 250, 500])),
+    ["quota-node", var directory, var name, .. var seeds] => await QuotaNode.RunAsync(directory, name, seeds),
     ["network", "halves", .. var choices] => await HalvesBench.RunAsync(choices),
     ["network", .. var faults] => await NetworkBench.RunAsync(faults),
     ["streams-node", var directory, var name, var seed, .. var addresses] => await StreamsNode.RunAsync(directory, name, seed, addresses),
@@ -71,6 +76,8 @@ return args switch
     _ => Usage(),
 };
 
+static int[] Numbers(string[] given, int[] otherwise) => given.Length == 0 ? otherwise : [.. given.Select(static number => int.Parse(number, null)).Order()];
+
 static int Micro(string[] args)
 {
     BenchmarkSwitcher.FromAssembly(typeof(LoopbackBench).Assembly).Run(args);
@@ -83,7 +90,8 @@ static int Usage()
         "bench [rivals [quick] [ROW...] | loopback | quick [latency messages lanes topics members] | transport [quick] [latency messages bulk urgent handshakes "
             + "flood memory many] | transport against Chirps.Quic.dll [echo echo1 messages bulk ethernet connect early memory urgent] | transport peers [echo1 echo "
             + "messages bulk ethernet connect loss1 loss3 loss10] | membership [quick] [simulator crash growth loss pause spread survivors traffic partition newcomer flood "
-            + "real] | network [fault | crowd] | network halves [seconds] [shared firstsilo] | links [distance loss fairness] | durable [quick | topics | reading | groups] | "
+            + "real] | network [fault | silos] | network crowd [quick] [NODES...] | network quota [MILLICORES...] | "
+            + "network halves [seconds] [shared firstsilo] | links [distance loss fairness] | durable [quick | topics | reading | groups] | "
             + "emit [quick] [ways frozen subscriptions members] | typed | idle [quick | traffic] | leases [quick] [locks "
             + "idle takeover] | leases loads [NAME...] | leases silos | clusters [quick] | raft [quick] [one many snapshot] | "
             + "streams [quick] [messages failures links silos http1 http2 grpc bulk] | streams [quick] orleans | micro [BenchmarkDotNet options]]");

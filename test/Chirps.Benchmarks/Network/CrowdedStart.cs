@@ -10,7 +10,7 @@ namespace Chirps.Benchmarks.Network;
 internal static class CrowdedStart
 {
     /// <summary>The name of this benchmark on the command line.</summary>
-    public const string Name = "crowd";
+    public const string Name = "silos";
 
     private const int Nodes = 60;
     private const int Group = 10;
