@@ -354,6 +354,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _missedEmits.Tick();
         _staleSenders.Tick();
         DiskSync.WarnIfUnsupported(_logger);
+        PendingRewrites.Retry();
     }
 
     [LoggerMessage(2010, LogLevel.Information, "Node {Node} of cluster {Cluster} listens on {Address} ({Transport})")]

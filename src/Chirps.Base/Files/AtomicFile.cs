@@ -1,6 +1,3 @@
-using System.Runtime.Versioning;
-using System.Security.AccessControl;
-using System.Security.Principal;
 using System.Text;
 
 namespace Chirps.Base;
@@ -16,8 +13,6 @@ internal static class AtomicFile
 
     /// <summary>Suffix of a file's name while the file is being written.</summary>
     public const string TemporarySuffix = ".new";
-
-    private const int BufferBytes = 4096;
 
     /// <summary>Replaces the file by renaming a complete one over it. Creates the directory if necessary. The file and its name are on stable storage when this returns.</summary>
     /// <exception cref="IOException">The directory cannot be written; the file has its old or its new content.</exception>
@@ -38,7 +33,7 @@ internal static class AtomicFile
         {
             foreach (var temporary in paths.Select(static path => path + TemporarySuffix).Where(File.Exists))
             {
-                File.Delete(temporary);
+                FileSystem.Delete(temporary);
             }
 
             throw;
@@ -46,7 +41,7 @@ internal static class AtomicFile
 
         foreach (var path in paths)
         {
-            File.Move(path + TemporarySuffix, path, overwrite: true);
+            FileSystem.Move(path + TemporarySuffix, path, overwrite: true);
         }
 
         foreach (var path in paths.DistinctBy(static path => Path.GetDirectoryName(path)))
@@ -60,38 +55,9 @@ internal static class AtomicFile
         DiskSync.MakeDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
 
         // A file that was left behind by a killed process would keep its mode.
-        File.Delete(path);
-        using var stream = Create(path, mode);
-        stream.Write(Encoding.UTF8.GetBytes(text));
-        DiskSync.File(stream);
-    }
-
-    /// <summary>Creates a file with its permissions, so that there is no moment in which others can open it.</summary>
-    private static FileStream Create(string path, UnixFileMode mode)
-    {
-        if (!OperatingSystem.IsWindows())
-        {
-            return new FileStream(path, new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = mode });
-        }
-
-        return mode == OwnerOnly
-            ? new FileInfo(path).Create(FileMode.CreateNew, FileSystemRights.Write, FileShare.None, BufferBytes, FileOptions.None, OwnerOnlyAcl())
-            : new FileStream(path, FileMode.CreateNew, FileAccess.Write);
-    }
-
-    /// <summary>Admits the current user, and the system and the administrators as Unix admits root. Nothing is inherited from the directory.</summary>
-    [SupportedOSPlatform("windows")]
-    private static FileSecurity OwnerOnlyAcl()
-    {
-        using var user = WindowsIdentity.GetCurrent();
-        SecurityIdentifier[] admitted = [user.User!, new(WellKnownSidType.LocalSystemSid, null), new(WellKnownSidType.BuiltinAdministratorsSid, null)];
-        var acl = new FileSecurity();
-        acl.SetAccessRuleProtection(isProtected: true, preserveInheritance: false);
-        foreach (var account in admitted)
-        {
-            acl.AddAccessRule(new FileSystemAccessRule(account, FileSystemRights.FullControl, AccessControlType.Allow));
-        }
-
-        return acl;
+        FileSystem.Delete(path);
+        using var file = FileSystem.Create(path, mode);
+        file.Write(Encoding.UTF8.GetBytes(text), 0);
+        file.Sync();
     }
 }

@@ -48,7 +48,7 @@ internal static partial class DiskSpace
         }
         catch (IOException exception) when (IsFull(exception) && File.Exists(reserve))
         {
-            File.Delete(reserve);
+            FileSystem.Delete(reserve);
             write();
         }
 
@@ -70,7 +70,7 @@ internal static partial class DiskSpace
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // Tried again with the next write.
-            File.Delete(path + AtomicFile.TemporarySuffix);
+            FileSystem.Delete(path + AtomicFile.TemporarySuffix);
         }
     }
 

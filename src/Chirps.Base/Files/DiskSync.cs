@@ -61,23 +61,24 @@ internal static partial class DiskSync
     public static void MakeDirectory(string path, UnixFileMode? mode = null)
     {
         var missing = new Stack<string>();
-        for (var part = Path.GetFullPath(path); !System.IO.Directory.Exists(part); part = Path.GetDirectoryName(part)!)
+        for (var part = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)); !System.IO.Directory.Exists(part); part = Path.GetDirectoryName(part)!)
         {
             missing.Push(part);
         }
 
         while (missing.TryPop(out var part))
         {
-            if (mode is null || OperatingSystem.IsWindows())
+            FileSystem.Of(part).CreateDirectory(part, mode);
+            try
             {
-                System.IO.Directory.CreateDirectory(part);
+                Name(part);
             }
-            else
+            catch (IOException) when (!System.IO.Directory.EnumerateFileSystemEntries(part).Any())
             {
-                System.IO.Directory.CreateDirectory(part, mode.Value);
+                // Otherwise the next call would find the directory, and never sync its name.
+                FileSystem.DeleteDirectory(part);
+                throw;
             }
-
-            Directory(Path.GetDirectoryName(part)!);
         }
     }
 
@@ -87,7 +88,10 @@ internal static partial class DiskSync
 
     /// <summary>Returns when the entries of a directory are on stable storage. Only Linux guarantees that; elsewhere, this does nothing.</summary>
     /// <exception cref="IOException">The entries may not be on stable storage.</exception>
-    public static void Directory(string path)
+    public static void Directory(string path) => FileSystem.Of(path).SyncDirectory(path);
+
+    /// <summary>The system calls behind <see cref="Directory"/>.</summary>
+    public static void PhysicalDirectory(string path)
     {
         if (!OperatingSystem.IsLinux())
         {
