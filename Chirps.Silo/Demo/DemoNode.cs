@@ -201,6 +201,7 @@ internal sealed class DemoNode(string name, string directory, TlsOptions tls) : 
             ["Mesh:Cluster"] = DemoRun.Cluster,
             ["Mesh:ListenAddress"] = address,
             ["Mesh:DataDirectory"] = directory,
+            ["Mesh:Disk"] = "Lasting",
             ["Tls:CertPath"] = tls.CertPath,
             ["Tls:KeyPath"] = tls.KeyPath,
             ["Tls:CaPath"] = tls.CaPath,

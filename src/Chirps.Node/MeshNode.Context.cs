@@ -32,6 +32,14 @@ public sealed partial class MeshNode : INodeContext
 
     TlsMaterial INodeContext.Material => Certificates.Material;
 
+    DiskKind INodeContext.Disk => _disk;
+
+    // Other members accept the later generation. Without other members, the two processes decide between themselves.
+    bool INodeContext.IsSuperseded
+        => _loop.Exclusion?.Held.Generation > Membership.Self.Generation || (_connections.YieldsToDuplicate && Membership.Members.Count(static member => member.IsPresent) <= 1);
+
+    MemberId INodeContext.Signer => _signer?.Id ?? default;
+
     IDurableSubscribers INodeContext.Subscribers => _subscribers;
 
     NodeRequests INodeContext.Requests => _requests.Value;

@@ -56,7 +56,9 @@ public sealed partial class MeshNode
         try
         {
             warmUp.Wait(CancellationToken.None);
-            node.Begin(loggers);
+
+            // A node without a host or a backend has no duties, and by default no key-values.
+            node.Begin(loggers, announcesDisk: storing is not null || options.Mesh.Disk != DiskKind.Auto);
             return node;
         }
         catch
@@ -85,7 +87,7 @@ public sealed partial class MeshNode
         return MemberAddress.FromIPEndPoint(new IPEndPoint(address.Address, address.Port == 0 ? bound.Port : address.Port));
     }
 
-    private void Begin(ILoggerFactory loggers)
+    private void Begin(ILoggerFactory loggers, bool announcesDisk)
     {
         _seedRedial = new SeedRedial(_claim.Self, this, OpenSeedRedialEndpoint, _logger);
         _connections.Start(_endpoint, _seedRedial.Send);
@@ -93,6 +95,11 @@ public sealed partial class MeshNode
         // Must be the first key-value, and written before the loop runs: when membership uses UDP, other nodes cannot connect to this one without it.
         _loop.TryPost((engine, now) => _udp?.WriteQuicAddress(engine, now));
         _loop.TryPost((engine, now) => WriteInitialState(engine, now, _options.State));
+        if (announcesDisk)
+        {
+            _loop.TryPost((engine, now) => engine.Set(now, MemberDisk.Key, MemberDisk.Encode(_disk)));
+        }
+
         _keeper = new IncarnationKeeper(_options.Mesh.DataDirectory, _claim.Self, loggers.CreateLogger<IncarnationKeeper>());
         _loop.SelfChanged = _keeper.Save;
         _loop.GenerationTaken = Renew;

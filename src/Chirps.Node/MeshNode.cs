@@ -40,6 +40,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private readonly byte[] _localIds = RandomNumberGenerator.GetBytes(8);
 
     private readonly NodeClaim _claim;
+    private readonly DiskKind _disk;
+    private readonly SignerContact? _signer;
     private readonly Bootstrap _bootstrap;
     private readonly AddressDiagnostics _addressDiagnostics;
     private readonly MissedEmits _missedEmits;
@@ -66,7 +68,9 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         var self = credentials.Claim.Self;
         _options = options;
         _claim = credentials.Claim;
-        _bootstrap = new Bootstrap(options, self, loggers);
+        _disk = MemberDisk.Detect(options.Mesh.Disk, options.Mesh.DataDirectory);
+        _signer = credentials.Issued?.Provider.Signer;
+        _bootstrap = new Bootstrap(options, self, loggers) { Signer = _signer?.Address };
         Certificates = new NodeCertificates(this, options, credentials, wallClock, loggers);
         _logger = loggers.CreateLogger<MeshNode>();
         _metrics = new MeshMetrics(meters, options.Mesh.Cluster, self.ToString());

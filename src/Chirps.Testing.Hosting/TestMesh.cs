@@ -230,6 +230,7 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
         options.Mesh.ListenAddress = $"{TestNetwork.AddressOfNode(index)}:0";
         options.Mesh.AdvertiseAddress = _network.AddressOf(index).ToString();
         options.Mesh.DataDirectory = _directory;
+        options.Mesh.Disk = DiskKind.Lasting; // the folder outlives every node of the test, also in memory or in a container
         if (index > 0)
         {
             options.Mesh.Seeds.Nodes.Add(_network.AddressOf(0).ToString());

@@ -88,15 +88,18 @@ internal static class MembersCommand
     {
         var hasLabels = reply.Members.Any(static member => member.Roles.Count > 0 || member.Zone.Length > 0);
         TextTable.Column[] labelColumns = hasLabels ? [new("ROLES"), new("ZONE")] : [];
+        var hasTemporary = reply.Members.Any(static member => member.Disk == nameof(DiskKind.Temporary));
+        TextTable.Column[] diskColumn = hasTemporary ? [new("DISK")] : [];
         var table = new TextTable(
         [
-            new("NODE"), new("STATE"), new("ADDRESS"), new("RTT", IsNumber: true), new("SINCE", IsNumber: true), new("ACCUSED BY"), .. labelColumns, new("VERSION", WidthNeeded: Wide),
-            new("GENERATION", WidthNeeded: Wide), new("INC", IsNumber: true, Wide), new("PHI", IsNumber: true, Wide),
+            new("NODE"), new("STATE"), new("ADDRESS"), new("RTT", IsNumber: true), new("SINCE", IsNumber: true), new("ACCUSED BY"), .. labelColumns, .. diskColumn,
+            new("VERSION", WidthNeeded: Wide), new("GENERATION", WidthNeeded: Wide), new("INC", IsNumber: true, Wide), new("PHI", IsNumber: true, Wide),
             new("LINK", WidthNeeded: Wide), new("STREAMS", IsNumber: true, Wide), new("KEY-VALUES", WidthNeeded: Wide),
         ]);
         foreach (var member in WorstFirst(reply.Members))
         {
             (string, string?)[] labels = hasLabels ? [(OrDash(string.Join(',', member.Roles)), null), (OrDash(member.Zone), null)] : [];
+            (string, string?)[] disk = hasTemporary ? [(member.Disk ?? "-", null)] : [];
             table.Add(
             [
                 (member.IsSelf ? $"{member.Id}*" : member.Id.Value, null),
@@ -106,6 +109,7 @@ internal static class MembersCommand
                 (DisplayFormat.Age(reply.At - member.Since), null),
                 (member.AccusedBy?.Value ?? "-", null),
                 .. labels,
+                .. disk,
                 (member.Version ?? "-", null),
                 (member.Generation.ToString(CultureInfo.InvariantCulture), null),
                 (member.Incarnation.ToString(CultureInfo.InvariantCulture), null),

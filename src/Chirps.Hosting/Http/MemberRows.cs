@@ -47,6 +47,7 @@ internal static class MemberRows
             Streams = link?.Streams ?? 0,
             Roles = labels.Roles,
             Zone = labels.Zone,
+            Disk = MemberDisk.Of(member, node)?.ToString(),
         };
     }
 
@@ -105,4 +106,7 @@ internal sealed record MemberRow(
 
     /// <summary>The zone of the member; empty for none.</summary>
     public string Zone { get; init; } = "";
+
+    /// <summary><c>Lasting</c> or <c>Temporary</c>; <see langword="null"/> if the member does not announce its disk.</summary>
+    public string? Disk { get; init; }
 }

@@ -38,6 +38,12 @@ public sealed class NodeOptions
     /// <value><c>run</c> by default.</value>
     public string DataDirectory { get; set; } = "run";
 
+    /// <summary>Whether this node finds <see cref="DataDirectory"/> again after its process, container or pod was replaced.</summary>
+    /// <remarks>Lasting nodes host the durable messages and vote, so that temporary ones can disappear. <c>Auto</c> takes a container's own layer, <c>tmpfs</c> and an <c>emptyDir</c>
+    /// of Kubernetes as temporary, and everything else as lasting.</remarks>
+    /// <value><c>Auto</c> by default; <c>Lasting</c> or <c>Temporary</c>.</value>
+    public DiskKind Disk { get; set; }
+
     /// <summary>The kinds of work that this node does, such as <c>web</c> or <c>cache</c>.</summary>
     /// <remarks>Programs select members and owners by role.</remarks>
     /// <value>None by default; up to 16 names, as for <see cref="Cluster"/>.</value>

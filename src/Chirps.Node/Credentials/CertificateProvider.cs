@@ -23,6 +23,9 @@ internal sealed class CertificateProvider(MeshOptions options, MemberId self, Ti
     /// <summary>Whether the node has the authority's key.</summary>
     public bool SignsItself => _tls.CaKeyPath.Length > 0;
 
+    /// <summary>The member from which <see cref="LoadAsync"/> has obtained the certificate; <see langword="null"/> if it needed none.</summary>
+    public SignerContact? Signer { get; private set; }
+
     private string InvitationKey => _tls.InvitationPath.Length > 0 ? "Chirps:Tls:InvitationPath" : "Chirps:Tls:Invitation";
 
     /// <summary>Returns the credentials with which the node starts. Waits until there are some: when all nodes start at once, the one that signs may be the last.</summary>
@@ -50,6 +53,7 @@ internal sealed class CertificateProvider(MeshOptions options, MemberId self, Ti
             // The invitation is read for each attempt, because its file may be corrected while the node waits.
             if (await client.TryJoinAsync(InvitationFor(stored, revoked, problem), cancellationToken).ConfigureAwait(false) is { } material)
             {
+                Signer = client.Signer;
                 return Store(material, stored);
             }
 

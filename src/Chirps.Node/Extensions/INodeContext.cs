@@ -26,7 +26,17 @@ internal interface INodeContext : IMeshNode
     /// <summary>The certificate, key and authorities. A renewal replaces them, so read this for each connection.</summary>
     TlsMaterial Material { get; }
 
+    /// <summary>Whether the data directory lasts; never <see cref="DiskKind.Auto"/>. <see cref="MemberDisk"/> has that of other members.</summary>
+    DiskKind Disk { get; }
+
+    /// <summary>Whether another running process has this node's name and takes precedence. This one must then neither vote nor serve a store.</summary>
+    bool IsSuperseded { get; }
+
     // Membership
+
+    /// <summary>The member that signed this node's certificate during this start; the default value if none did.</summary>
+    /// <remarks>It proves that a mesh exists, whatever the seeds say. The node joins it, and an extension founds nothing before it knows what that member has.</remarks>
+    MemberId Signer { get; }
 
     /// <summary>Raised with the name of a node whose certificate was revoked.</summary>
     event Action<string> NodeRevoked;

@@ -15,5 +15,7 @@ internal static class ReservedKeys
     public const string IggyStore = Iggy + "/store";
 
     public static bool Contains(string key)
-        => key is MeshNode.QuicAddressKey or MemberLabels.Key or Voter or Iggy || key.StartsWith(Iggy + "/", StringComparison.Ordinal) || NodeCertificates.IsReserved(key);
+        => key is MeshNode.QuicAddressKey or MemberLabels.Key or MemberDisk.Key or Voter or Iggy
+            || key.StartsWith(Iggy + "/", StringComparison.Ordinal)
+            || NodeCertificates.IsReserved(key);
 }

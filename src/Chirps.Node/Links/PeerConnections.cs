@@ -81,6 +81,9 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     /// <inheritdoc cref="LinkSettings.Log"/>
     public ILogger Log => _settings.Log;
 
+    /// <inheritdoc cref="DuplicateNameWatch.Yields" />
+    public bool YieldsToDuplicate => _duplicates.Yields;
+
     /// <summary>All links, in no particular order.</summary>
     public IEnumerable<PeerLink> Links => _links.Values;
 

@@ -16,6 +16,9 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     private IReadOnlyList<MemberAddress> _former = [];
     private SeedWatch? _seeds;
 
+    /// <summary>The address of the member that has just signed this node's certificate. The seeds may lead only to other new nodes, which would form a second mesh.</summary>
+    public MemberAddress? Signer { get; init; }
+
     /// <summary>Whether the node has neither seeds nor former members, and therefore begins a mesh. Valid between <see cref="Load"/> and <see cref="Start"/>.</summary>
     public bool IsFirstNode => options.Mesh.Seeds.Nodes.Count == 0 && _former.Count == 0;
 
@@ -28,6 +31,11 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     /// <summary>Begins to join. Called before the loop starts.</summary>
     public void Start(MeshLoop loop, TimeProvider clock)
     {
+        if (Signer is { } signer)
+        {
+            loop.TryJoin([signer]);
+        }
+
         var seeds = options.Mesh.Seeds;
         if (seeds.Nodes.Count == 0)
         {

@@ -9,6 +9,10 @@ internal static class TestEnvironment
     [ModuleInitializer]
     internal static void KeepCertificatesApart() => Environment.SetEnvironmentVariable("CHIRPS_DEVELOPMENT_CERTIFICATES", "dev-certs");
 
+    /// <summary>A test's folder outlives its nodes, also in memory or in a container. Released programs would refuse the option <c>Mesh:Disk</c>, but ignore this variable.</summary>
+    [ModuleInitializer]
+    internal static void TakeDisksAsLasting() => Environment.SetEnvironmentVariable("CHIRPS_AUTO_DISK", "Lasting");
+
     /// <summary>Reduces JIT optimization in child processes. There are about a hundred, which live for a few seconds each and would spend a quarter of that on it.</summary>
     [ModuleInitializer]
     internal static void CompileLessInChildren()

@@ -21,6 +21,9 @@ internal sealed partial class InvitationClient(MeshOptions options, MemberId sel
     private (string Line, SeedNames Names)? _contacts;
     private (bool IsLate, string Problem) _logged = (false, "");
 
+    /// <summary>The last member that has proven that it signs. After a successful attempt, it is the one that gave the certificate.</summary>
+    public SignerContact? Signer { get; private set; }
+
     /// <summary>Asks each address of the invitation and each seed once.</summary>
     /// <returns><see langword="null"/> if a later attempt may succeed. The log says why this one did not.</returns>
     /// <exception cref="MeshConfigurationException">The invitation is damaged, or was refused.</exception>
@@ -123,6 +126,8 @@ internal sealed partial class InvitationClient(MeshOptions options, MemberId sel
             return CertificateAnswer.Refuse(CertificateRefusal.Unavailable, "is a member, but does not prove that it may sign certificates");
         }
 
+        var presented = new TlsMaterial(PemEncoding.WriteString("CERTIFICATE", secured.RemoteCertificate!.GetRawCertData()), "", "");
+        Signer = MemberId.TryParse(presented.ReadIdentity().Node, out var signer) ? new SignerContact(signer, MemberAddress.FromIPEndPoint(address)) : null;
         var signingRequest = new CertificateRequest($"CN={_identity.Node}", _key, HashAlgorithmName.SHA256).CreateSigningRequest();
         var request = new CertificateRequestMessage(invitation.Secret, _identity.Cluster, _identity.Node, signingRequest);
         await InvitationProtocol.WriteAsync(secured, InvitationProtocol.Encode(request), limit.Token).ConfigureAwait(false);

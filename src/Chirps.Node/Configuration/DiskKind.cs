@@ -1,0 +1,14 @@
+namespace Chirps.Node;
+
+/// <summary>Whether a node finds its data again after its process, container or pod was replaced.</summary>
+public enum DiskKind
+{
+    /// <summary>Temporary on a container's own layer, on <c>tmpfs</c> and on an <c>emptyDir</c> of Kubernetes; otherwise lasting.</summary>
+    Auto,
+
+    /// <summary>The node returns with its name and its data.</summary>
+    Lasting,
+
+    /// <summary>The data may end with the process.</summary>
+    Temporary,
+}
