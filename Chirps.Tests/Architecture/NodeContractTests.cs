@@ -18,7 +18,7 @@ public sealed class NodeContractTests
         typeof(MeshNodeHost),
         .. typeof(MeshNode).GetFields(BindingFlags.Instance | BindingFlags.NonPublic)
             .Select(static field => field.FieldType)
-            .Where(static type => type.Namespace!.StartsWith("Chirps.", StringComparison.Ordinal) && !type.IsNested && type != typeof(DiskKind), typeof(MeshOptions)),
+            .Where(static type => type.Namespace!.StartsWith("Chirps.", StringComparison.Ordinal) && !type.IsNested && !type.IsEnum && type != typeof(MeshOptions)),
     ];
 
     [Theory]
