@@ -56,6 +56,46 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
         Assert.Equal(new PartitionAnswer(null, (ulong)count), await PollAsync((ulong)count));
     }
 
+    [IndependentServerTheory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task A_reader_does_not_skip_a_stored_message_that_polls_leave_out(int offset)
+    {
+        await _mesh.StartAsync(OneServer);
+        await ReadAllAsync(5);
+
+        await _mesh.Cluster.RunAsync($"omit orders {offset} 2");
+        using var polled = (await PollAsync(0)).Messages!;
+        Assert.Equal(5, polled.Count);
+
+        await _mesh.Cluster.RunAsync($"omit orders {offset} 1000000");
+        await Assert.ThrowsAsync<IggyException>(() => PollAsync(0));
+    }
+
+    [IndependentServerFact]
+    public async Task A_held_poll_that_ends_in_a_replaced_partition_skips_none_of_its_messages()
+    {
+        await _mesh.StartAsync("--release 0.10");
+        await ReadAllAsync(3);
+        await _mesh.Channels.EmptyAsync("orders");
+        await _mesh.PublishAsync(5);
+
+        var held = await _mesh.Client.PollAsync(IggyConsumer.Of("reader"), Stream, "orders", 0, PollingStrategy.FromOffset(3), 100, false);
+
+        Assert.Equal(PartitionAnswer.Restart(0), await _poller.PollAsync(_mesh.Client, Stream, 3, 100, default, held));
+    }
+
+    [IndependentServerFact]
+    public async Task A_deletion_that_loses_against_another_one_reports_an_unknown_channel()
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.PublishAsync(1);
+
+        await _mesh.Cluster.RunAsync($"fail 303 {(int)IggyStatus.TopicNotFound}");
+
+        Assert.Equal(ChannelFault.UnknownChannel, (await Assert.ThrowsAsync<ChannelException>(async () => await _mesh.Channels.DeleteAsync("orders"))).Fault);
+    }
+
     [IndependentServerFact]
     public async Task A_failed_read_of_an_offset_is_not_taken_for_a_new_reader()
     {

@@ -207,6 +207,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     /// <summary>Converts the error of a request to a <see cref="ChannelException"/>.</summary>
     internal static ChannelException Explain(Exception exception) => exception switch
     {
+        IggyException missing when ChannelWriter.IsMissing(missing) => new ChannelException(ChannelFault.UnknownChannel, "the channel was deleted during the request", missing),
         IggyException { Failure: IggyFailure.Refused } refused => new ChannelException(ChannelFault.Refused, refused.Message, refused),
         ObjectDisposedException => new ChannelException(ChannelFault.Unavailable, "the durable server was replaced by another one during the request", exception),
         _ => new ChannelException(ChannelFault.Unavailable, $"the durable server does not answer: {exception.Message}", exception),

@@ -204,20 +204,30 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
 
         using var polled = answer.Messages;
         var messages = polled is null ? [] : ConsumedMessage.AllOf(Claim.Partition, polled);
-        var (first, to) = messages.Count > 0 ? (messages[0].Offset, messages[^1].Offset + 1) : (answer.Next, answer.Next);
+        var to = messages.Count > 0 ? messages[^1].Offset + 1 : answer.Next;
         lock (_gate)
         {
             _work.Add(from, messages, to);
         }
 
-        if (first > from)
+        foreach (var message in messages)
         {
-            ChannelReader.LogMissing(Services.Log, from, first - 1, Claim.Partition, Claim.State.Channel);
+            ReportMissing(from, message.Offset);
+            from = message.Offset + 1;
         }
 
+        ReportMissing(from, to);
         Signal.Passed();
         arrived();
         return true;
+    }
+
+    private void ReportMissing(ulong expected, ulong found)
+    {
+        if (found > expected)
+        {
+            ChannelReader.LogMissing(Services.Log, expected, found - 1, Claim.Partition, Claim.State.Channel);
+        }
     }
 
     /// <summary>Starts again if the partition has other messages from an offset on than those that were read.</summary>

@@ -5,8 +5,8 @@ using Chirps.Iggy.Protocol.Records;
 namespace Chirps.Iggy.Channels;
 
 /// <summary>
-/// The rule of all readers for an empty answer: it counts only if the primary's own record of the partition agrees. Iggy 0.9 answers a failed read like an empty partition,
-/// and its backups answer from a copy that can stay behind for any time.
+/// The rule of all readers for an answer that is empty or leaves out messages: it counts only if the primary's own record of the partition agrees. Iggy 0.9 answers a failed read
+/// like an empty partition, its backups answer from a copy that can stay behind for any time, and servers have skipped stored messages (apache/iggy 2715 and 2958).
 /// </summary>
 internal static class ConfirmedPolls
 {
@@ -14,7 +14,7 @@ internal static class ConfirmedPolls
 
     private static readonly Backoff _pauses = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(400));
 
-    /// <summary>Polls for a caller that draws a conclusion if there is no message.</summary>
+    /// <summary>Polls for a caller that draws a conclusion if a message is missing.</summary>
     /// <exception cref="IggyException">The server failed, or its answers still contradict the record after a few repeats.</exception>
     public static async Task<PolledMessages> PollConfirmedAsync(
         this IggyClient client, IggyConsumer consumer, string stream, string channel, uint partition, PollingStrategy strategy, int count, CancellationToken cancellationToken)
@@ -25,7 +25,7 @@ internal static class ConfirmedPolls
             var polled = await client.PollAsync(consumer, stream, channel, partition, strategy, count, false, cancellationToken).ConfigureAwait(false);
             try
             {
-                if (polled.Count > 0 || await IsConfirmedAsync(polled.CurrentOffset).ConfigureAwait(false))
+                if (await (polled.Count > 0 ? IsCompleteAsync(polled, repeats) : IsConfirmedAsync(polled.CurrentOffset)).ConfigureAwait(false))
                 {
                     return polled;
                 }
@@ -45,13 +45,30 @@ internal static class ConfirmedPolls
             await Task.Delay(_pauses.After(repeats), cancellationToken).ConfigureAwait(false);
         }
 
+        async Task<PartitionInfo?> RecordAsync()
+            => (await client.GetTopicFromPrimariesAsync(stream, channel, partition, cancellationToken).ConfigureAwait(false))?.Partitions.ElementAtOrDefault((int)partition);
+
+        async Task<bool> IsCompleteAsync(PolledMessages polled, int repeats)
+        {
+            var skipped = strategy.Kind == PollingKind.Offset ? client.DoubtfulSkips(polled, strategy.Value) : 0;
+
+            // Iggy 0.8 goes on counting the messages that it has lost to a full disk.
+            if (skipped == 0 || (repeats == Repeats && client.Dialect == IggyDialect.Classic))
+            {
+                return true;
+            }
+
+            using var first = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false);
+            var start = first.TryGetFirst(out var oldest) ? Math.Min(oldest.Offset, strategy.Value) : strategy.Value;
+            return await RecordAsync().ConfigureAwait(false) is { } counted && start + skipped + counted.Messages <= ChannelStart.EndOf(counted);
+        }
+
         async Task<bool> IsConfirmedAsync(ulong newest)
         {
             // A record from before the poll is enough. A later one would always be ahead in a busy partition.
             if (record is null || newest < record.CurrentOffset || newest == 0)
             {
-                var topic = await client.GetTopicFromPrimariesAsync(stream, channel, partition, cancellationToken).ConfigureAwait(false);
-                record = topic?.Partitions.ElementAtOrDefault((int)partition);
+                record = await RecordAsync().ConfigureAwait(false);
             }
 
             return record is not null && newest >= record.CurrentOffset && (newest > 0 || record.Messages == 0 || await SkipsOnlyMessageAsync().ConfigureAwait(false));
@@ -68,6 +85,24 @@ internal static class ConfirmedPolls
             using var first = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false);
             return first.TryGetFirst(out var only) && only.BrokerMicroseconds < strategy.Value;
         }
+    }
+
+    /// <summary>Returns how many offsets an answer leaves out before its last message. The embedded server is believed.</summary>
+    public static ulong DoubtfulSkips(this IggyClient client, PolledMessages polled, ulong from)
+    {
+        if (client.IsEmbedded)
+        {
+            return 0;
+        }
+
+        var skipped = 0ul;
+        foreach (var message in polled)
+        {
+            skipped += message.Offset - Math.Min(message.Offset, from);
+            from = message.Offset + 1;
+        }
+
+        return skipped;
     }
 
     /// <summary>Returns the error after which a reader keeps its position, and tries again later.</summary>

@@ -121,8 +121,14 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
     /// <exception cref="IggyException">The server cannot be reached, refused the request, or can read nothing from the offset to the end; see <see cref="DamageFinder.IsDamage"/>.</exception>
     public async Task<PartitionAnswer> PollAsync(IggyClient client, string stream, ulong from, int count, CancellationToken cancellationToken, PolledMessages? held = null)
     {
-        if (held is not null && IsChecked(client))
+        if (held is not null && IsChecked(client) && client.DoubtfulSkips(held, from) == 0)
         {
+            // In a cluster, the client repeats a held poll at another server, whose partition may have replaced the one that was read.
+            if (!client.IsEmbedded)
+            {
+                return await VerifyAsync(client, stream, from, held, cancellationToken).ConfigureAwait(false);
+            }
+
             Remember(held);
             return new PartitionAnswer(held, from);
         }
@@ -133,7 +139,7 @@ internal sealed class PartitionPoller(string channel, uint partition, IggyConsum
             try
             {
                 var polled = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(from), count, false, cancellationToken).ConfigureAwait(false);
-                if (polled.Count == 0 && NeedsConfirmation(from, polled.CurrentOffset))
+                if (polled.Count == 0 ? NeedsConfirmation(from, polled.CurrentOffset) : client.DoubtfulSkips(polled, from) > 0)
                 {
                     polled.Dispose();
                     polled = await client.PollConfirmedAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(from), count, cancellationToken).ConfigureAwait(false);

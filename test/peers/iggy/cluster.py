@@ -12,6 +12,7 @@ Commands on standard input, one a line. Each is answered by one line, "ok ..." o
   lose [COUNT]                    the next sends are stored, and answered with 57
   fail COMMAND STATUS [COUNT]     the next requests with this command code get this status, and have no effect
   blank TOPIC COUNT [COMMAND]     the next polls (or 120, reads of an offset) fail inside the server: 0.9 answers as if there were nothing, 0.10 with 11001
+  omit TOPIC OFFSET COUNT         the next polls that reach this message leave it out
   behind SERVER                   this backup gets no more messages of the existing partitions. With 0.9, it still answers polls
   mute on|off                     sends are neither stored nor answered
   backdate SECONDS                messages count as stored this long ago, from now on
@@ -73,6 +74,7 @@ WINDOW, RECEIPTS = 128, 5  # a partition knows the last 128 request numbers of a
 INTERNAL = {132: 64, 136: 65}  # the operation in the answer, where it is not that of the request
 ANSWERS, FAULTS = collections.Counter(), collections.defaultdict(list)
 TURNS, BLANKS, SWITCHES = collections.Counter(), collections.Counter(), {"mute": False, "backdate": 0}
+OMITTED = collections.Counter()
 clock = time.monotonic
 
 
@@ -440,7 +442,10 @@ class Connection(base.Conn):
             raise Err(NOT_OWNED)
         if s.node.is_up:  # a frozen server notices nothing
             s.admit_read(base.part(topic, number))
-        return super().read(topic, number, kind, consumer, *rest)
+        partition, messages, owner = super().read(topic, number, kind, consumer, *rest)
+        omitted = {(topic.name, message[1]) for message in messages if OMITTED[topic.name, message[1]]}
+        OMITTED.subtract(omitted)
+        return partition, [message for message in messages if (topic.name, message[1]) not in omitted], owner
 
     async def sleep(s, number, end):
         await super().sleep(number, end)
@@ -793,6 +798,8 @@ async def obey(words, background=set()):
             FAULTS[int(code)] += [int(status)] * int(*count or [1])
         case ["blank", name, count, *code]:
             BLANKS[name, int(*code or [100])] = int(count)
+        case ["omit", name, offset, count]:
+            OMITTED[name, int(offset)] = int(count)
         case ["behind", server]:
             for partition in (p for t in topics() for p in t.parts):
                 partition.behind[running(server).number] = len(partition.msgs)
