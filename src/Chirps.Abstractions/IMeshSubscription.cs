@@ -19,4 +19,14 @@ public interface IMeshSubscription : IDisposable, IAsyncDisposable
     /// Always completed with <see langword="true"/> for responders and consumers, which receive no emitted messages.
     /// </value>
     Task<bool> Announced => Task.FromResult(true);
+
+    /// <summary>
+    /// Makes this subscription also receive the <see cref="MessageProfile.Control"/> and <see cref="MessageProfile.Ephemeral"/> messages of another topic. All its topics share one queue,
+    /// so messages that a sender puts on one <see cref="SendOptions.Lane"/> keep their order across topics. Read <see cref="Announced"/> afterwards to wait for the other members.
+    /// </summary>
+    /// <param name="topic">The topic, taken literally. The handler gets each message once, also if the subscription has the topic already.</param>
+    /// <returns>Dispose it to remove the topic. A topic that was added several times stays until each result is disposed.</returns>
+    /// <exception cref="ArgumentException">The topic is not valid, is <c>*</c>, or is reserved for the nodes.</exception>
+    /// <exception cref="NotSupportedException">This is a responder or a consumer.</exception>
+    IDisposable AddTopic(string topic) => throw new NotSupportedException("Only a subscription from Subscribe or SubscribeMatching can have more topics.");
 }

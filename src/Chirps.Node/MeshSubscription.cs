@@ -88,6 +88,12 @@ public sealed class MeshSubscription : IDisposable
     /// <summary>Makes other members emit the topic to this node; <see langword="null"/> for an internal topic, and with a <see cref="Filter"/>.</summary>
     internal Announcement? Announcement { get; set; }
 
+    /// <summary>The announcement of the topic that was added last, or else <see cref="Announcement"/>. A member that has it also has the earlier ones.</summary>
+    internal Announcement? LastAnnouncement { get => field ?? Announcement; set; }
+
+    /// <summary>The topics from <see cref="SubscriberTable.AddTopic"/>, and how often each was added. Guarded by the lock of the table.</summary>
+    internal Dictionary<string, (int Uses, Announcement? Announcement)>? AddedTopics { get; set; }
+
     /// <summary>Called on the thread pool with a member whose emitted messages may be missing, see <see cref="MissedEmits"/>. Must not throw.</summary>
     internal Action<MemberId>? Missed { get; set; }
 
@@ -113,7 +119,7 @@ public sealed class MeshSubscription : IDisposable
     }
 
     /// <inheritdoc cref="InterestAnnouncer.WaitAsync" />
-    internal Task<bool> WaitUntilAnnouncedAsync() => Announcement?.WaitAsync() ?? Task.FromResult(true);
+    internal Task<bool> WaitUntilAnnouncedAsync() => LastAnnouncement?.WaitAsync() ?? Task.FromResult(true);
 
     /// <summary>Returns whether the subscription receives the stored messages of a topic.</summary>
     internal bool Wants(string topic) => Topic == topic || (Topic == AllTopics && !Topics.IsInternal(topic) && Filter?.Invoke(topic) != false);

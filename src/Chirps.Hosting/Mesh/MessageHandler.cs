@@ -49,6 +49,8 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
     public long LocalMessages => _subscription.IsLocalOnly ? _subscription.Received : 0;
 
+    public IDisposable AddTopic(string topic) => _services.Node.Subscribers.AddTopic(_subscription, topic);
+
     public void Start() => _pump.Open();
 
     public void BeginStop()

@@ -8,7 +8,7 @@ using Chirps.Node.Tracing;
 namespace Chirps.Node;
 
 /// <summary>The subscribers of each topic. Delivery never waits: if a queue is full, only its subscriber loses the message.</summary>
-internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, MeshMetrics metrics, string node = "", InterestAnnouncer? interest = null) : IDurableSubscribers
+internal sealed partial class SubscriberTable(int defaultCapacity, long capacityBytes, MeshMetrics metrics, string node = "", InterestAnnouncer? interest = null) : IDurableSubscribers
 {
     /// <summary>A larger payload is copied into its array by the subscriber, so that the transport's thread need not.</summary>
     private const int OwnArrayBytesMax = 1024;
@@ -196,7 +196,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
     /// <param name="announcedAfter">Selects those that began after this version of the node's interest; <see langword="null"/> for all.</param>
     public void NotifyMissed(MemberId sender, ulong? announcedAfter = null)
     {
-        foreach (var subscription in All().Where(one => announcedAfter is null || one.Announcement?.Version > announcedAfter))
+        foreach (var subscription in All().Where(one => announcedAfter is null || one.LastAnnouncement?.Version > announcedAfter))
         {
             subscription.Missed?.Invoke(sender);
         }
@@ -326,6 +326,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
             }
 
             subscription.Announcement?.Dispose();
+            RemoveAddedTopics(subscription);
             _subscriptions.Remove(subscription.Entry);
             if (subscription.Shape.IsPattern)
             {
@@ -333,7 +334,7 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
             }
             else
             {
-                Put(subscription.Topic, Array.FindAll(Of(subscription.Topic), other => other != subscription));
+                Unlist(subscription.Topic, subscription);
             }
 
             Count();
@@ -349,6 +350,8 @@ internal sealed class SubscriberTable(int defaultCapacity, long capacityBytes, M
             Changed?.Invoke();
         }
     }
+
+    private void Unlist(string topic, MeshSubscription subscription) => Put(topic, Array.FindAll(Of(topic), other => other != subscription));
 
     private void Put(string topic, MeshSubscription[] subscriptions)
     {
