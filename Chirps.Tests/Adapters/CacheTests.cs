@@ -1,0 +1,89 @@
+using ZiggyCreatures.Caching.Fusion;
+
+namespace Chirps.Tests.Adapters;
+
+public sealed class CacheTests(WebMesh mesh) : IClassFixture<WebMesh>
+{
+    private static readonly Dictionary<string, Func<TestCache, ValueTask>> _changes = new()
+    {
+        ["set"] = static one => one.Cache.SetAsync("tea", "new"),
+        ["remove"] = static one => one.Cache.RemoveAsync("tea"),
+        ["expire"] = static one => one.Cache.ExpireAsync("tea"),
+        ["tag"] = static one => one.Cache.RemoveByTagAsync("tag"),
+        ["clear"] = static one => one.Cache.ClearAsync(allowFailSafe: false),
+        ["hybrid set"] = static one => one.Hybrid.SetAsync("tea", "new"),
+        ["hybrid remove"] = static one => one.Hybrid.RemoveAsync("tea"),
+        ["hybrid tag"] = static one => one.Hybrid.RemoveByTagAsync("tag"),
+        ["synchronous load and set"] = static one =>
+        {
+            one.Cache.GetOrSet("tea", static _ => "loaded");
+            one.Cache.Set("tea", "new");
+            return default;
+        },
+    };
+
+    private readonly string _channel = $"any.*.text {Guid.NewGuid()} {new string('x', 300)}";
+
+    public static TheoryData<string> Changes => [.. _changes.Keys];
+
+    [Theory]
+    [MemberData(nameof(Changes))]
+    public async Task Without_a_second_level_a_change_evicts_the_entry_on_other_instances(string change)
+    {
+        using TestCache writer = Create(0), reader = Create(1);
+        await reader.LoadAsync("tea", "old");
+
+        await _changes[change](writer);
+
+        await reader.HasAsync("tea", null);
+    }
+
+    [Theory]
+    [MemberData(nameof(Changes))]
+    public async Task With_a_second_level_other_instances_see_a_change(string change)
+    {
+        var shared = TestCache.SharedSecondLevel();
+        using TestCache writer = Create(0, shared), reader = Create(1, shared);
+        await reader.LoadAsync("tea", "old");
+        await reader.HasAsync("tea", "old");
+
+        await _changes[change](writer);
+
+        await reader.HasAsync("tea", change.EndsWith("set", StringComparison.Ordinal) ? "new" : null);
+    }
+
+    [Fact]
+    public async Task Without_a_second_level_a_load_does_not_evict_the_entries_of_other_instances()
+    {
+        using TestCache first = Create(0), second = Create(1);
+        string[] keys = ["async", "sync", "hybrid", "last"];
+        await Task.WhenAll(keys.Select(key => first.LoadAsync(key, "first")));
+
+        await second.LoadAsync("async", "second");
+        second.Cache.GetOrSet("sync", static _ => "second");
+        await second.Hybrid.GetOrCreateAsync("hybrid", static _ => ValueTask.FromResult("second"));
+        await second.PublishedAsync(3);
+        await second.Cache.RemoveAsync("last");
+
+        await first.HasAsync("last", null);
+        Assert.All(keys[..3], key => Assert.Equal("first", first.Cache.GetOrDefault<string>(key)));
+    }
+
+    [Fact]
+    public async Task Caches_with_different_channels_have_their_own_topics_until_they_are_disposed()
+    {
+        int CountTopics() => mesh.Nodes[2].Status.Subscriptions.Select(static one => one.Topic).Distinct().Count(static topic => topic.StartsWith("fusioncache.", StringComparison.Ordinal));
+        using (TestCache one = Create(2), same = Create(2), other = new(mesh, 2))
+        {
+            await same.LoadAsync("tea", "old");
+            await one.Cache.RemoveAsync("tea");
+            await same.HasAsync("tea", null);
+            Assert.Equal(2, CountTopics());
+        }
+
+        Assert.Equal(0, CountTopics());
+    }
+
+    private TestCache Create(int node, Action<IFusionCacheBuilder>? configure = null)
+        => new(mesh, node, configure + (builder => builder.WithOptions(options => options.BackplaneChannelPrefix = _channel)));
+}

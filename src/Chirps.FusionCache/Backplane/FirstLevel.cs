@@ -1,0 +1,44 @@
+using Microsoft.Extensions.Caching.Memory;
+using Microsoft.Extensions.Logging;
+using ZiggyCreatures.Caching.Fusion;
+using ZiggyCreatures.Caching.Fusion.Backplane;
+
+namespace Chirps.FusionCache.Backplane;
+
+/// <summary>Clears what a cache keeps in this process. <see cref="IFusionCache.Clear"/> would also invalidate the second level, which has missed nothing.</summary>
+internal sealed partial class FirstLevel(IFusionCache cache, MemoryCache memory, FusionCacheOptions options, ILogger logger)
+{
+    /// <param name="reason">For the log.</param>
+    /// <param name="notify">Passes a notification to the cache.</param>
+    /// <param name="cancellationToken">Ends the reads of the second level.</param>
+    public async Task ClearAsync(string reason, Func<BackplaneMessage, ValueTask> notify, CancellationToken cancellationToken)
+    {
+        // The records of removed tags go last, because entries with those tags are valid again without them.
+        var keys = memory.Keys.OfType<string>().Where(IsOfFusionCache).OrderBy(key => key.Contains(options.InternalStrings.TagCacheKeyPrefix, StringComparison.Ordinal)).ToList();
+        keys.ForEach(memory.Remove);
+        if (cache.HasDistributedCache && !options.DisableTagging)
+        {
+            await RepeatClearAsync(options.InternalStrings.ClearRemoveTag, notify, cancellationToken).ConfigureAwait(false);
+            await RepeatClearAsync(options.InternalStrings.ClearExpireTag, notify, cancellationToken).ConfigureAwait(false);
+        }
+
+        LogCleared(cache.CacheName, reason);
+    }
+
+    /// <summary>The application may keep other data in the same memory cache.</summary>
+    private bool IsOfFusionCache(string key) => memory.Get(key)?.GetType().Assembly == typeof(IFusionCache).Assembly;
+
+    /// <summary>FusionCache reads the time of the last <c>Clear</c> from the second level only once, and then relies on notifications.</summary>
+    private async Task RepeatClearAsync(string tag, Func<BackplaneMessage, ValueTask> notify, CancellationToken cancellationToken)
+    {
+        var key = options.InternalStrings.TagCacheKeyPrefix + tag;
+        var clearedAt = await cache.GetOrDefaultAsync(key, 0L, options.TagsDefaultEntryOptions, cancellationToken).ConfigureAwait(false);
+        if (clearedAt > 0)
+        {
+            await notify(BackplaneMessage.CreateForEntrySet("chirps", options.CacheKeyPrefix + key, clearedAt)).ConfigureAwait(false);
+        }
+    }
+
+    [LoggerMessage(7010, LogLevel.Information, "Cleared the memory of the cache {Cache}, which may have missed changes: {Reason}")]
+    private partial void LogCleared(string cache, string reason);
+}

@@ -1,0 +1,100 @@
+using System.Collections.Concurrent;
+
+namespace Chirps.SignalR.Remote;
+
+/// <summary>The calls of this instance about connections of other instances. Thread-safe.</summary>
+/// <remarks>They are frames instead of requests of the mesh, so that they keep their order with the messages for clients.</remarks>
+internal sealed class RemoteCalls : IDisposable
+{
+    private readonly IMesh _mesh;
+    private readonly NodeId _self;
+    private readonly FrameSender _sender;
+    private readonly ConcurrentDictionary<string, RemoteCall> _calls = new(StringComparer.Ordinal);
+    private readonly CancellationTokenSource _disposed = new();
+
+    public RemoteCalls(IMesh mesh, FrameSender sender)
+    {
+        (_mesh, _self, _sender) = (mesh, mesh.Self.Id, sender);
+        _ = WatchMembersAsync();
+    }
+
+    /// <summary>Sends a call at once, and returns its reply; <see langword="null"/> if no live instance has the connection.</summary>
+    /// <exception cref="IOException">The call has failed, or an instance cannot be reached. It may have been performed.</exception>
+    public async Task<Frame?> CallAsync(Frame frame, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var location = _sender.LocationOf(frame.Target);
+        var asked = _mesh.Members.Where(member => location is null ? IsOtherLiveMember(member) : member.Id == location).ToArray();
+        var call = new RemoteCall(frame.Target, asked);
+        _calls[frame.CallId] = call;
+        try
+        {
+            using var stopped = _disposed.Token.Register(() => call.TrySetException(new IOException("This instance has stopped.")));
+            _ = SendAsync(call, frame, location);
+            ObserveMembers(call); // the watcher may have passed before the call was added
+            var reply = await call.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+            return reply?.Kind == FrameKind.Failed ? throw new IOException(reply.Text) : reply;
+        }
+        finally
+        {
+            _calls.TryRemove(frame.CallId, out _);
+        }
+    }
+
+    public void TakeReply(NodeId sender, Frame reply)
+    {
+        var call = _calls.GetValueOrDefault(reply.CallId);
+        if (reply.Kind == FrameKind.NotHere)
+        {
+            call?.Exclude(sender, mayHaveConnection: false);
+            return;
+        }
+
+        _sender.SetLocation(reply.Target, sender);
+        call?.TrySetResult(reply);
+    }
+
+    public void Dispose() => _disposed.Cancel();
+
+    private bool IsOtherLiveMember(MemberInfo member) => member.Id != _self && member.State is MemberState.Alive or MemberState.Suspect;
+
+    private async Task SendAsync(RemoteCall call, Frame frame, NodeId? location)
+    {
+        try
+        {
+            var receipts = await _sender.SendCallAsync(location, frame).ConfigureAwait(false);
+            ObserveMembers(call); // first, because a receipt does not tell a member that has left from a dead one
+            foreach (var (member, receipt) in receipts.Where(static one => !one.Receipt.IsAccepted))
+            {
+                if (receipt.Reason == SendFailure.TooLarge)
+                {
+                    throw new MeshSendException(receipt);
+                }
+
+                call.Exclude(member, mayHaveConnection: receipt.Reason is not (SendFailure.NoSubscriber or SendFailure.PeerRestarted));
+            }
+        }
+        catch (Exception exception)
+        {
+            call.TrySetException(exception);
+        }
+    }
+
+    private async Task WatchMembersAsync()
+    {
+        await foreach (var _ in _mesh.WatchMembershipAsync(_disposed.Token).ConfigureAwait(false))
+        {
+            foreach (var call in _calls.Values)
+            {
+                ObserveMembers(call);
+            }
+        }
+    }
+
+    private void ObserveMembers(RemoteCall call)
+    {
+        foreach (var member in _mesh.Members)
+        {
+            call.Observe(member);
+        }
+    }
+}
