@@ -50,6 +50,19 @@ internal sealed class Contenders(string directory, string natsServer) : IDisposa
         return StartAsync(name, "silo", "nats", workers: 1, [port], [StartServer(port, $"jetstream {{ store_dir: '{directory}/jetstream-{port}' }}")]);
     }
 
+    /// <summary>Starts three instances of a hub, on Redis if its program is given. The port after theirs is that of Redis, or of the mesh's seed.</summary>
+    public Task<Contender> StartHubsAsync(string name, string? redisServer)
+    {
+        var ports = TakePorts(HubInstance.Count + 1);
+        if (redisServer is null)
+        {
+            return StartAsync(name, "hub", "chirps", HubInstance.Count, ports, []);
+        }
+
+        var server = Start($"server-{ports[^1]}", redisServer, ["--bind", "127.0.0.1", "--port", $"{ports[^1]}", "--save", ""]);
+        return StartAsync(name, "hub", "redis", HubInstance.Count, ports, [server]);
+    }
+
     public void Dispose() => _started.ForEach(static process => process.Dispose());
 
     private static int[] TakePorts(int count) => [.. Enumerable.Range(0, count).Select(static _ => FreePort.Take())];

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Chirps.Benchmarks.Loopback;
 using Chirps.Rivals.Workers;
 
@@ -8,32 +9,35 @@ namespace Chirps.Rivals.Comparison;
 /// <summary>The command <c>./chirps bench rivals [quick] [ROW...]</c>.</summary>
 internal static class RivalsBench
 {
+    /// <summary>The rows that run by default. SignalR needs another server, and runs only if it is named.</summary>
     private static readonly string[] _rows = [.. MessageComparison.Names, .. DurableComparison.Names, StreamComparison.Name];
 
     public static async Task<int> RunAsync(string[] arguments)
     {
         string[] named = [.. arguments.Where(static argument => argument != "quick")];
-        if (named.Except(_rows).Any())
+        if (named.Except([.. _rows, HubComparison.Name]).Any())
         {
-            await Console.Error.WriteLineAsync($"bench rivals [quick] [{string.Join(' ', _rows)}]");
+            await Console.Error.WriteLineAsync($"bench rivals [quick] [{string.Join(' ', _rows)} {HubComparison.Name}]");
             return 2;
         }
 
+        var names = named.Length == 0 ? _rows : named;
         var natsServer = Environment.GetEnvironmentVariable("CHIRPS_NATS_SERVER") ?? "nats-server";
-        if (await VersionAsync(natsServer) is not { } version || version < new Version(2, 10))
+        var hasNats = names.All(static name => name == HubComparison.Name) || await IsInstalledAsync(natsServer, new Version(2, 10), "CHIRPS_NATS_SERVER");
+        var hasRedis = !names.Contains(HubComparison.Name) || await IsInstalledAsync(HubComparison.RedisServer, new Version(6, 0), "CHIRPS_REDIS_SERVER");
+        if (!hasNats || !hasRedis)
         {
-            await Console.Error.WriteLineAsync("This benchmark needs nats-server 2.10 or later, on the PATH or in CHIRPS_NATS_SERVER.");
             return 2;
         }
 
         var (rounds, seconds) = arguments.Contains("quick") ? (3, 0.7) : (5, 1.5);
         Machine.Print();
-        Console.WriteLine($"nats-server {version}; {Bodies.Size} bytes; {rounds} rounds of {seconds} s. The ratio is the median of the rounds; above 1, Chirps is ahead.");
+        Console.WriteLine($"{Bodies.Size} bytes; {rounds} rounds of {seconds} s. The ratio is the median of the rounds; above 1, Chirps is ahead.");
         Console.WriteLine("Processor time is per operation, in all processes of a system. Allocation is per operation, in the process that measures.");
 
         var directory = Directory.CreateTempSubdirectory("chirps-rivals-").FullName;
         var runner = new RowRunner(rounds, seconds);
-        await CompareAsync(directory, natsServer, runner, named.Length == 0 ? _rows : named);
+        await CompareAsync(directory, natsServer, runner, names);
         if (runner.HasFailed)
         {
             Console.WriteLine($"\nThe logs are in {directory}.");
@@ -67,16 +71,35 @@ internal static class RivalsBench
             using var contenders = new Contenders(directory, natsServer);
             await StreamComparison.RunAsync(contenders, runner);
         }
+
+        if (names.Contains(HubComparison.Name))
+        {
+            using var contenders = new Contenders(directory, natsServer);
+            await HubComparison.RunAsync(contenders, runner);
+        }
     }
 
-    private static async Task<Version?> VersionAsync(string natsServer)
+    /// <summary>Prints the version of a server, or what is missing.</summary>
+    private static async Task<bool> IsInstalledAsync(string server, Version oldest, string variable)
+    {
+        if (await VersionAsync(server) is not { } version || version < oldest)
+        {
+            await Console.Error.WriteLineAsync($"This benchmark needs {Path.GetFileName(server)} {oldest} or later, on the PATH or in {variable}.");
+            return false;
+        }
+
+        Console.WriteLine($"{Path.GetFileName(server)} {version}");
+        return true;
+    }
+
+    private static async Task<Version?> VersionAsync(string server)
     {
         try
         {
-            // It prints, for example: nats-server: v2.10.27
-            using var process = Process.Start(new ProcessStartInfo(natsServer, "--version") { RedirectStandardOutput = true })!;
+            // It prints, for example, "nats-server: v2.10.27" or "Redis server v=8.0.2 sha=00000000:0".
+            using var process = Process.Start(new ProcessStartInfo(server, "--version") { RedirectStandardOutput = true })!;
             var printed = await process.StandardOutput.ReadToEndAsync();
-            return Version.TryParse(printed[(printed.LastIndexOf('v') + 1)..].Split('-')[0], out var version) ? version : null;
+            return Version.TryParse(Regex.Match(printed, @"\d+(\.\d+)+").Value, out var version) ? version : null;
         }
         catch (Win32Exception)
         {

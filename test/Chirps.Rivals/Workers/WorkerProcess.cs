@@ -26,6 +26,12 @@ internal static class WorkerProcess
             return await AnswerAsync(commands, words => ExecuteAsync(words, silo));
         }
 
+        if (settings.System == "hub")
+        {
+            var hub = new HubWorkloads(await HubInstance.StartAsync(settings), settings);
+            return await AnswerAsync(commands, words => ExecuteAsync(words, hub));
+        }
+
         using var flow = new FlowControl(settings.Index);
         IClient client = settings.System switch
         {
@@ -82,6 +88,13 @@ internal static class WorkerProcess
         ["publish-slowly", var time] => await silo.PublishSlowlyAsync(Seconds(time)),
         ["activate", var streams] => await silo.ActivateAsync(Number(streams)),
         _ => throw new NotSupportedException($"A silo has no command '{string.Join(' ', words)}'."),
+    };
+
+    private static async Task<object> ExecuteAsync(string[] words, HubWorkloads hub) => words switch
+    {
+        ["join", var groups] => await hub.JoinAsync(Number(groups)),
+        ["send", var concurrency, var time] => await hub.SendAsync(Number(concurrency), Seconds(time)),
+        _ => throw new NotSupportedException($"A hub has no command '{string.Join(' ', words)}'."),
     };
 
     /// <summary>Reads on a separate thread, so that the process also exits while a command waits for a process that has ended.</summary>
