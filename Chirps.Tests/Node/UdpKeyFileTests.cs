@@ -62,6 +62,25 @@ public sealed class UdpKeyFileTests(ITestOutputHelper output)
         Assert.Equal((255, 1), (first, second));
     }
 
+    [Theory]
+    [NeedsLinux]
+    [System.Runtime.Versioning.SupportedOSPlatform("linux")]
+    [InlineData("440", true)] // a secret with fsGroup
+    [InlineData("660", true)] // a volume with fsGroup
+    [InlineData("644", false)]
+    [InlineData("602", false)]
+    public void Only_the_owner_and_the_group_may_have_access(string mode, bool isAccepted)
+    {
+        var path = Path.GetTempFileName();
+        KeyFile.Create(_today).Save(path);
+        File.SetUnixFileMode(path, (UnixFileMode)Convert.ToInt32(mode, 8));
+
+        var failure = Record.Exception(() => KeyFile.Load(path));
+
+        File.Delete(path);
+        Assert.Equal(isAccepted, failure is null);
+    }
+
     [Fact]
     public void Processes_that_start_together_without_a_file_end_with_one_key()
     {

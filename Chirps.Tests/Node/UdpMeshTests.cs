@@ -228,7 +228,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     public async Task A_file_of_keys_that_others_can_read_stops_the_start()
     {
         KeyFile.Create(_today).Save(KeyPath);
-        File.SetUnixFileMode(KeyPath, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
+        File.SetUnixFileMode(KeyPath, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.OtherRead);
 
         var exception = await Assert.ThrowsAsync<MeshConfigurationException>(() => _mesh.StartAsync(Options("a")));
 

@@ -6,7 +6,7 @@ namespace Chirps.Node;
 public sealed class UdpOptions
 {
     /// <summary>The file with the keys that all members share. Create and change it with <c>chirps keys</c>.</summary>
-    /// <remarks>Only its owner may have access to it (mode 0600). Anyone with a key can impersonate any member in membership: declare members dead and invent others. Messages stay
+    /// <remarks>Only its owner and its group may have access to it. Anyone with a key can impersonate any member in membership: declare members dead and invent others. Messages stay
     /// protected by the certificates. If empty, a node on loopback creates <c>membership.keys</c> in its data directory. Beyond loopback, a file is required.</remarks>
     /// <value>Empty by default.</value>
     public string KeyPath { get; set; } = "";

@@ -14,7 +14,9 @@ public sealed class KeyFile
 
     private const string UseMark = "use";
     private const string DayFormat = "yyyy-MM-dd";
-    private const UnixFileMode Others = ~(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+
+    /// <summary>The group may have access: Kubernetes gives a pod its secrets and volumes through the group <c>fsGroup</c>.</summary>
+    private const UnixFileMode Others = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
 
     private KeyFile(IReadOnlyList<StoredKey> keys, byte current)
     {
