@@ -25,7 +25,7 @@ public sealed class LeaseCommandTests : IAsyncLifetime
         await silo.RunAsync("leases", "revoke", "any"); // the first use
         await MeshFixture.Eventually("the node waits", async () => (await silo.RunAsync("leases")).Output.StartsWith("Leases are not available: waiting for other:", StringComparison.Ordinal));
 
-        var (founded, again) = (await silo.RunAsync("leases", command), await silo.RunAsync("leases", command));
+        var (founded, again) = (await silo.RunAsync("leases", command), await silo.RunAsync("leases", command, "--yes"));
 
         Assert.Equal((ExitCode.Ok, ExitCode.Failed), (founded.Code, again.Code));
         await MeshFixture.Eventually("the node votes", async () => (await silo.RunAsync("leases")).Output.StartsWith("No lease is held. Voters: solo", StringComparison.Ordinal));
@@ -42,12 +42,14 @@ public sealed class LeaseCommandTests : IAsyncLifetime
         Assert.StartsWith("Leases are not available: this node has not joined the mesh", listed.Output, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task Recovery_is_refused_while_a_majority_works()
+    [Theory]
+    [InlineData("leases recover")]
+    [InlineData("leases recover --yes")]
+    public async Task Recovery_is_refused_while_a_majority_works(string command)
     {
         await LockAsync("any", "true"); // creates the group
 
-        var refused = await _silo.RunAsync("leases", "recover");
+        var refused = await _silo.RunAsync(command.Split(' '));
 
         Assert.Equal((ExitCode.Failed, "chirps: a majority of the voters can be reached, so there is nothing to recover"), (refused.Code, refused.ErrorLine));
     }

@@ -23,7 +23,7 @@ internal static class LeasesCommand
             Confirm(call, new { revoked = call.Get(name) }, $"The holder releases '{DisplayFormat.Line(call.Get(name))}' within the lease time.");
             return ExitCode.Ok;
         });
-        var recover = access.Serve(new Command("recover", "Continue with this node as the only voter, after a majority of the voters lost their disks"), async (call, cancellationToken) =>
+        var recover = access.Serve(new Command("recover", "Continue with this node as the only voter, after a majority of the voters lost their disks") { Yes() }, async (call, cancellationToken) =>
         {
             await call.Node.PostAsync<JsonElement>("/api/leases/recover", null, cancellationToken);
             Confirm(call, new { recovered = true }, "The node is the only voter now. Other members are added to the voters as they connect.");
@@ -62,12 +62,15 @@ internal static class LeasesCommand
         });
     }
 
-    private static Command MakeBootstrap(NodeAccess access, string name, string description) => access.Serve(new Command(name, description), async (call, cancellationToken) =>
+    private static Command MakeBootstrap(NodeAccess access, string name, string description) => access.Serve(new Command(name, description) { Yes() }, async (call, cancellationToken) =>
     {
         await call.Node.PostAsync<JsonElement>("/api/leases/found", null, cancellationToken);
         Confirm(call, new { founded = true }, "The node has founded a new group of voters. Other members are added to it as they connect.");
         return ExitCode.Ok;
     });
+
+    /// <summary>A script for emergencies can pass the option that <c>iggy take-over</c> needs to all its commands.</summary>
+    private static Option<bool> Yes() => new("--yes", "-y") { Description = "Has no effect: this command asks for no confirmation" };
 
     private static void Confirm<T>(NodeCall call, T json, string text)
     {
