@@ -72,7 +72,7 @@ internal static class SiloHost
             var limit = new StreamLimit(http.StreamsMax, app.Services.GetRequiredService<MeshNode>());
             return context => limit.InvokeAsync(context, next);
         });
-        app.MapHealth();
+        app.MapHealth(showsDetails: static _ => ValueTask.FromResult(true));
         app.MapMembership();
         app.MapApi();
         app.MapMemberRows();

@@ -40,6 +40,12 @@ internal sealed record NodeSettings(
             .. Levels(configuration),
         ];
         problems.AddRange(http.ReachProblems(silo.HttpAddress));
+        if (mesh.Mesh.ManagementAddress.Length > 0)
+        {
+            // It would serve the API without the token.
+            problems.Add((NodeOptions.ManagementAddressKey, "is for a node in your own program. This program serves the same at Chirps:Silo:HttpAddress"));
+        }
+
         if (problems.All(one => one.Key != IggyUrlKey) && AddressProblem(mesh.Backends.Iggy.Url) is { } problem)
         {
             problems.Add((IggyUrlKey, problem));

@@ -104,6 +104,7 @@ public sealed class MapChirpsTests : IAsyncLifetime
 
     [Theory]
     [InlineData("/chirps/api/members", "shop.example", null, HttpStatusCode.Forbidden)]
+    [InlineData("/chirps/metrics", "shop.example", null, HttpStatusCode.Forbidden)]
     [InlineData("/open/api/members", "shop.example", null, HttpStatusCode.OK)]
     [InlineData("/open/api/members", "shop.example", "http://evil.example", HttpStatusCode.Forbidden)]
     [InlineData("/chirps/api/members", "localhost", null, HttpStatusCode.OK)]

@@ -78,6 +78,7 @@ public static class ChirpsServiceCollectionExtensions
         services.AddSingleton(provider => new IggyBackendFactory(provider.GetRequiredService<RepeatedWarnings>(), provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<IBackendFactory>(provider => provider.GetRequiredService<IggyBackendFactory>());
         services.AddSingleton(provider => provider.GetRequiredService<IggyBackendFactory>().Channels);
+        services.AddSingleton<ManagementServer>();
         services.AddSingleton<MeshNodeHost>();
         services.AddSingleton(provider => provider.GetRequiredService<MeshNodeHost>().Node);
         services.AddSingleton<IMeshNode>(provider => provider.GetRequiredService<MeshNode>());

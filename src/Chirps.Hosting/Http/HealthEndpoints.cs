@@ -7,37 +7,49 @@ namespace Chirps.Hosting.Http;
 /// <summary><c>/healthz</c>, <c>/readyz</c>, <c>/metrics</c>.</summary>
 internal static class HealthEndpoints
 {
+    public const string MetricsPath = "/metrics";
+
     private const string PrometheusText = "text/plain; version=0.0.4; charset=utf-8";
 
     /// <summary>Some load balancers check with HEAD.</summary>
     private static readonly string[] _methods = [HttpMethods.Get, HttpMethods.Head];
 
-    public static void MapHealth(this IEndpointRouteBuilder routes)
+    /// <summary>Maps the probes and the metrics.</summary>
+    /// <param name="routes">Where to map them.</param>
+    /// <param name="showsDetails">Whether a caller may see the checks, which name members, addresses and folders. Every caller gets the status code.</param>
+    public static void MapHealth(this IEndpointRouteBuilder routes, Func<HttpContext, ValueTask<bool>> showsDetails)
     {
-        routes.MapMethods("/healthz", _methods, (MeshNode node) => node.Health() is { IsAlive: false } health
-            ? Answer($"not alive: {health.Checks[0].Text}\n", isGood: false)
-            : Answer("ok\n", isGood: true));
-        routes.MapMethods("/readyz", _methods, (MeshNode node) =>
-        {
-            var health = node.Health();
-            return Answer(Describe(health), health.IsReady);
-        });
+        MapProbe(Probes.LivenessPath, Probes.AnswerLivenessAsync);
+        MapProbe(Probes.ReadinessPath, Probes.AnswerReadinessAsync);
+        routes.MapMetrics(MetricsPath);
+
+        void MapProbe(string path, Func<HttpContext, NodeHealth, bool, Task> answer) => routes
+            .MapMethods(path, _methods, async (HttpContext context, MeshNode node) => await answer(context, node.Health(), await showsDetails(context)))
+            .WithMetadata(new ProbeMark());
+    }
+
+    public static IEndpointConventionBuilder MapMetrics(this IEndpointRouteBuilder routes, string path)
+    {
         _ = routes.ServiceProvider.GetRequiredService<GrainMeter>(); // created now, so that it counts from the start
-        routes.MapMethods("/metrics", _methods, (MeshNode node, GrainMeter grains) => Results.Text(node.Metrics.ToPrometheusText() + grains.ToPrometheusText(), PrometheusText));
+        return routes.MapMethods(path, _methods, AnswerMetricsAsync);
+    }
+
+    public static Task AnswerMetricsAsync(HttpContext context)
+    {
+        var services = context.RequestServices;
+        var text = services.GetRequiredService<MeshNode>().Metrics.ToPrometheusText() + services.GetRequiredService<GrainMeter>().ToPrometheusText();
+        return Results.Text(text, PrometheusText).ExecuteAsync(context);
     }
 
     /// <summary>Returns the overall status, followed by a line for each check. Scripts should use the HTTP status code.</summary>
-    internal static string Describe(NodeHealth health)
+    internal static string Describe(NodeHealth health, bool withChecks = true)
     {
         var text = new StringBuilder(health.IsReady ? "ready\n" : "not ready\n");
-        foreach (var check in health.Checks)
+        foreach (var check in withChecks ? health.Checks : [])
         {
             text.Append(check.IsGood ? "+ " : "- ").Append(check.Name).Append(": ").Append(check.Text).Append('\n');
         }
 
         return text.ToString();
     }
-
-    private static IResult Answer(string text, bool isGood)
-        => Results.Text(text, statusCode: isGood ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 }

@@ -21,10 +21,9 @@ internal sealed class MappedRoutes : IEndpointRouteBuilder
     private readonly Lazy<StreamLimit> _streams;
     private readonly RequestEnd _end;
 
-    public MappedRoutes(IEndpointRouteBuilder routes)
+    public MappedRoutes(IEndpointRouteBuilder routes, IServiceProvider services)
     {
         _routes = routes;
-        var services = routes.ServiceProvider;
         var json = new JsonOptions();
         ApiJson.Configure(json);
         var source = new MeshPageSource(services, services.GetRequiredService<TimeProvider>(), dashboard: false, tokenNeeded: false);
@@ -37,6 +36,8 @@ internal sealed class MappedRoutes : IEndpointRouteBuilder
             [typeof(LiveFeed)] = feed,
             [typeof(ILiveSource)] = new NodeSource(services),
         };
+        ServiceProvider = new MappedServices(services, _own);
+
         // Created later, because routes are mapped before the node starts.
         _streams = new Lazy<StreamLimit>(() => new StreamLimit(StreamsMax, services.GetRequiredService<MeshNode>()));
 
@@ -48,17 +49,32 @@ internal sealed class MappedRoutes : IEndpointRouteBuilder
 
     public ICollection<EndpointDataSource> DataSources => _routes.DataSources;
 
-    public IServiceProvider ServiceProvider => new MappedServices(_routes.ServiceProvider, _own);
+    public IServiceProvider ServiceProvider { get; }
 
     public IApplicationBuilder CreateApplicationBuilder() => _routes.CreateApplicationBuilder();
 
+    /// <summary>Maps all endpoints of the node below a prefix.</summary>
+    public IEndpointConventionBuilder MapAll(string prefix)
+    {
+        var group = this.MapGroup(prefix);
+        group.MapHealth(MappedAccess.HasAccessAsync);
+        group.MapMembership();
+        group.MapApi();
+        group.MapMemberRows();
+        group.MapStateStream();
+        group.MapPage();
+        ((IEndpointConventionBuilder)group).Add(Guard);
+        return group;
+    }
+
     /// <summary>Adds the common checks in front of an endpoint.</summary>
-    public void Guard(EndpointBuilder endpoint)
+    private void Guard(EndpointBuilder endpoint)
     {
         var next = endpoint.RequestDelegate ?? throw new UnreachableException();
         endpoint.RequestDelegate = async context =>
         {
-            if (MappedAccess.Problem(context) is { } problem)
+            var isProbe = context.GetEndpoint()?.Metadata.GetMetadata<ProbeMark>() is not null;
+            if (!isProbe && MappedAccess.Problem(context) is { } problem)
             {
                 context.Response.StatusCode = StatusCodes.Status403Forbidden;
                 await context.Response.WriteAsJsonAsync(new { error = problem }, context.RequestAborted);

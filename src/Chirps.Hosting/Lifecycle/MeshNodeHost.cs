@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Chirps.Hosting.Http;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
@@ -12,13 +13,24 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
 
     private readonly CancellationTokenSource _cancelling = new();
     private readonly Lazy<MeshNode> _node;
+    private readonly ManagementServer _management;
     private readonly ILogger<MeshNodeHost> _logger;
 
-    public MeshNodeHost(MeshOptions options, IMeterFactory meters, RepeatedWarnings loggers, TimeProvider wallClock, IBackendFactory storing, IEnumerable<InitialKeyValue> keyValues)
+    public MeshNodeHost(
+        MeshOptions options,
+        IMeterFactory meters,
+        RepeatedWarnings loggers,
+        TimeProvider wallClock,
+        IBackendFactory storing,
+        IEnumerable<InitialKeyValue> keyValues,
+        ManagementServer management)
     {
+        _management = management;
         _logger = loggers.CreateLogger<MeshNodeHost>();
         _node = new Lazy<MeshNode>(() =>
         {
+            // Not a hosted service: the constructor of any other one can request the node, and wait here for its certificate.
+            management.Start();
             var node = MeshNode.Start(options, storing, meters, loggers, wallClock, _cancelling.Token);
             if (MemberLabels.Of(options.Mesh) is { IsEmpty: false } labels)
             {
@@ -30,6 +42,7 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
                 _ = node.SetReservedAsync(key, value, CancellationToken.None);
             }
 
+            management.Attach(node);
             return node;
         });
     }
@@ -70,6 +83,7 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
         }
         finally
         {
+            await _management.DisposeAsync().ConfigureAwait(false);
             await _node.Value.DisposeAsync().ConfigureAwait(false);
         }
     }

@@ -41,6 +41,11 @@ internal static class MeshOptionsValidator
             yield return ("Chirps:Mesh:NodeId", $"'{mesh.NodeId}' is not a valid name: {NameRule}");
         }
 
+        if (mesh.ManagementAddress.Length > 0 && !(IPEndPoint.TryParse(mesh.ManagementAddress, out var management) && management.Port > 0))
+        {
+            yield return (NodeOptions.ManagementAddressKey, $"'{mesh.ManagementAddress}' is not an address with a port: use ip:port, for example 0.0.0.0:8558");
+        }
+
         if (!Endpoints.TryParse(mesh.ListenAddress, out var listen))
         {
             yield return ("Chirps:Mesh:ListenAddress", $"'{mesh.ListenAddress}' is not an address: use ip:port, for example 127.0.0.1:42000 or [::1]:42000");

@@ -3,6 +3,8 @@ namespace Chirps.Node;
 /// <summary>Section <c>Chirps:Mesh</c>.</summary>
 public sealed class NodeOptions
 {
+    internal const string ManagementAddressKey = "Chirps:Mesh:ManagementAddress";
+
     private string? _listenAddress;
 
     /// <summary>The name of the cluster.</summary>
@@ -31,6 +33,12 @@ public sealed class NodeOptions
     /// listen address.</remarks>
     /// <value>Empty by default.</value>
     public string AdvertiseAddress { get; set; } = "";
+
+    /// <summary>The IP address and port at which a node in your own program serves HTTP by itself, even while the program is still starting.</summary>
+    /// <remarks>Every caller gets the status of <c>/healthz</c> and <c>/readyz</c>, and <c>/metrics</c>. Callers on this machine also get the page and the whole API, without
+    /// a token. If empty, no port is opened.</remarks>
+    /// <value>Empty by default.</value>
+    public string ManagementAddress { get; set; } = "";
 
     /// <summary>The directory for data that must survive a restart.</summary>
     /// <remarks>It holds the generated name, the last generation and incarnation, the key and certificate of an invited node, revoked nodes, and development certificates. It also holds
