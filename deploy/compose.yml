@@ -8,7 +8,7 @@ x-node: &node
   pull_policy: never
   network_mode: host
   stop_grace_period: 40s
-  restart: on-failure
+  restart: unless-stopped
 # With named voters, a node that starts with an empty volume never founds a second group for leases.
 x-voters: &voters
   Chirps__Consensus__Voters__0: node-1
@@ -54,6 +54,7 @@ services:
       - authority:/var/lib/chirps/dev-certs
   prometheus:
     image: prom/prometheus:v2.53.4
+    restart: unless-stopped
     network_mode: host
     command:
       - --config.file=/etc/prometheus/prometheus.yml
@@ -63,6 +64,7 @@ services:
       - prometheus-data:/prometheus
   grafana:
     image: grafana/grafana:11.6.0
+    restart: unless-stopped
     network_mode: host
     environment:
       GF_SERVER_HTTP_ADDR: 127.0.0.1
