@@ -1,8 +1,12 @@
 using System.Collections;
 using System.Text.RegularExpressions;
+using Chirps.Hosting.Configuration;
 using Chirps.Node.Credentials;
 using Chirps.Silo.Configuration;
 using Chirps.Tests.Architecture;
+using Chirps.Tests.Node;
+using Chirps.Tests.Silo;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 
 namespace Chirps.Tests.Operations;
@@ -52,6 +56,8 @@ public sealed partial class DeploySettingsTests : IDisposable
 
     [Theory]
     [InlineData("kubernetes/chirps.yaml", "terminationGracePeriodSeconds: ")]
+    [InlineData("kubernetes/deployment/app.yaml", "terminationGracePeriodSeconds: ")]
+    [InlineData("kubernetes/statefulset/app.yaml", "terminationGracePeriodSeconds: ")]
     [InlineData("chirps.service", "TimeoutStopSec=")]
     public void A_node_is_not_killed_before_its_host_has_shut_down(string file, string setting)
     {
@@ -72,6 +78,35 @@ public sealed partial class DeploySettingsTests : IDisposable
 
         Assert.Equal(["image: localhost/chirps:local"], images.Distinct());
         Assert.Single(text.Split("\nservices:\n")[^1].Split('\n'), line => line.EndsWith(build, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("deployment")]
+    [InlineData("statefulset")]
+    public void A_users_program_accepts_the_settings_of_its_pod_and_serves_the_probed_port(string folder)
+    {
+        var text = Read($"kubernetes/{folder}/app.yaml").Replace("$(POD_NAME)", "app-7", StringComparison.Ordinal).Replace("$(POD_IP)", "10.1.2.3", StringComparison.Ordinal);
+        var settings = PodVariable().Matches(text).Select(static one => $"{one.Groups[1].Value.Replace("__", ":", StringComparison.Ordinal)}={one.Groups[2].Value}");
+
+        var options = new HostSettings(new ConfigurationBuilder().AddCommandLine([.. settings]).Build(), null).Read();
+
+        Assert.Contains($"name: management, containerPort: {options.Mesh.ManagementAddress.Split(':')[1]} ", text, StringComparison.Ordinal);
+        Assert.Contains($"mountPath: {options.Mesh.DataDirectory} ", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [NeedsLinux]
+    public async Task The_health_check_of_the_image_follows_the_readiness_of_the_node()
+    {
+        await using var silo = new RunningSilo();
+        await silo.StartAsync();
+        string[] check = [$"CHIRPS_NODE={silo.Address}", "bash", Path.Combine(Repository.Root, "deploy", "image", "chirps-ready")];
+        await MeshFixture.Eventually("it is healthy", async () => (await ExternalProgram.RunAsync("env", "", check)).Code == 0);
+
+        await silo.RunAsync("leave");
+
+        var (code, output) = await ExternalProgram.RunAsync("env", "", check);
+        Assert.Equal((1, "not ready"), (code, output.Split('\n')[0]));
     }
 
     [Fact]

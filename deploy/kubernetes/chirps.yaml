@@ -105,12 +105,20 @@ spec:
             - { name: CHIRPS_TOKEN_FILE, value: /secret/token }
             # Prometheus discovers the pods by their annotations and has no token.
             - { name: Chirps__Http__OpenMetrics, value: "true" }
+          # A start can take long with little processor time, and a busy process misses the default timeout of one second.
+          startupProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 150
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
+            timeoutSeconds: 5
             failureThreshold: 6
           resources:
             requests: { cpu: 250m, memory: 256Mi }
@@ -202,12 +210,20 @@ spec:
             - { name: CHIRPS_TOKEN_FILE, value: /secret/token }
             # Prometheus discovers the pods by their annotations and has no token.
             - { name: Chirps__Http__OpenMetrics, value: "true" }
+          # A start can take long with little processor time, and a busy process misses the default timeout of one second.
+          startupProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 150
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
+            timeoutSeconds: 5
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
+            timeoutSeconds: 5
             failureThreshold: 6
           resources:
             requests: { cpu: 250m, memory: 256Mi }
