@@ -1,4 +1,3 @@
-using Chirps.Faults.Cases;
 using Chirps.Faults.Checkers;
 using Chirps.Tests.Architecture;
 
@@ -21,5 +20,5 @@ internal static class KnownFailures
            select new KnownFailure(name, workload, rule),
     ];
 
-    public static bool Cover(FaultCase one, Checker checker, Finding finding) => one.Includes.Any(name => All.Contains(new KnownFailure(name, checker.Name, finding.Rule)));
+    public static bool Cover(IEnumerable<string> cases, Checker checker, Finding finding) => cases.Any(name => All.Contains(new KnownFailure(name, checker.Name, finding.Rule)));
 }

@@ -29,9 +29,14 @@ internal sealed class Report
     private const int ExamplesMax = 6;
 
     public Report(Run run, History history)
+        : this(run.Name, run.Setup, run.Case.Includes, history)
     {
-        Cells = [.. run.Setup.Checkers().Select(checker => Check(run.Case, checker, history))];
-        Summary = $"{run.Name,-30} {string.Join(", ", Cells.Select(static cell => $"{cell.Workload} {cell.Verdict}"))}";
+    }
+
+    public Report(string name, Setup setup, IReadOnlyList<string> cases, History history)
+    {
+        Cells = [.. setup.Checkers().Select(checker => Check(cases, checker, history))];
+        Summary = $"{name,-30} {string.Join(", ", Cells.Select(static cell => $"{cell.Workload} {cell.Verdict}"))}";
         Timeline = string.Join(
             '\n',
             TimelineOf(history).OrderBy(static line => line.At).Select(static line => Line(line.At, line.Text)).Concat(ResourceGrowth.Measure(history).Select(static one => one.Text)));
@@ -64,9 +69,9 @@ internal sealed class Report
         => $"{Summary}\n\n{Timeline}\n\n"
             + string.Concat(Cells.SelectMany(static cell => cell.Failures.Concat(cell.Known).GroupBy(_ => cell.Workload)).Select(static cell => $"== {cell.Key}\n{Describe(cell)}"));
 
-    private static Cell Check(FaultCase one, Checker checker, History history)
+    private static Cell Check(IReadOnlyList<string> cases, Checker checker, History history)
     {
-        var findings = checker.Check(history).ToLookup(finding => KnownFailures.Cover(one, checker, finding));
+        var findings = checker.Check(history).ToLookup(finding => KnownFailures.Cover(cases, checker, finding));
         return new Cell(checker.Name, checker.ResumedAfter(history), [.. findings[false]], [.. findings[true]]);
     }
 

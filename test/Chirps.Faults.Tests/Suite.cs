@@ -18,7 +18,7 @@ internal sealed class Suite
     public Suite(IEnumerable<Run> runs)
     {
         _runs = [.. runs];
-        _reports = new(() => _runs.Where(static run => run.Case.Missing is null).ToDictionary(static run => run.Name, RunAsync));
+        _reports = new(() => _runs.Where(static run => run.Case.Missing is null).ToDictionary(static run => run.Name, TryAsync));
     }
 
     /// <summary>The runs that this machine cannot do, each with what it lacks.</summary>
@@ -45,18 +45,19 @@ internal sealed class Suite
         Assert.True(failures.Length == 0, $"{Report.Describe(failures)}\n{report.Timeline}\n\nJournals and logs: {DirectoryOf(run)}\nRepeat: ./chirps test {group} --case {run}");
     }
 
-    private static string DirectoryOf(string run) => Path.Combine(_directory, run);
+    public static string DirectoryOf(string run) => Path.Combine(_directory, run);
 
-    private static async Task<Report> RunAsync(Run run)
+    /// <summary>Waits for a free slot, does a run in its empty folder, and stores the report.</summary>
+    public static async Task<Report> RunAsync(string name, Func<string, Task<Report>> trial)
     {
         await _slots.WaitAsync();
         try
         {
-            var directory = Directory.CreateDirectory(DirectoryOf(run.Name));
+            var directory = Directory.CreateDirectory(DirectoryOf(name));
             directory.Delete(recursive: true);
             directory.Create();
             await ChildProcess.RunAsync("sync", "--file-system", directory.FullName); // otherwise the nodes' first syncs wait for the output of the build
-            var report = new Report(run, await Task.Run(() => Trial.RunAsync(run, directory.FullName)));
+            var report = await Task.Run(() => trial(directory.FullName));
             await File.WriteAllTextAsync(Path.Combine(directory.FullName, "report.txt"), report.ToString());
             lock (_summaryLock)
             {
@@ -70,4 +71,6 @@ internal sealed class Suite
             _slots.Release();
         }
     }
+
+    private static Task<Report> TryAsync(Run run) => RunAsync(run.Name, async directory => new Report(run, await Trial.RunAsync(run, directory)));
 }

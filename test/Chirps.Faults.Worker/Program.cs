@@ -30,10 +30,14 @@ switch (settings["Role"])
             .AddHostedService<StreamWorkload>();
         break;
     case "Orleans":
-        var endpoint = IPEndPoint.Parse(settings["Silo"]!);
+        // A pod has its endpoints from the manifest.
+        if (IPEndPoint.TryParse(settings["Silo"] ?? "", out var endpoint))
+        {
+            builder.UseOrleans(silo => silo.ConfigureEndpoints(endpoint.Address, endpoint.Port, IPEndPoint.Parse(settings["Gateway"]!).Port));
+        }
+
         builder.UseOrleans(silo => silo
             .Configure<ClusterOptions>(static cluster => (cluster.ClusterId, cluster.ServiceId) = ("faults", "faults"))
-            .ConfigureEndpoints(endpoint.Address, endpoint.Port, IPEndPoint.Parse(settings["Gateway"]!).Port)
             .AddChirps()
             .UseChirpsClustering()
             .UseChirpsFailover());

@@ -72,7 +72,7 @@ internal static class Trial
     }
 
     /// <summary>Waits until all workloads have been steady for a while. One success is not enough: a silo may learn only later that it was declared dead.</summary>
-    private static async Task RecoverAsync(Deployment deployment)
+    public static async Task RecoverAsync(Orchestrator deployment)
     {
         var (history, checkers) = (deployment.History, deployment.Setup.Checkers());
         var deadline = Clock.Now + checkers.Max(static checker => checker.ResumeSeconds);
@@ -85,7 +85,7 @@ internal static class Trial
         while (Clock.Now < deadline && checkers.Any(checker => checker.Stalled(history, history.LoadEnded - Checker.SteadySeconds, history.LoadEnded).Any()));
     }
 
-    private static async Task EndLoadAsync(Deployment deployment)
+    public static async Task EndLoadAsync(Orchestrator deployment)
     {
         deployment.Tell(Commands.EndLoad);
         await deployment.WaitAsync(HealthChecker.QuietSeconds);

@@ -7,7 +7,7 @@ namespace Chirps.Faults.Lab;
 /// The nodes of one run, managed as an orchestrator would: it starts and stops them, and restarts a process that ends by itself. It records all that in the history.
 /// Not thread-safe. Journals are read only while one of its methods waits.
 /// </summary>
-internal sealed class Deployment(Setup setup, string directory) : IAsyncDisposable
+internal sealed class Deployment(Setup setup, string directory) : Orchestrator(setup), IAsyncDisposable
 {
     /// <summary>As <c>docs/operations/deployment.md</c> advises.</summary>
     private const double StopSeconds = 35;
@@ -19,10 +19,6 @@ internal sealed class Deployment(Setup setup, string directory) : IAsyncDisposab
     private readonly List<WorkerProcess> _processes = [];
     private readonly List<ChildProcess> _helpers = [];
     private int _added;
-
-    public Setup Setup => setup;
-
-    public History History { get; } = new();
 
     public Network Network { get; } = new();
 
@@ -55,14 +51,6 @@ internal sealed class Deployment(Setup setup, string directory) : IAsyncDisposab
     }
 
     public void Remove(Node node) => History.Nodes.Remove(node.Name);
-
-    /// <summary>Records a fault, which lasts until the result is disposed.</summary>
-    public Fault Begin(FaultKind kind, Node? node)
-    {
-        var fault = new Fault(kind, node?.Name, Clock.Now);
-        History.Faults.Add(fault);
-        return fault;
-    }
 
     /// <summary>Starts a server or a proxy, which runs until the end.</summary>
     public ChildProcess StartHelper(string name, IEnumerable<string> command, IReadOnlyDictionary<string, string>? environment = null)
@@ -125,45 +113,7 @@ internal sealed class Deployment(Setup setup, string directory) : IAsyncDisposab
     public static Task<string> CommandAsync(Node node, params string[] arguments)
         => ChildProcess.RunAsync([.. node.Machine.Launcher, .. Programs.Chirps, .. arguments, "--node", $"{node.Url}/chirps"]);
 
-    /// <summary>Sends one of <see cref="Commands"/> to all running workers.</summary>
-    public void Tell(string command) => _processes.Where(static process => process.IsRunning).ToList().ForEach(process => process.Child.WriteLine(command));
-
-    public Task WaitAsync(double seconds) => UntilAsync(static () => false, seconds);
-
-    /// <returns>Whether the condition became true in time.</returns>
-    public async Task<bool> UntilAsync(Func<bool> condition, double seconds, double interval = 0.1)
-    {
-        var deadline = Clock.Now + seconds;
-        while (true)
-        {
-            Supervise();
-            if (condition())
-            {
-                return true;
-            }
-
-            if (Clock.Now >= deadline)
-            {
-                return false;
-            }
-
-            await Task.Delay(TimeSpan.FromSeconds(interval));
-        }
-    }
-
-    /// <summary>Waits until every task of every workload has succeeded again, as an operator does before the next step.</summary>
-    /// <returns>Whether that happened within the time that each workload promises.</returns>
-    public async Task<bool> ResumedAsync()
-    {
-        var since = Clock.Now;
-        var isResumed = true;
-        foreach (var checker in setup.Checkers())
-        {
-            isResumed &= await UntilAsync(() => !checker.Stalled(History, since, Clock.Now).Any(), since + checker.ResumeSeconds - Clock.Now, interval: 0.5);
-        }
-
-        return isResumed;
-    }
+    public override void Tell(string command) => _processes.Where(static process => process.IsRunning).ToList().ForEach(process => process.Child.WriteLine(command));
 
     public async ValueTask DisposeAsync()
     {
@@ -176,7 +126,7 @@ internal sealed class Deployment(Setup setup, string directory) : IAsyncDisposab
         }
     }
 
-    private void Supervise()
+    protected override void Supervise()
     {
         foreach (var process in _processes.Where(static process => process.IsRunning))
         {
@@ -233,7 +183,7 @@ internal sealed class Deployment(Setup setup, string directory) : IAsyncDisposab
         [
             .. node.Machine.Launcher,
             .. node.IsReleased ? Programs.ReleasedWorker : Programs.Worker,
-            $"--Role={(History.Nodes.Contains(node.Name) ? setup : "Idle")}",
+            $"--Role={(History.Nodes.Contains(node.Name) ? Setup : "Idle")}",
             $"--Silo={node.SiloAddress}",
             $"--Gateway={node.GatewayAddress}",
             $"--urls={node.Url}",

@@ -1,4 +1,3 @@
-using System.Text;
 using Chirps.Faults.Histories;
 
 namespace Chirps.Faults.Lab;
@@ -6,13 +5,12 @@ namespace Chirps.Faults.Lab;
 /// <summary>A running worker, and the reader of its journal.</summary>
 internal sealed class WorkerProcess : IDisposable
 {
-    private readonly StreamReader _journal;
-    private readonly StringBuilder _line = new();
+    private readonly JournalReader _journal;
 
     public WorkerProcess(string name, IEnumerable<string> command, string directory)
     {
         var journal = Path.Combine(directory, $"{name}.journal");
-        _journal = new StreamReader(new FileStream(journal, FileMode.OpenOrCreate, FileAccess.Read, FileShare.ReadWrite));
+        _journal = new JournalReader(journal, name);
         Record = new ProcessRecord(name, Clock.Now);
         Child = new ChildProcess([.. command, $"--Process={name}", $"--Journal={journal}"], Path.Combine(directory, $"{name}.log"));
     }
@@ -22,23 +20,13 @@ internal sealed class WorkerProcess : IDisposable
     public ChildProcess Child { get; }
 
     /// <summary>The last status that was read.</summary>
-    public Status? Status { get; private set; }
+    public Status? Status => _journal.Status;
 
     public bool IsStopping { get; set; }
 
     public bool IsRunning => Record.Ending is null;
 
-    /// <summary>Adds the complete lines that were written since the last call.</summary>
-    public void ReadInto(History history)
-    {
-        var lines = _line.Append(_journal.ReadToEnd()).ToString().Split('\n');
-        _line.Clear().Append(lines[^1]);
-        foreach (var entry in lines[..^1].Select(line => Entry.Parse(line, Record.Name)))
-        {
-            history.Add(entry);
-            Status = entry as Status ?? Status;
-        }
-    }
+    public void ReadInto(History history) => _journal.ReadInto(history);
 
     public void Dispose()
     {
