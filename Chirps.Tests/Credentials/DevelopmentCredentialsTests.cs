@@ -1,6 +1,7 @@
 using Chirps.Engine.Membership;
 using Chirps.Node.Credentials;
 using Chirps.Quic;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Chirps.Tests.Credentials;
@@ -106,5 +107,5 @@ public sealed class DevelopmentCredentialsTests : IDisposable
         Directory.CreateDirectory(_directory);
     }
 
-    private DevelopmentCredentials Make(string node) => new(_directory, "chirps", MemberId.Parse(node), _clock);
+    private DevelopmentCredentials Make(string node) => new(_directory, "chirps", MemberId.Parse(node), _clock, NullLogger.Instance);
 }

@@ -43,7 +43,7 @@ public sealed class GenerationTests : IAsyncLifetime
         await MeshFixture.Eventually("c is a member again", () => nodes[..2].All(node => IsMember(node, "c")) && again.Health().IsReady);
         await TalkAsync(nodes[0], again);
         Assert.Equal(YearsAhead + 2, again.Membership.Self.Generation.Value);
-        Assert.StartsWith($"{YearsAhead + 2} ", await File.ReadAllTextAsync(Kept));
+        Assert.StartsWith($"{YearsAhead + 2} ", CheckedFile.Read(Kept, static _ => false).Text);
     }
 
     private static bool IsMember(MeshNode node, string name) => node.Membership.TryGet(MemberId.Parse(name), out var member) && member.IsPresent;

@@ -17,7 +17,7 @@ public sealed class KnownAddressesTests
         var addresses = before.Select(static node => node.Membership.Self.Address.ToString()).ToList();
         if (!inOrder)
         {
-            await MeshFixture.Eventually("each has kept the others", () => names.All(name => File.Exists(PathOf(mesh, name)) && File.ReadAllLines(PathOf(mesh, name)).Length == 2));
+            await MeshFixture.Eventually("each has kept the others", () => names.All(name => NodeFile.Members.Read(mesh.Directory, MemberId.Parse(name)).Text.Split('\n').Length == 2));
         }
 
         foreach (var node in before)

@@ -1,5 +1,6 @@
 using Chirps.Engine.Membership;
 using Chirps.Node;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Tests.Node;
 
@@ -23,6 +24,7 @@ public sealed class NodeIdentityTests : IDisposable
     public void A_name_whose_lock_file_belongs_to_another_spelling_is_refused()
     {
         // What a file system that ignores case shows after node "a" has run.
+        File.WriteAllText(Path.Combine(_directory, "lock-a"), "a");
         File.WriteAllText(Path.Combine(_directory, "lock-A"), "a");
 
         var refusal = Assert.Throws<MeshConfigurationException>(() => NodeClaim.Take(_directory, MemberId.Parse("A")));
@@ -53,14 +55,14 @@ public sealed class NodeIdentityTests : IDisposable
     public void Processes_that_share_a_directory_get_distinct_stable_names()
     {
         MemberId second;
-        using (var one = NodeClaim.TakeGenerated(_directory))
+        using (var one = NodeClaim.TakeGenerated(_directory, NullLogger.Instance))
         {
-            using var two = NodeClaim.TakeGenerated(_directory);
+            using var two = NodeClaim.TakeGenerated(_directory, NullLogger.Instance);
             second = two.Self;
             Assert.NotEqual(one.Self, second);
         }
 
-        using var first = NodeClaim.TakeGenerated(_directory);
+        using var first = NodeClaim.TakeGenerated(_directory, NullLogger.Instance);
         Assert.Equal(second, Generated());
     }
 
@@ -118,7 +120,7 @@ public sealed class NodeIdentityTests : IDisposable
 
     private MemberId Generated()
     {
-        using var claim = NodeClaim.TakeGenerated(_directory);
+        using var claim = NodeClaim.TakeGenerated(_directory, NullLogger.Instance);
         return claim.Self;
     }
 }

@@ -35,6 +35,7 @@ public sealed partial class MeshNode
         MeshNode node;
         try
         {
+            NodeFile.Prepare(options.Mesh.DataDirectory, credentials.Claim.Self, log);
             var keys = UdpMembership.LoadKeys(options, wallClock);
 
             // Stored before anything is sent: if a generation were used twice, other members would take the new process for the old one.

@@ -130,7 +130,7 @@ public sealed record TlsMaterial(string CertificatePem, string KeyPem, string Au
         {
             X509Certificate2.CreateFromPem(material.CertificatePem, material.KeyPem).Dispose();
         }
-        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
         {
             throw new TlsMaterialException($"{keyPath}: holds no unencrypted private key of the certificate {certificatePath}: {e.Message}", e);
         }

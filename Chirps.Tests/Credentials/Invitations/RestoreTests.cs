@@ -52,7 +52,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
     {
         var member = await StartMemberAsync(Revocation.OfNode(_laptop));
         var address = member.Membership.Self.Address.ToString();
-        PrivateFile.Write(Path.Combine(_mesh.DirectoryOf("node-1"), "members-node-1"), isSeed ? "" : address);
+        CheckedFile.Write(Path.Combine(_mesh.DirectoryOf("node-1"), "members-node-1"), isSeed ? "" : address);
         var options = MeshFixture.Reserved(_mesh.Options("node-1", options => options.Tls.CaKeyPath = _mesh.KeyPath));
         options.Mesh.Seeds.Nodes = [isSeed ? address : options.Mesh.ListenAddress];
         using var pause = await MembershipPause.BeginAsync(member);
@@ -96,7 +96,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
         await MeshFixture.Eventually("it is ready", () => node.Health().IsReady);
         Assert.Equal(2000, node.Certificates.Material.Revoked.Count);
         output.WriteLine($"Ready after {Stopwatch.GetElapsedTime(started).TotalSeconds:F1} s");
-        Assert.Equal(2000, File.ReadAllLines(Path.Combine(_mesh.DirectoryOf("new"), "revoked-new")).Length);
+        Assert.Equal(2000, File.ReadAllLines(Path.Combine(_mesh.DirectoryOf("new"), "revoked-new")).Skip(1).Count());
         await MeshFixture.Eventually("it is logged", () => _mesh.Log.At(LogLevel.Warning).Any(static line => line.StartsWith("Applied", StringComparison.Ordinal)));
         Assert.EndsWith("and 1997 more", Assert.Single(_mesh.Log.At(LogLevel.Warning), static line => line.StartsWith("Applied", StringComparison.Ordinal)), StringComparison.Ordinal);
     }
@@ -138,7 +138,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
         Directory.Delete(file);
 
         await MeshFixture.Eventually("the file is written", () => File.Exists(file));
-        Assert.StartsWith("node/laptop ", File.ReadAllText(file), StringComparison.Ordinal);
+        Assert.StartsWith("node/laptop ", File.ReadAllLines(file)[1], StringComparison.Ordinal);
     }
 
     /// <summary>Starts a member that does not sign, and that has revocations of yesterday on its disk.</summary>
@@ -149,7 +149,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
         key.ImportFromPem(_mesh.Authority.Issuing.KeyPem);
         var time = _yesterday.ToUnixTimeSeconds();
         string Sign(string what) => Base64Url.EncodeToString(key.SignData(Encoding.UTF8.GetBytes($"chirps revocation\n{InvitedMesh.Cluster}\n{what}\n{time}"), HashAlgorithmName.SHA256));
-        File.WriteAllLines(Path.Combine(_mesh.DirectoryOf("member"), "revoked-member"), revoked.Select(what => $"{what} {time} {Sign(what)}"));
+        CheckedFile.Write(Path.Combine(_mesh.DirectoryOf("member"), "revoked-member"), string.Concat(revoked.Select(what => $"{what} {time} {Sign(what)}\n")));
         return _mesh.StartAsync("member", static _ => { });
     }
 }

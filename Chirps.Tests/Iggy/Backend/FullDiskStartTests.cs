@@ -43,7 +43,7 @@ public sealed class FullDiskStartTests : IAsyncLifetime
             Assert.True(node.Membership.Self.Generation.Value > generation.Value);
             generation = node.Membership.Self.Generation;
             await node.DisposeAsync();
-            Assert.StartsWith($"{generation.Value} ", await File.ReadAllTextAsync(Path.Combine(options.Mesh.DataDirectory, "generation-a")), StringComparison.Ordinal);
+            Assert.StartsWith($"{generation.Value} ", CheckedFile.Read(Path.Combine(options.Mesh.DataDirectory, "generation-a"), static _ => false).Text, StringComparison.Ordinal);
         }
     }
 }

@@ -18,7 +18,8 @@ internal static class AtomicFile
     /// <exception cref="IOException">The directory cannot be written; the file has its old or its new content.</exception>
     public static void Write(string path, string text, UnixFileMode mode) => WriteAll([(path, text, mode)]);
 
-    /// <summary>As <see cref="Write"/>, for files that belong together: a failed write or sync leaves all of them old, or all new. They are renamed in order, and a crash can interrupt that.</summary>
+    /// <summary>As <see cref="Write"/>, for files that belong together: a failed write or sync leaves all of them old, or all new.</summary>
+    /// <remarks>A crash or a failed rename can leave any of them renamed. The others are then complete under their temporary names.</remarks>
     public static void WriteAll(IReadOnlyList<(string Path, string Text, UnixFileMode Mode)> files)
     {
         string[] paths = [.. files.Select(static file => file.Path).Distinct()];
@@ -27,6 +28,11 @@ internal static class AtomicFile
             foreach (var (path, text, mode) in files)
             {
                 WriteTemporary(path + TemporarySuffix, text, mode);
+            }
+
+            if (paths.Length > 1)
+            {
+                SyncNames(paths);
             }
         }
         catch (IOException)
@@ -44,6 +50,11 @@ internal static class AtomicFile
             FileSystem.Move(path + TemporarySuffix, path, overwrite: true);
         }
 
+        SyncNames(paths);
+    }
+
+    private static void SyncNames(string[] paths)
+    {
         foreach (var path in paths.DistinctBy(static path => Path.GetDirectoryName(path)))
         {
             DiskSync.Name(path);

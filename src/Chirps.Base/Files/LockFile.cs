@@ -25,9 +25,25 @@ internal static class LockFile
         {
             return new FileStream(path, options);
         }
-        catch (IOException exception) when (exception.HResult is LinuxLocked or MacLocked or WindowsLocked)
+        catch (IOException exception) when (IsLocked(exception))
         {
             return null;
         }
     }
+
+    /// <summary>Returns whether a process is known to hold the lock. Creates nothing, and needs no permission to write.</summary>
+    public static bool IsHeld(string path)
+    {
+        try
+        {
+            File.OpenHandle(path, share: FileShare.Read).Dispose();
+            return false;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return IsLocked(exception);
+        }
+    }
+
+    private static bool IsLocked(Exception exception) => exception.HResult is LinuxLocked or MacLocked or WindowsLocked;
 }

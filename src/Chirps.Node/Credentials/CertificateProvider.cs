@@ -42,6 +42,13 @@ internal sealed class CertificateProvider(MeshOptions options, MemberId self, Ti
             return stored;
         }
 
+        // A damaged file stays until it is replaced: without it, a node whose invitation was removed would take a development certificate.
+        if (stored is null && File.Exists(Path))
+        {
+            DamagedFile.Report(logger, StoredCredentials.DamageOf(Path));
+            problem = $"{Path}: is damaged";
+        }
+
         if (SignsItself)
         {
             return SignOwn(stored);
@@ -128,7 +135,7 @@ internal sealed class CertificateProvider(MeshOptions options, MemberId self, Ti
     {
         var advice = $"Create an invitation with 'chirps certs invite --names {self}' and give it to the node";
         var invitation = ReadInvitation() ?? throw new MeshConfigurationException(InvitationKey, $"{problem}. {advice}");
-        if (stored?.HasRetired(invitation) == true)
+        if (stored?.HasRetired(invitation) ?? StoredFile.HasRetired(StoredCredentials.ReadText(Path) ?? "", invitation))
         {
             throw new MeshConfigurationException(InvitationKey, $"{problem}, and the invitation is of an authority that was replaced. {advice}");
         }

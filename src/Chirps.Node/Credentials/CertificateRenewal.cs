@@ -157,7 +157,7 @@ internal sealed partial class CertificateRenewal : IDisposable
         }
     }
 
-    /// <returns>Whether the file exists.</returns>
+    /// <returns>Whether the file exists, and is not known to be damaged.</returns>
     private bool ReadFile()
     {
         lock (_lock)
@@ -200,7 +200,7 @@ internal sealed partial class CertificateRenewal : IDisposable
 
         if (isMissing)
         {
-            return $"{_provider.Path}: is missing";
+            return $"{_provider.Path}: is missing or damaged";
         }
 
         if (_provider.FindInvitation() is not { } invitation || invitation.Secret == _usedInvitation || invitation.Secret == _refusedInvitation)

@@ -29,6 +29,25 @@ internal static class CertificateText
         }
     }
 
+    /// <summary>Returns whether a text has certificates, and none is cut or unreadable, or is a root with a wrong signature. Parsers skip the former, and chains do not verify the latter.</summary>
+    public static bool IsIntact(string pem)
+    {
+        var certificates = Split(pem);
+        var isComplete = pem.AsSpan().Count("-----BEGIN CERTIFICATE") == certificates.Count && pem.AsSpan().Count("-----END CERTIFICATE") == certificates.Count;
+        try
+        {
+            return certificates.Count > 0 && isComplete && certificates.All(NamesOneAlgorithm)
+                && certificates.Where(IsRoot).Where(HasOwnAlgorithm).All(root => certificates.Any(signer => IsIssuedBy(root, signer)));
+        }
+        catch (Exception exception) when (IsCausedByContent(exception))
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns whether an exception is one with which .NET rejects a damaged certificate or key. A wrong bit in the name of a curve makes that "not supported".</summary>
+    public static bool IsCausedByContent(Exception exception) => exception is CryptographicException or AsnContentException or ArgumentException or FormatException or NotSupportedException;
+
     /// <summary>Returns whether a private key belongs to a certificate.</summary>
     public static bool IsKeyOf(string keyPem, string certificatePem)
     {
@@ -37,7 +56,7 @@ internal static class CertificateText
             X509Certificate2.CreateFromPem(certificatePem, keyPem).Dispose();
             return true;
         }
-        catch (Exception exception) when (exception is CryptographicException or ArgumentException)
+        catch (Exception exception) when (IsCausedByContent(exception))
         {
             return false;
         }
@@ -109,6 +128,22 @@ internal static class CertificateText
         {
             certificate.Dispose();
         }
+    }
+
+    /// <summary>The algorithm is named inside and outside of the signed part, and both must be equal (RFC 5280 section 4.1.1.2).</summary>
+    private static bool NamesOneAlgorithm(string certificatePem)
+    {
+        using var certificate = X509Certificate2.CreateFromPem(certificatePem);
+        var fields = new AsnReader(certificate.RawDataMemory, AsnEncodingRules.BER).ReadSequence();
+        var content = fields.ReadEncodedValue();
+        return content.Span.IndexOf(fields.ReadSequence().ReadEncodedValue().Span) >= 0;
+    }
+
+    /// <summary>Whether a certificate has the kind of signature that Chirps creates, which <see cref="IsIssuedBy"/> verifies even for a root.</summary>
+    private static bool HasOwnAlgorithm(string certificatePem)
+    {
+        using var certificate = X509Certificate2.CreateFromPem(certificatePem);
+        return certificate.SignatureAlgorithm.Value == EcdsaWithSha256;
     }
 
     private static bool IsRoot(string certificatePem)

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Chirps.Engine.Membership;
 using Chirps.Quic;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Credentials;
 
@@ -16,15 +17,17 @@ internal sealed class DevelopmentCredentials : ICredentialSource
     private readonly string _cluster;
     private readonly string _node;
     private readonly TimeProvider _clock;
+    private readonly ILogger _logger;
     private CertificateLifetime _lifetime;
 
     /// <exception cref="IOException">The directory cannot be read or written.</exception>
-    public DevelopmentCredentials(string directory, string cluster, MemberId self, TimeProvider clock)
+    public DevelopmentCredentials(string directory, string cluster, MemberId self, TimeProvider clock, ILogger logger)
     {
         _directory = directory;
         _cluster = cluster;
         _node = self.ToString();
         _clock = clock;
+        _logger = logger;
         Material = Issue();
     }
 
@@ -58,7 +61,7 @@ internal sealed class DevelopmentCredentials : ICredentialSource
 
     private TlsMaterial Issue()
     {
-        var material = AuthorityStore.At(_directory, _clock).Issue(_cluster, _node);
+        var material = AuthorityStore.OpenForDevelopment(_directory, _clock, _logger).Issue(_cluster, _node);
         var (from, until) = CertificateText.Validity(material.CertificatePem);
         _lifetime = new CertificateLifetime(from, until);
         return material;

@@ -9,7 +9,8 @@ internal static class DevelopmentDirectory
     /// <summary>The environment variable that selects another directory than the user's. A relative path starts at the data directory.</summary>
     public const string Variable = "CHIRPS_DEVELOPMENT_CERTIFICATES";
 
-    private const string Name = "dev-certs";
+    /// <summary>Its name in the data directory.</summary>
+    public const string Name = "dev-certs";
 
     /// <summary>Returns the directory for the nodes of a data directory.</summary>
     /// <exception cref="IOException">The data directory cannot be written.</exception>

@@ -23,6 +23,11 @@ internal sealed partial class NodeCredentials(NodeClaim claim, TlsMaterial tls, 
     /// <exception cref="MeshConfigurationException">A file is missing or does not match the configuration, or another process has claimed the name.</exception>
     public static NodeCredentials Load(MeshOptions options, TimeProvider clock, ILogger logger, CancellationToken cancellationToken = default)
     {
+        foreach (var key in new[] { options.Tls.CaKeyPath, options.Tls.KeyPath }.Where(static path => path.Length > 0))
+        {
+            new AuthorityFiles(Path.GetDirectoryName(Path.GetFullPath(key)) ?? key).TryFinishReplacements();
+        }
+
         if (options.Tls.CaKeyPath.Length > 0)
         {
             CheckAuthority(options.Tls);
@@ -67,7 +72,7 @@ internal sealed partial class NodeCredentials(NodeClaim claim, TlsMaterial tls, 
     /// <summary>Loads the stored certificate that the mesh or this node has signed, or obtains the first one.</summary>
     private static NodeCredentials LoadIssued(MeshOptions options, TimeProvider clock, ILogger logger, CancellationToken cancellationToken)
     {
-        var claim = TakeClaim(options);
+        var claim = TakeClaim(options, logger);
         try
         {
             var provider = new CertificateProvider(options, claim.Self, clock, logger);
@@ -94,17 +99,17 @@ internal sealed partial class NodeCredentials(NodeClaim claim, TlsMaterial tls, 
         }
     }
 
-    private static NodeClaim TakeClaim(MeshOptions options) => options.Mesh.NodeId.Length > 0
+    private static NodeClaim TakeClaim(MeshOptions options, ILogger logger) => options.Mesh.NodeId.Length > 0
         ? NodeClaim.Take(options.Mesh.DataDirectory, MemberId.Parse(options.Mesh.NodeId))
-        : NodeClaim.TakeGenerated(options.Mesh.DataDirectory);
+        : NodeClaim.TakeGenerated(options.Mesh.DataDirectory, logger);
 
     private static NodeCredentials CreateForDevelopment(MeshOptions options, TimeProvider clock, ILogger logger)
     {
-        var claim = TakeClaim(options);
+        var claim = TakeClaim(options, logger);
         try
         {
             var directory = DevelopmentDirectory.For(options.Mesh.DataDirectory);
-            var source = new DevelopmentCredentials(directory, options.Mesh.Cluster, claim.Self, clock);
+            var source = new DevelopmentCredentials(directory, options.Mesh.Cluster, claim.Self, clock, logger);
             LogDevelopment(logger, directory);
             return new NodeCredentials(claim, source.Material, source);
         }

@@ -51,6 +51,29 @@ internal sealed class StoredFile
     /// <returns><see langword="null"/> if the text lacks the certificate or the authorities.</returns>
     public static StoredFile? Parse(string text) => CertificateText.Split(text) is { Count: > 1 } certificates ? new StoredFile(text, certificates) : null;
 
+    /// <summary>As <see cref="Parse"/>, for a text from the disk. The file has no checksum, but its parts prove each other.</summary>
+    /// <returns><see langword="null"/> if it is damaged.</returns>
+    public static StoredFile? ParseIntact(string text)
+    {
+        try
+        {
+            if (!CertificateText.IsIntact(text) || Parse(text) is not { Material: var material } file)
+            {
+                return null;
+            }
+
+            var isSigned = file.Authorities.Any(authority => CertificateText.IsIssuedBy(material.CertificatePem, authority));
+            return isSigned && CertificateText.IsKeyOf(material.KeyPem, material.CertificatePem) ? file : null;
+        }
+        catch (Exception exception) when (CertificateText.IsCausedByContent(exception))
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns whether what is left of a damaged file names the authority of an invitation as retired. Only those have their fingerprint in it.</summary>
+    public static bool HasRetired(string damagedText, InvitationLine invitation) => damagedText.Contains(invitation.Fingerprint, StringComparison.Ordinal);
+
     /// <summary>Returns the text of a file. The authorities of the former one that the new one lacks are retired.</summary>
     /// <param name="material">The new credentials.</param>
     /// <param name="former">The file that is replaced.</param>

@@ -18,7 +18,7 @@ internal static class DataDirectory
         var full = Path.GetFullPath(path);
         try
         {
-            Directory.CreateDirectory(full);
+            DiskSync.MakeDirectory(full);
             using var file = new FileStream(
                 Path.Combine(full, $".try-{Guid.NewGuid():N}"),
                 new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.DeleteOnClose, BufferSize = 0 });

@@ -1,6 +1,6 @@
-using System.Security.Cryptography;
 using System.Text;
 using Chirps.Engine.Membership;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node;
 
@@ -10,6 +10,8 @@ namespace Chirps.Node;
 /// </summary>
 internal sealed class NodeClaim : IDisposable
 {
+    public const string Prefix = "lock-";
+
     /// <summary>How many processes without a configured name may share a data directory.</summary>
     private const int GeneratedNamesMax = 64;
 
@@ -24,18 +26,21 @@ internal sealed class NodeClaim : IDisposable
     /// <summary>The claimed name.</summary>
     public MemberId Self { get; }
 
+    /// <summary>Returns the lock file of a configured name.</summary>
+    public static string PathOf(string directory, MemberId node) => Path.Combine(directory, Prefix + node);
+
     /// <summary>Claims a configured name.</summary>
     /// <exception cref="MeshConfigurationException">Another process has claimed it, or its files are those of another name.</exception>
     /// <exception cref="IOException">The directory cannot be written.</exception>
     public static NodeClaim Take(string directory, MemberId self)
     {
-        var held = TryHold(Path.Combine(directory, $"lock-{self}")) ?? throw new MeshConfigurationException(
+        var held = TryHold(PathOf(directory, self)) ?? throw new MeshConfigurationException(
             "Chirps:Mesh:NodeId",
             $"another process runs node '{self}' with the data directory {Path.GetFullPath(directory)}; give each node its own name, or its own Chirps:Mesh:DataDirectory");
 
-        // Where file names ignore case or a final dot, two names lead to the same files. The lock file says whose they are.
+        // Where file names ignore case or a final dot, two names lead to the same files. The lock file says whose they are. Elsewhere, another spelling is a wrong bit.
         var (owner, name) = (TextIn(held), self.ToString());
-        if (owner != name && owner.TrimEnd('.').Equals(name.TrimEnd('.'), StringComparison.OrdinalIgnoreCase))
+        if (owner != name && owner.TrimEnd('.').Equals(name.TrimEnd('.'), StringComparison.OrdinalIgnoreCase) && File.Exists(Path.Combine(directory, Prefix + owner)))
         {
             held.Dispose();
             throw new MeshConfigurationException(
@@ -44,7 +49,7 @@ internal sealed class NodeClaim : IDisposable
                     + "choose another name, or another Chirps:Mesh:DataDirectory");
         }
 
-        if (owner.Length == 0)
+        if (owner != name)
         {
             TryWriteOwner(held, name);
         }
@@ -55,13 +60,25 @@ internal sealed class NodeClaim : IDisposable
     /// <summary>Claims the first free generated name of the directory. A name is generated once, and then kept.</summary>
     /// <exception cref="MeshConfigurationException">All are claimed.</exception>
     /// <exception cref="IOException">The directory cannot be written.</exception>
-    public static NodeClaim TakeGenerated(string directory)
+    public static NodeClaim TakeGenerated(string directory, ILogger logger)
     {
         for (var number = 1; number <= GeneratedNamesMax; number++)
         {
-            if (TryHold(Path.Combine(directory, number == 1 ? "node-id" : $"node-id-{number}")) is { } held)
+            var path = Path.Combine(directory, number == 1 ? GeneratedName.FirstFile : $"{GeneratedName.FirstFile}-{number}");
+            var existed = File.Exists(path);
+            if (TryHold(path) is not { } held)
             {
-                return new NodeClaim(NameIn(held), held);
+                continue;
+            }
+
+            try
+            {
+                return new NodeClaim(NameIn(held, existed, logger), held);
+            }
+            catch
+            {
+                held.Dispose();
+                throw;
             }
         }
 
@@ -73,7 +90,7 @@ internal sealed class NodeClaim : IDisposable
 
     private static FileStream? TryHold(string path)
     {
-        Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        DiskSync.MakeDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         return LockFile.TryOpen(path, AtomicFile.OwnerOnly);
     }
 
@@ -81,8 +98,7 @@ internal sealed class NodeClaim : IDisposable
     {
         try
         {
-            // Not through the stream's buffer, which would try again when the claim is disposed.
-            RandomAccess.Write(file.SafeFileHandle, Encoding.UTF8.GetBytes(name), fileOffset: 0);
+            Overwrite(file, name);
         }
         catch (IOException)
         {
@@ -97,18 +113,27 @@ internal sealed class NodeClaim : IDisposable
         return Encoding.UTF8.GetString(text.AsSpan(0, length)).Trim();
     }
 
-    private static MemberId NameIn(FileStream file)
+    private static MemberId NameIn(FileStream file, bool existed, ILogger logger)
     {
-        if (MemberId.TryParse(TextIn(file), out var kept))
+        var text = TextIn(file);
+        var (kept, finding) = GeneratedName.Resolve(file.Name, existed || text.Length > 0 ? text : null);
+        DamagedFile.Report(logger, finding);
+        var name = kept ?? GeneratedName.Create();
+        if (name.ToString() != text)
         {
-            return kept;
+            Overwrite(file, name.ToString());
+            DiskSync.FileOrTruncate(file.SafeFileHandle, 0);
+            DiskSync.Name(file.Name);
         }
 
-        var name = "node-" + RandomNumberGenerator.GetHexString(12, lowercase: true);
-        file.SetLength(0);
-        file.Write(Encoding.UTF8.GetBytes(name));
-        file.Flush();
-        DiskSync.FileOrTruncate(file.SafeFileHandle, 0);
-        return MemberId.Parse(name);
+        return name;
+    }
+
+    /// <summary>In place, because a rename would end the lock. Not through the stream's buffer, which would try again when the claim is disposed.</summary>
+    private static void Overwrite(FileStream file, string name)
+    {
+        var bytes = Encoding.UTF8.GetBytes(name);
+        RandomAccess.Write(file.SafeFileHandle, bytes, fileOffset: 0);
+        RandomAccess.SetLength(file.SafeFileHandle, bytes.Length);
     }
 }

@@ -10,8 +10,9 @@ namespace Chirps.Node;
 /// </summary>
 internal static class NodeIdentity
 {
+    public const string ReservePrefix = "reserve-";
+
     private const int SecretBytes = 32;
-    private const string GenerationPrefix = "generation-";
 
     /// <summary>Returns the generation of this start, which is the time in Unix milliseconds or one more than the last, and the last incarnation.</summary>
     /// <param name="directory">The data directory.</param>
@@ -41,35 +42,39 @@ internal static class NodeIdentity
     /// <summary>Stores the generation and incarnation of this process, even on a full disk, where space is reserved for it.</summary>
     /// <exception cref="IOException">The directory cannot be written.</exception>
     public static void Save(string directory, MemberId node, Generation generation, Incarnation incarnation) => DiskSpace.WriteWithReserve(
-        Path.Combine(directory, $"reserve-{node}"),
-        () => PrivateFile.Write(PathOf(directory, node), string.Create(CultureInfo.InvariantCulture, $"{generation.Value} {incarnation.Value}")));
+        Path.Combine(directory, ReservePrefix + node),
+        () => CheckedFile.Write(NodeFile.Generation.PathOf(directory, node), string.Create(CultureInfo.InvariantCulture, $"{generation.Value} {incarnation.Value}")));
 
     /// <summary>Returns whether a node has run with this directory.</summary>
-    public static bool IsKnown(string directory) => Directory.EnumerateFiles(directory, $"{GenerationPrefix}*").Any();
+    public static bool IsKnown(string directory) => NodeFile.Generation.NodesIn(directory).Any();
 
     /// <summary>Returns the secret by which peers of a former process learn that it is gone. Created once, and kept when certificates change.</summary>
     /// <exception cref="IOException">The directory cannot be written.</exception>
     public static string ResetSecret(string directory, MemberId node)
     {
-        var path = Path.Combine(directory, $"reset-{node}");
-        if (File.Exists(path) && File.ReadAllText(path).Trim() is { Length: 2 * SecretBytes } kept)
+        if (NodeFile.ResetSecret.Read(directory, node) is { IsReadable: true } kept)
         {
-            return kept;
+            return kept.Text.Trim();
         }
 
         var made = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(SecretBytes));
-        PrivateFile.Write(path, made);
+        try
+        {
+            CheckedFile.Write(NodeFile.ResetSecret.PathOf(directory, node), made);
+        }
+        catch (IOException exception) when (DiskSpace.IsFull(exception))
+        {
+            // A node must start on a full disk. After its next restart, peers close their old connections a little later.
+        }
+
         return made;
     }
 
     private static (ulong Generation, Incarnation Incarnation) Read(string directory, MemberId node)
     {
-        var path = PathOf(directory, node);
-        string[] kept = File.Exists(path) ? File.ReadAllText(path).Split([' ', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries) : [];
+        var kept = NodeFile.Generation.Read(directory, node).Text.Split([' ', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries);
         return (
             kept.Length > 0 && ulong.TryParse(kept[0], NumberStyles.None, CultureInfo.InvariantCulture, out var generation) ? generation : 0,
             kept.Length > 1 && uint.TryParse(kept[1], NumberStyles.None, CultureInfo.InvariantCulture, out var incarnation) ? new Incarnation(incarnation) : default);
     }
-
-    private static string PathOf(string directory, MemberId node) => Path.Combine(directory, GenerationPrefix + node);
 }

@@ -14,7 +14,6 @@ internal sealed partial class KnownAddresses(string directory, MemberId self, IL
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
 
     private readonly Lock _writing = new();
-    private readonly string _path = Path.Combine(directory, $"members-{self}");
     private MembershipView? _kept;
     private long _keptAt;
     private string _text = "";
@@ -24,12 +23,8 @@ internal sealed partial class KnownAddresses(string directory, MemberId self, IL
     {
         try
         {
-            if (!File.Exists(_path))
-            {
-                return [];
-            }
-
-            return [.. File.ReadLines(_path).Take(AddressesMax).Select(static line => IPEndPoint.TryParse(line, out var address) ? MemberAddress.FromIPEndPoint(address) : default)
+            var lines = NodeFile.Members.Read(directory, self).Text.Split('\n', StringSplitOptions.TrimEntries);
+            return [.. lines.Take(AddressesMax).Select(static line => IPEndPoint.TryParse(line, out var address) ? MemberAddress.FromIPEndPoint(address) : default)
                 .Where(static address => !address.IsDefault)];
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
@@ -63,11 +58,12 @@ internal sealed partial class KnownAddresses(string directory, MemberId self, IL
 
             try
             {
-                PrivateFile.Write(_path, text);
+                CheckedFile.Write(NodeFile.Members.PathOf(directory, self), text);
                 _text = text;
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
+                _text = ""; // the file may have either text
                 LogNotKept(exception.Message);
             }
         }

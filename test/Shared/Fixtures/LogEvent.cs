@@ -11,6 +11,7 @@ internal static class LogEvent
     public const int ResponderNotAnnounced = 2019;
     public const int DiskFull = 2020;
     public const int NameHasNoAddress = 2030;
+    public const int FileDamaged = 2060;
     public const int PeerRefused = 2102;
     public const int InvalidDataFromPeer = 2104;
     public const int PeerHasSameName = 2107;

@@ -22,22 +22,53 @@ internal sealed class AuthorityFiles(string directory)
 
     public string OldPath { get; } = Path.Combine(directory, "ca-old.crt");
 
-    /// <summary>Waits until no other process changes the directory. Dispose the result to end the turn.</summary>
+    private string LockPath => Path.Combine(Directory, ".lock");
+
+    /// <summary>Waits until no other process changes the directory, and completes what an interrupted one has left. Dispose the result to end the turn.</summary>
     /// <exception cref="IOException">The directory cannot be written, or another process does not end its turn.</exception>
     public FileStream Lock()
     {
-        System.IO.Directory.CreateDirectory(Directory);
-        for (var attempt = 0; attempt < LockAttemptsMax; attempt++)
+        var turn = WaitForTurn();
+        try
         {
-            if (LockFile.TryOpen(Path.Combine(Directory, ".lock")) is { } turn)
+            foreach (var path in UnrenamedHalves())
             {
-                return turn;
+                FileSystem.Move(path + AtomicFile.TemporarySuffix, path, overwrite: true);
+                DiskSync.Name(path);
             }
 
-            Thread.Sleep(_lockRetryDelay);
+            return turn;
         }
+        catch
+        {
+            turn.Dispose();
+            throw;
+        }
+    }
 
-        throw new IOException($"{Directory}: another process has been changing this authority for {(LockAttemptsMax * _lockRetryDelay).TotalSeconds:F0} seconds. Wait for it or end it, and try again");
+    /// <summary>Completes interrupted replacements for a reader. Writes nothing if there are none.</summary>
+    public void TryFinishReplacements()
+    {
+        try
+        {
+            if (UnrenamedHalves().Length > 0)
+            {
+                Lock().Dispose();
+            }
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The reader reports that key and certificate do not match.
+        }
+    }
+
+    /// <summary>Keeps what is left of a damaged authority. One of its two files is usually intact.</summary>
+    public void KeepCopies()
+    {
+        foreach (var path in new[] { TrustedPath, KeyPath }.Where(File.Exists))
+        {
+            DamagedFile.KeepCopy(path, File.ReadAllText(path));
+        }
     }
 
     /// <summary>Reads the state of the directory.</summary>
@@ -88,5 +119,49 @@ internal sealed class AuthorityFiles(string directory)
 
         var key = File.ReadAllText(keyPath);
         return trusted.FirstOrDefault(certificate => CertificateText.IsKeyOf(key, certificate)) is { } own ? new DevelopmentAuthority(own, key) : null;
+    }
+
+    /// <summary>A certificate and its key are replaced by two renames. After a crash between them, returns the file whose new content still has its temporary name.</summary>
+    public static string? UnrenamedHalfOf(string certificatePath)
+    {
+        var keyPath = Path.ChangeExtension(certificatePath, ".key");
+        if (Match(certificatePath, keyPath))
+        {
+            return null;
+        }
+
+        if (Match(certificatePath + AtomicFile.TemporarySuffix, keyPath))
+        {
+            return certificatePath;
+        }
+
+        return Match(certificatePath, keyPath + AtomicFile.TemporarySuffix) ? keyPath : null;
+    }
+
+    private static bool Match(string certificatePath, string keyPath) => File.Exists(certificatePath) && Pair(CertificateText.Split(File.ReadAllText(certificatePath)), keyPath) is not null;
+
+    private string[] UnrenamedHalves() =>
+    [
+        .. FileNames.In(Directory, AtomicFile.TemporarySuffix)
+            .Select(name => Path.Combine(Directory, Path.ChangeExtension(name, ".crt")))
+            .Distinct()
+            .Select(UnrenamedHalfOf)
+            .OfType<string>(),
+    ];
+
+    private FileStream WaitForTurn()
+    {
+        DiskSync.MakeDirectory(Directory);
+        for (var attempt = 0; attempt < LockAttemptsMax; attempt++)
+        {
+            if (LockFile.TryOpen(LockPath) is { } turn)
+            {
+                return turn;
+            }
+
+            Thread.Sleep(_lockRetryDelay);
+        }
+
+        throw new IOException($"{Directory}: another process has been changing this authority for {(LockAttemptsMax * _lockRetryDelay).TotalSeconds:F0} seconds. Wait for it or end it, and try again");
     }
 }

@@ -61,7 +61,7 @@ public sealed partial class AuthorityStore
         }
 
         // This completes the stage. If what follows fails, stage 3 refuses until no node has a certificate of the old authority.
-        File.Move(_files.NextKeyPath, _files.KeyPath, overwrite: true);
+        FileSystem.Move(_files.NextKeyPath, _files.KeyPath, overwrite: true);
         DiskSync.Name(_files.KeyPath);
         var files = Reissue(State(), nodes, lifetime: null);
         return new AuthorityStep(
@@ -89,7 +89,7 @@ public sealed partial class AuthorityStore
 
         RequireDistributed(distributed, $"{_files.TrustedPath}: stage 3 ends the trust in the old authority '{old}', and with it in nodes that do not have their new certificate and key");
         _files.WriteTrusted(state.Trusted.Except(state.Old));
-        File.Delete(_files.OldPath);
+        FileSystem.Delete(_files.OldPath);
         return new AuthorityStep(AuthorityStage.Settled, old, NameOf(state.Issuing.CertificatePem), [_files.TrustedPath]);
     }
 

@@ -1,5 +1,7 @@
 using Chirps.Engine.Membership;
 using Chirps.Quic;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Node.Credentials;
 
@@ -39,19 +41,29 @@ public sealed partial class AuthorityStore
     /// authority if there is none, and its successor when it is about to expire; then both are trusted.
     /// </summary>
     /// <exception cref="IOException">The directory cannot be read or written.</exception>
-    public static AuthorityStore At(string directory, TimeProvider? clock = null)
+    public static AuthorityStore At(string directory, TimeProvider? clock = null) => OpenForDevelopment(directory, clock, NullLogger.Instance);
+
+    /// <summary>As <see cref="At"/>, and reports an authority that it replaces because of damage.</summary>
+    internal static AuthorityStore OpenForDevelopment(string directory, TimeProvider? clock, ILogger logger)
     {
         var store = new AuthorityStore(directory, clock);
 
         // Without the lock first: on a busy machine, many nodes that start at once would wait too long for their turn.
-        if (store.CanIssue(store._files.Read()))
+        if (AuthorityCheck.OfDevelopment(store._files).Verdict == FileVerdict.Intact && store.CanIssue(store._files.Read()))
         {
             return store;
         }
 
         // Several processes may find none: one creates the authority, the others wait for their turn and find it.
         using var directoryLock = store._files.Lock();
-        var kept = store._files.Read();
+        var finding = AuthorityCheck.OfDevelopment(store._files);
+        var kept = finding.Verdict == FileVerdict.Intact ? store._files.Read() : null;
+        DamagedFile.Report(logger, finding);
+        if (kept is null)
+        {
+            store._files.KeepCopies();
+        }
+
         if (!store.CanIssue(kept))
         {
             var now = store._clock.GetUtcNow();
@@ -82,8 +94,8 @@ public sealed partial class AuthorityStore
         }
 
         store.Make(name, lifetime, []);
-        File.Delete(store._files.NextKeyPath);
-        File.Delete(store._files.OldPath);
+        FileSystem.Delete(store._files.NextKeyPath);
+        FileSystem.Delete(store._files.OldPath);
         return store;
     }
 
@@ -93,6 +105,7 @@ public sealed partial class AuthorityStore
     public static AuthorityStore Open(string directory, TimeProvider? clock = null)
     {
         var store = new AuthorityStore(directory, clock);
+        store._files.TryFinishReplacements();
         store.State();
         return store;
     }

@@ -28,6 +28,7 @@ internal sealed partial class RevocationList
     private readonly ILogger _logger;
     private volatile Content _content = new(_none);
     private bool _isUnsaved;
+    private string? _damagedText;
 
     /// <summary>Reads the entries that the node has stored.</summary>
     public RevocationList(string directory, MemberId self, string cluster, IReadOnlyList<string> authorities, ILogger logger)
@@ -37,12 +38,20 @@ internal sealed partial class RevocationList
 
     private RevocationList(string directory, MemberId self, string cluster, IReadOnlyList<string> authorities, ILogger logger, Func<Revocation, bool> isWanted)
     {
-        _path = Path.Combine(directory, $"revoked-{self}");
+        _path = NodeFile.Revocations.PathOf(directory, self);
         _cluster = cluster;
         _logger = logger;
         try
         {
-            var stored = Revocation.Parse(File.Exists(_path) ? File.ReadAllLines(_path) : []);
+            var file = NodeFile.Revocations.Read(directory, self);
+            if (file.IsDamaged)
+            {
+                // Each entry is signed, so the intact ones can still be used. RetrySave replaces the file.
+                _isUnsaved = true;
+                _damagedText = File.ReadAllText(_path);
+            }
+
+            var stored = Revocation.Parse((_damagedText ?? file.Text).Split(['\n', '\0'], StringSplitOptions.TrimEntries));
             _content = new Content(Merge(_none, stored.Where(isWanted), authorities, []));
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
@@ -119,7 +128,7 @@ internal sealed partial class RevocationList
         }
     }
 
-    /// <summary>Stores the entries if that has failed before.</summary>
+    /// <summary>Stores the entries if that has failed before, or if the file was damaged.</summary>
     /// <returns>Whether the file is up to date.</returns>
     public bool RetrySave()
     {
@@ -164,7 +173,13 @@ internal sealed partial class RevocationList
     {
         try
         {
-            PrivateFile.Write(_path, string.Concat(Entries.Values.Select(static entry => $"{entry}\n")));
+            if (_damagedText is not null)
+            {
+                DamagedFile.KeepCopy(_path, _damagedText);
+                _damagedText = null;
+            }
+
+            CheckedFile.Write(_path, string.Concat(Entries.Values.Select(static entry => $"{entry}\n")));
             _isUnsaved = false;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
