@@ -7,6 +7,7 @@ using Chirps.Silo.Commands.Certs;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Completion;
 using Chirps.Silo.Commands.Configuration;
+using Chirps.Silo.Commands.Data;
 using Chirps.Silo.Commands.Display;
 using Chirps.Silo.Commands.Durable;
 using Chirps.Silo.Commands.Iggy;
@@ -56,6 +57,7 @@ internal static class CommandTree
             CertsCommand.Make(access),
             KeysCommand.Make(access),
             IggyCommands.Make(access),
+            DataCommand.Make(),
             CompletionCommand.Make(),
         };
         root.TreatUnmatchedTokensAsErrors = false;

@@ -79,6 +79,8 @@ internal static class CommandExamples
         ["chirps iggy move"] = ["chirps iggy move node-2 --node http://10.0.0.7:8080"],
         ["chirps iggy take-over"] = ["chirps iggy take-over --node http://10.0.0.8:8080"],
         ["chirps iggy serve"] = ["CHIRPS_IGGY_PASSWORD=secret chirps iggy serve --listen 127.0.0.1:8090"],
+        ["chirps data"] = ["chirps data check run"],
+        ["chirps data check"] = ["chirps data check /var/lib/chirps", "chirps data check store.tar --json"],
         ["chirps completion"] = ["eval \"$(chirps completion bash)\"", "chirps completion zsh > ~/.zfunc/_chirps", "chirps completion fish > ~/.config/fish/completions/chirps.fish"],
     };
 

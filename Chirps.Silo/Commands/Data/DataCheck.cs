@@ -1,0 +1,100 @@
+using Chirps.Base;
+using Chirps.Node;
+
+namespace Chirps.Silo.Commands.Data;
+
+/// <summary>Finds the parts of a node in a directory, and passes each to the check of its owner, which shares its decisions with the start.</summary>
+internal sealed class DataCheck
+{
+    /// <summary>Enough for a folder with the data directories of several nodes. Links are followed, because a store may be on another disk; this also ends their cycles.</summary>
+    private const int DepthMax = 4;
+
+    private readonly List<FileFinding> _findings = [];
+    private readonly List<string> _skipped = [];
+    private readonly CancellationToken _interrupted;
+
+    private DataCheck(CancellationToken interrupted) => _interrupted = interrupted;
+
+    /// <exception cref="CommandException">The path has no data of Chirps, cannot be read, or is in use.</exception>
+    public static async Task<DataReport> RunAsync(string path, CancellationToken cancellationToken)
+    {
+        var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        var check = new DataCheck(cancellationToken);
+        try
+        {
+            if (Directory.Exists(full))
+            {
+                RefuseIfHeld(NodeFileCheck.LocksAbove(full));
+                check.CheckFolder(full, depth: 0);
+            }
+            else if (File.Exists(full))
+            {
+                await Task.Yield(); //BACKUP
+            }
+        }
+        catch (Exception exception) when (FileErrors.Is(exception))
+        {
+            throw new CommandException(ExitCode.Usage, FileErrors.WithAdvice(exception.Message, exception, "Run the check as the user of the node."));
+        }
+
+        var problem = Path.Exists(full) ? "contains no data of Chirps" : "does not exist";
+        return check._findings.Count > 0
+            ? new DataReport(check._findings, check._skipped)
+            : throw new CommandException(ExitCode.Usage, $"{path} {problem}. Name the Mesh:DataDirectory of a node, or a backup");
+    }
+
+    /// <returns><see langword="null"/> if the folder is not that of one part.</returns>
+    private static IEnumerable<FileFinding>? CheckPart(string folder) => NodeFileCheck.OfFolder(folder); //PARTS
+
+    /// <summary>The files of a running node change during the check, and would look damaged.</summary>
+    private static void RefuseIfHeld(IEnumerable<string> locks)
+    {
+        if (locks.FirstOrDefault(LockFile.IsHeld) is { } held)
+        {
+            throw new CommandException(ExitCode.Usage, $"a running process holds {held}. Stop its node first, or ask it with 'chirps status'");
+        }
+    }
+
+    private void CheckFolder(string folder, int depth)
+    {
+        _interrupted.ThrowIfCancellationRequested();
+        string[] files = [.. Directory.GetFiles(folder).Order(StringComparer.Ordinal)];
+        RefuseIfHeld(files.Where(NodeFileCheck.IsLock));
+
+        // A part can share its folder with the node's own files, such as an authority in the data directory.
+        var part = CheckPart(folder);
+        _findings.AddRange(part ?? []);
+        if (part is not null && !files.Any(NodeFileCheck.IsLock))
+        {
+            return;
+        }
+
+        _findings.AddRange(NodeFileCheck.Missing(folder));
+        foreach (var file in files)
+        {
+            if (NodeFileCheck.OfFile(file) is { } finding)
+            {
+                _findings.Add(finding);
+            }
+            else if (part is null && Path.GetFileName(file) != ".gitignore")
+            {
+                _skipped.Add(file);
+            }
+        }
+
+        foreach (var child in Directory.GetDirectories(folder).Order(StringComparer.Ordinal))
+        {
+            if (depth == DepthMax || IsUnused(Path.GetFileName(child)))
+            {
+                _skipped.Add(child);
+            }
+            else
+            {
+                CheckFolder(child, depth + 1);
+            }
+        }
+    }
+
+    /// <summary>What a voter has moved aside, and the folder that ext4 has at the root of a volume, which only root may read.</summary>
+    private static bool IsUnused(string name) => name == "lost+found" || name.Contains(".replaced-", StringComparison.Ordinal);
+}

@@ -1,0 +1,110 @@
+using System.Text.Json;
+using Chirps.Engine.Membership;
+using Chirps.Node;
+using Chirps.Node.Credentials;
+using Chirps.Silo.Commands;
+using Chirps.Tests.Node;
+using Chirps.Tests.Released;
+
+namespace Chirps.Tests.Silo;
+
+public sealed class DataCommandTests : IDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("chirps-data-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Theory]
+    [InlineData("0.1", "data")]
+    [InlineData("0.2", "data")]
+    [InlineData("0.3", "data")]
+    [InlineData("0.3", "consensus-and-certificates")]
+    [InlineData("0.4", "data")]
+    [InlineData("0.4", "consensus-and-certificates")]
+    public async Task The_data_of_released_versions_is_intact(string version, string archive)
+    {
+        await UnpackAsync(version, archive);
+
+        var (code, output, _) = await CheckAsync("");
+
+        Assert.True(code == ExitCode.Ok, output);
+        Assert.Contains(" intact, 0 damaged. The data can be used as it is.", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("c1", "generation-c1", "Repairable", "from the clock")]
+    [InlineData("c1", "revoked-c1", "Repairable", "from the members")]
+    [InlineData("c1", "invitations-c1", "Blocked", "chirps certs revoke --invitation")]
+    [InlineData("c2", "certificates/c2.pem", "Repairable", "chirps certs invite")]
+    [InlineData("certs", "ca.crt", "Blocked", "chirps certs init --force")]
+    public async Task A_damaged_file_is_named_with_what_a_start_would_do(string folder, string file, string verdict, string atStart)
+    {
+        await UnpackAsync("0.4", "consensus-and-certificates");
+        var path = Path.GetFullPath(Path.Combine(_directory, folder, file));
+        SmallFileDamage.Apply(path, "zeros");
+
+        var (code, output, _) = await CheckAsync(folder, "--json");
+
+        var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonSerializer.Deserialize<Dictionary<string, string>>(line)!);
+        var found = Assert.Single(lines, static line => line["verdict"] is not ("Intact" or "Skipped"));
+        Assert.Equal((ExitCode.Negative, path, verdict), (code, found["path"], found["verdict"]));
+        Assert.Contains(atStart, found["atStart"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_key_of_a_certificate_is_checked()
+    {
+        SmallFileDamage.Apply(AuthorityStore.At(_directory).IssueFiles("chirps", "n").KeyPath, "cut");
+
+        var (_, output, _) = await CheckAsync("");
+
+        Assert.StartsWith($"blocked     {Path.Combine(_directory, "n.crt")}: n.key is missing, or is not the key of n.crt", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task What_an_interrupted_write_has_left_is_skipped()
+    {
+        NodeIdentity.Next(_directory, MemberId.Parse("a"), DateTimeOffset.UtcNow);
+        await File.WriteAllTextAsync(Path.Combine(_directory, "generation-a.new"), "#chi");
+
+        var (code, output, _) = await CheckAsync("");
+
+        Assert.Equal(ExitCode.Ok, code);
+        Assert.StartsWith($"skipped     {Path.Combine(_directory, "generation-a.new")}", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("consensus/a")]
+    public async Task The_files_of_a_running_node_are_refused(string folder)
+    {
+        using var claim = NodeClaim.Take(_directory, MemberId.Parse("a"));
+
+        var (code, _, error) = await RunningSilo.TypeAsync(CancellationToken.None, "data", "check", Directory.CreateDirectory(Path.Combine(_directory, folder)).FullName);
+
+        Assert.Equal(ExitCode.Usage, code);
+        Assert.Contains("Stop its node first", error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", "contains no data of Chirps")]
+    [InlineData("typo", "does not exist")]
+    public async Task A_wrong_path_does_not_pass_as_intact(string folder, string problem)
+    {
+        var (code, _, error) = await CheckAsync(folder);
+
+        Assert.Equal(ExitCode.Usage, code);
+        Assert.Contains(problem, error, StringComparison.Ordinal);
+    }
+
+    private Task UnpackAsync(string version, string archive) => ReleasedVersion.All.Single(one => one.Name == version).UnpackAsync($"data/{archive}.tar.gz", _directory);
+
+    /// <summary>Runs the command, and asserts that it has changed nothing.</summary>
+    private async Task<Typed> CheckAsync(string entry, params string[] options)
+    {
+        var before = DiskImage.Of(_directory).ToString();
+        var result = await RunningSilo.TypeAsync(CancellationToken.None, ["data", "check", Path.Combine(_directory, entry), .. options]);
+        Assert.Equal(before, DiskImage.Of(_directory).ToString());
+        return result;
+    }
+}
