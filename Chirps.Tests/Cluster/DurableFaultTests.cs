@@ -176,6 +176,7 @@ public sealed class DurableFaultTests
     }
 
     [EmbeddedFact]
+    [Expects(LogEvent.StoredMessagesDamaged)]
     public async Task A_damaged_message_is_a_gap_and_the_others_are_delivered()
     {
         await using var cluster = await DurableCluster.StartAsync();

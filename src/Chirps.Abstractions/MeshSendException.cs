@@ -40,8 +40,9 @@ public sealed class MeshSendException : Exception
         SendFailure.Stopping => ("This node is stopping or has left.", "Send it from another node."),
         SendFailure.DeadlinePassed => ("Its deadline has passed.", "Try again, or allow a longer deadline."),
         SendFailure.PeerRestarted => ("The member's process has ended.", "Try again."),
-        SendFailure.OutboxFull => ("The durable server cannot be reached, and the outbox is full.", "Try again when the server is back; 'chirps channels' shows its state."),
+        SendFailure.OutboxFull => ("The durable server does not accept it now, and the outbox is full or cannot write to its disk.", "Try again later; 'chirps channels' shows their state."),
         SendFailure.Refused => ("The durable server has rejected it.", "This node's log has the reason."),
+        SendFailure.ServerFailed => ("The durable server could not confirm it.", "The server's log has the reason."),
         SendFailure.HeadersUnsupported => ("It has headers, which nodes before version 0.4 cannot read.", "Upgrade the member, or send it without headers."),
         _ => ("This version of Chirps does not know the reason.", "Check the member's log."),
     };

@@ -72,7 +72,7 @@ public enum SendFailure
     /// <summary>The member's process ended before it acknowledged the message.</summary>
     PeerRestarted,
 
-    /// <summary>Durable: the server cannot be reached, and this node's outbox is full.</summary>
+    /// <summary>Durable: the server cannot be reached, and this node's outbox is full or cannot write to its disk.</summary>
     OutboxFull,
 
     /// <summary>Durable: the server rejected the message. This node's log has the reason.</summary>
@@ -83,6 +83,9 @@ public enum SendFailure
 
     /// <summary>The message has headers, and the member runs a version before 0.4, which cannot read them.</summary>
     HeadersUnsupported,
+
+    /// <summary>Durable: the server answered with an error, such as a failure of its disk, and may have stored the message.</summary>
+    ServerFailed,
 }
 
 /// <summary>The result of sending a message.</summary>

@@ -79,7 +79,7 @@ public enum FailureReason : byte
     /// <summary>The message was sent to a process of the target that no longer runs.</summary>
     PeerRestarted,
 
-    /// <summary>The server is unreachable, and the outbox is full.</summary>
+    /// <summary>The server is unreachable, and the outbox is full or cannot write to its disk.</summary>
     OutboxFull,
 
     /// <summary>The server refused the message.</summary>
@@ -90,6 +90,9 @@ public enum FailureReason : byte
 
     /// <summary>The message has headers, and the target runs a version before 0.4, which cannot read them.</summary>
     HeadersUnsupported,
+
+    /// <summary>The server answered with an error, such as a failure of its disk, and may have stored the message.</summary>
+    ServerFailed,
 }
 
 /// <summary>The result of a send.</summary>

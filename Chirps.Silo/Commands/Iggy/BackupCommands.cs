@@ -8,13 +8,25 @@ namespace Chirps.Silo.Commands.Iggy;
 /// <summary>Backs up and restores the store of the embedded server.</summary>
 internal static class BackupCommands
 {
+    private const string StandardStream = "-";
+
     public static Command MakeBackup(NodeAccess access)
     {
-        var file = new Argument<string>("file") { Description = "The tar archive to write. It is replaced when the backup is complete", HelpName = ArgumentValidation.PathHelp };
+        var file = new Argument<string>("file")
+        {
+            Description = "The tar archive to write, compressed if it ends with .gz or .tgz; - for standard output. A file is replaced when the backup is complete",
+            HelpName = ArgumentValidation.PathHelp,
+        };
         return access.Serve(new Command("backup", "Save the durable messages of the node that hosts them, while it runs") { file }, async (call, cancellationToken) =>
         {
             var path = call.Get(file);
-            var bytes = await DownloadAsync(call.Node, OutputPath.Resolve(path), cancellationToken);
+            if (path == StandardStream)
+            {
+                await WriteToOutputAsync(DownloadAsync);
+                return ExitCode.Ok;
+            }
+
+            var bytes = await SaveAsync(DownloadAsync, OutputPath.Resolve(path));
             if (call.Json)
             {
                 call.WriteJson(new { file = path, bytes });
@@ -25,33 +37,41 @@ internal static class BackupCommands
             }
 
             return ExitCode.Ok;
+
+            Task DownloadAsync(Stream output) => call.Node.DownloadAsync("/api/store/backup", output, cancellationToken);
         });
     }
 
     public static Command MakeRestore()
     {
-        var file = new Argument<string>("file") { Description = "The backup", HelpName = ArgumentValidation.PathHelp };
+        var file = new Argument<string>("file") { Description = "The backup; - for standard input", HelpName = ArgumentValidation.PathHelp };
         var data = new Option<string>("--data")
         {
-            Description = "The directory of the store: iggy/NODE in the data directory of a stopped node",
+            Description = "The data directory of a stopped node, or the directory of a store",
             Required = true,
             HelpName = ArgumentValidation.PathHelp,
         };
         var replace = new Option<bool>("--replace") { Description = "Move the store that is there to a folder inside the directory" };
-        return new Command("restore", "Restore a backup of durable messages to a directory") { file, data, replace }.Running(async (parsed, cancellationToken) =>
+        var accept = new Option<bool>("--accept-damage") { Description = "Restore a backup in which messages are damaged. Readers skip them" };
+        return new Command("restore", "Restore a backup of durable messages to a directory") { file, data, replace, accept }.Running(async (parsed, cancellationToken) =>
         {
-            var directory = parsed.GetRequiredValue(data);
-            if (StoreFiles.HasStore(directory) && !parsed.GetValue(replace))
-            {
-                throw new CommandException(ExitCode.Negative, $"{directory} already has a store. --replace moves it aside");
-            }
-
+            var path = parsed.GetRequiredValue(file);
             try
             {
-                StoreFiles.CheckDirectory(directory);
-                await using var archive = File.OpenRead(parsed.GetRequiredValue(file));
-                var former = await StoreFiles.RestoreAsync(archive, directory, cancellationToken);
-                await parsed.InvocationConfiguration.Output.WriteLineAsync(DisplayFormat.Line($"Restored to {directory}.{(former is null ? "" : $" The former store is in {former}.")}"));
+                var directory = StorePlace.Find(parsed.GetRequiredValue(data));
+                if (StoreFiles.HasStore(directory) && !parsed.GetValue(replace))
+                {
+                    throw new CommandException(ExitCode.Negative, $"{directory} already has a store. --replace moves it aside");
+                }
+
+                await using var archive = path == StandardStream ? Console.OpenStandardInput() : File.OpenRead(path);
+                var former = await StoreFiles.RestoreAsync(archive, directory, parsed.GetValue(accept) ? PrintDamage : null, cancellationToken);
+                Print($"Restored to {directory}.{(former is null ? "" : $" The former store is in {former}.")}");
+                if (StorePlace.Advice(directory) is { } advice)
+                {
+                    Print(advice);
+                }
+
                 return ExitCode.Ok;
             }
             catch (PartialRestoreException exception)
@@ -60,49 +80,48 @@ internal static class BackupCommands
             }
             catch (Exception exception) when (FileErrors.Is(exception) || exception is InvalidDataException or ArgumentException)
             {
-                throw new CommandException(ExitCode.Usage, FileErrors.Explain(parsed.GetRequiredValue(file), exception));
+                throw new CommandException(ExitCode.Usage, FileErrors.Explain(path, exception));
             }
+
+            void Print(string line) => parsed.InvocationConfiguration.Output.WriteLine(DisplayFormat.Line(line));
+
+            void PrintDamage(Base.FileFinding damage) => Print($"{damage.Path}: {damage.Problem}.");
         });
     }
 
     /// <returns>The size of the file.</returns>
-    private static async Task<long> DownloadAsync(NodeClient node, string path, CancellationToken cancellationToken)
+    private static async Task<long> SaveAsync(Func<Stream, Task> download, string path)
     {
-        var temporary = $"{path}.{Guid.NewGuid():N}.partial";
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.ReadWrite };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
         try
         {
-            await using (var file = new FileStream(temporary, options))
-            {
-                await node.DownloadAsync("/api/store/backup", file, cancellationToken);
-                Base.DiskSync.File(file);
-
-                // A proxy can end a broken response as if it were complete.
-                file.Position = 0;
-                if (!StoreFiles.IsComplete(file))
-                {
-                    throw new CommandException(ExitCode.Failed, $"the answer of the node is not a complete backup. {path} was not changed");
-                }
-            }
-
-            StoreFiles.ReplaceBackup(temporary, path);
+            await BackupFile.SaveAsync(download, path);
             return new FileInfo(path).Length;
+        }
+        catch (InvalidDataException exception)
+        {
+            throw new CommandException(ExitCode.Failed, $"{exception.Message}. {path} was not changed");
         }
         catch (Exception exception) when (FileErrors.Is(exception))
         {
             throw new CommandException(ExitCode.Usage, FileErrors.Explain(path, exception));
         }
-        finally
+    }
+
+    private static async Task WriteToOutputAsync(Func<Stream, Task> download)
+    {
+        if (!Console.IsOutputRedirected)
         {
-            if (File.Exists(temporary))
-            {
-                File.Delete(temporary);
-            }
+            throw new CommandException(ExitCode.Usage, "a backup is not text: redirect standard output to a file or a program");
+        }
+
+        try
+        {
+            await using var output = Console.OpenStandardOutput();
+            await BackupFile.CopyAsync(download, output);
+        }
+        catch (Exception exception) when (FileErrors.Is(exception) || exception is InvalidDataException)
+        {
+            throw new CommandException(ExitCode.Failed, $"{exception.Message.TrimEnd('.')}. Discard the output");
         }
     }
 }

@@ -143,7 +143,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [EmbeddedFact]
-    [Expects(LogEvent.PartitionGap)]
+    [Expects(LogEvent.StoredMessagesDamaged, LogEvent.PartitionGap)]
     public async Task A_damaged_message_is_skipped_and_reported_to_the_subscriber()
     {
         var node = await StartAsync(_mesh.Options("a"));

@@ -1,7 +1,5 @@
-using System.Text;
-using Chirps.Engine.Membership;
-using Chirps.Engine.Time;
 using Chirps.Iggy.Backend;
+using static Chirps.Tests.Iggy.Backend.OutboxKit;
 
 namespace Chirps.Tests.Iggy.Backend;
 
@@ -103,22 +101,4 @@ public sealed class OutboxCapacityTests : IDisposable
     }
 
     private Outbox Open(int messages, int bytes = 1 << 20) => new(_directory, messages, bytes, TimeProvider.System, _log, segmentBytes: 4096);
-
-    private static async Task<bool> Append(Outbox outbox, params string[] texts)
-        => (await Task.WhenAll(
-            texts.Select(
-                text => outbox.TryAppendAsync(
-                    new OutgoingMessage("orders", new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "t", new HybridTimestamp(1)), Encoding.UTF8.GetBytes(text)))))).All(isKept => isKept);
-
-    private static void Remove(Outbox outbox, params string[] texts)
-    {
-        using var batch = outbox.Peek(0)!;
-        outbox.Remove([.. batch.Messages.Where(message => texts.Contains(Encoding.UTF8.GetString(message.Message.Payload.Span)))]);
-    }
-
-    private static IEnumerable<string> Texts(Outbox outbox)
-    {
-        using var batch = outbox.Peek(0)!;
-        return [.. batch.Messages.Select(message => Encoding.UTF8.GetString(message.Message.Payload.Span))];
-    }
 }

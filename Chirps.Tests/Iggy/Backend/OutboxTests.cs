@@ -43,6 +43,7 @@ public sealed class OutboxTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.OutboxPositionIgnored, LogEvent.OutboxSegmentsMissing)]
     public async Task A_recorded_position_after_the_last_message_is_ignored()
     {
         var host = await _mesh.StartAsync(_mesh.Options("host"));

@@ -157,7 +157,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    [Expects(LogEvent.PartitionGap, LogEvent.StoreWriteFailed)]
+    [Expects(LogEvent.StoredMessagesDamaged, LogEvent.PartitionGap, LogEvent.StoreWriteFailed)]
     public async Task A_damaged_message_is_skipped_and_the_others_are_read()
     {
         var client = _server.Connect();

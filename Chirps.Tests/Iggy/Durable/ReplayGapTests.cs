@@ -54,6 +54,7 @@ public sealed class ReplayGapTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.StoredMessagesDamaged)]
     public async Task A_damaged_message_is_reported_as_a_gap_and_the_replay_continues_after_it()
     {
         foreach (var text in new[] { "first", "second", "third" })

@@ -1,8 +1,11 @@
 using System.Formats.Tar;
 using System.IO.Compression;
+using System.Text;
 using Chirps.Iggy.Backup;
+using Chirps.Iggy.Checking;
 using Chirps.Iggy.Protocol;
 using Chirps.Silo.Commands;
+using Chirps.Tests.Iggy.Disks;
 using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Operations;
 using Chirps.Tests.Silo;
@@ -117,7 +120,7 @@ public sealed class BackupTests : IDisposable
         foreach (var bytes in cut.Append(foreign.ToArray()).Append([.. Enumerable.Repeat((byte)'x', 2000)]))
         {
             await File.WriteAllBytesAsync(Archive, bytes);
-            Assert.False(StoreFiles.IsComplete(new MemoryStream(bytes)));
+            await Assert.ThrowsAsync<InvalidDataException>(() => BackupFile.CopyAsync(output => output.WriteAsync(bytes).AsTask(), Stream.Null));
             var typed = await RestoreAsync("--replace");
             Assert.True(typed.Code == ExitCode.Usage, $"{bytes.Length} bytes: {typed.Error}");
             Assert.Equal(files, Directory.GetFileSystemEntries(Restored, "*", SearchOption.AllDirectories).Order());
@@ -130,27 +133,79 @@ public sealed class BackupTests : IDisposable
 
     [Fact]
     [NeedsStrace]
-    public async Task A_restore_that_fails_moves_the_former_store_back_or_says_where_it_is()
+    public async Task A_restore_that_fails_halfway_says_so_and_the_next_start_completes_it()
     {
-        await using var server = await ServerKit.StartAsync();
-        await (await server.ConnectWithTopicAsync()).SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(1));
-        await BackUpAsync(server);
-        await RestoreAsync();
-        var (former, files) = (Path.Combine(Restored, "former-1"), Directory.GetFileSystemEntries(Restored, "*", SearchOption.AllDirectories).Order().ToArray());
+        await StoreKit.FillAsync(Restored, "former");
+        await SaveAsync("saved");
 
-        var (code, output) = await FailingSync.RunAsync("EIO", former, "iggy", "restore", Archive, "--data", Restored, "--replace");
+        var (code, output) = await FailingSync.RunAsync("EIO", Path.Combine(Restored, "retiring"), "iggy", "restore", Archive, "--data", Restored, "--replace");
 
-        Assert.Equal(ExitCode.Usage, code);
-        Assert.Contains(former, output, StringComparison.Ordinal);
-        Assert.Equal(files, Directory.GetFileSystemEntries(Restored, "*", SearchOption.AllDirectories).Order());
+        Assert.Equal(ExitCode.Failed, code);
+        Assert.Contains("repeat it with --replace", output, StringComparison.Ordinal);
+        await using var store = await StoreKit.OpenAsync(Restored);
+        Assert.Equal(["saved"], StoreKit.Texts(store));
+    }
 
-        // A directory in place of the catalog makes the last step fail.
-        File.Delete(Path.Combine(Restored, StoreFiles.CatalogName));
-        Directory.CreateDirectory(Path.Combine(Restored, StoreFiles.CatalogName));
-        var late = await RestoreAsync("--replace");
+    [Theory]
+    [InlineData("first", true)]
+    [InlineData("final", true)]
+    [InlineData("reader", true)]
+    [InlineData("SinceMicroseconds", false)]
+    [InlineData("NextPartition", false)]
+    public async Task A_wrong_bit_in_a_backup_is_found_before_anything_is_replaced(string text, bool canBeAccepted)
+    {
+        await StoreKit.FillAsync(Restored, "former");
+        var before = DiskImage.Of(Restored).ToString();
+        var bytes = await SaveAsync("first", "other", "final");
+        bytes[bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(text))] ^= 1;
+        await File.WriteAllBytesAsync(Archive, bytes);
 
-        Assert.Equal(ExitCode.Failed, late.Code);
-        Assert.Contains($"The former store is in {former}.", late.ErrorLine, StringComparison.Ordinal);
+        var refused = await RestoreAsync("--replace");
+
+        Assert.Contains("damaged", refused.ErrorLine, StringComparison.Ordinal);
+        Assert.Equal((ExitCode.Usage, before), (refused.Code, DiskImage.Of(Restored).ToString()));
+        Assert.Equal(canBeAccepted ? FileVerdict.Loss : FileVerdict.Blocked, (await DurableFiles.CheckBackupAsync(new MemoryStream(bytes))).Max(static finding => finding.Verdict));
+        Assert.Equal(canBeAccepted, (await RestoreAsync("--replace", "--accept-damage")).Code == ExitCode.Ok);
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("", false)]
+    [InlineData("iggy/lost", true)]
+    [InlineData("iggy/lost", false)]
+    public async Task A_node_serves_a_backup_that_was_restored_to_its_data_directory_or_under_another_name(string below, bool hasRun)
+    {
+        await SaveAsync("saved");
+        await using var mesh = new Backend.DurableMesh();
+        var options = mesh.Options("successor");
+        if (hasRun)
+        {
+            await (await mesh.StartAsync(options)).DisposeAsync();
+        }
+
+        var restored = await RunningSilo.TypeAsync(CancellationToken.None, "iggy", "restore", Archive, "--data", Path.Combine(options.Mesh.DataDirectory, below), "--replace");
+
+        Assert.Equal((ExitCode.Ok, !hasRun), (restored.Code, restored.Output.Contains("No node is known to use this directory", StringComparison.Ordinal)));
+        var node = await mesh.StartAsync(options);
+        await mesh.ReachesServer(node);
+        Assert.Equal(1ul, (await mesh.Link(node).Client!.GetTopicAsync("s", "t"))!.Topic.Messages);
+    }
+
+    [Fact]
+    [NeedsLinux]
+    public async Task A_backup_is_compressed_if_its_name_says_so_and_passes_through_a_pipe()
+    {
+        await using var silo = new RunningSilo();
+        await silo.StartAsync();
+        await silo.Silo.StartDurableServerAsync();
+        const string Pipe = "dotnet \"$0\" iggy backup - --node \"$1\" | dotnet \"$0\" iggy restore - --data \"$2\"";
+
+        await silo.RunAsync("iggy", "backup", $"{Archive}.gz");
+        var (code, output) = await ExternalProgram.RunAsync("sh", "", ["-c", Pipe, typeof(ExitCode).Assembly.Location, silo.Silo.Address.ToString(), Restored]);
+
+        Assert.True(code == ExitCode.Ok && StoreFiles.HasStore(Restored), output);
+        await using var unpacked = new GZipStream(File.OpenRead($"{Archive}.gz"), CompressionMode.Decompress);
+        Assert.All(await DurableFiles.CheckBackupAsync(unpacked), static finding => Assert.Equal(FileVerdict.Intact, finding.Verdict));
     }
 
     [Theory]
@@ -224,6 +279,13 @@ public sealed class BackupTests : IDisposable
         {
             await tar.WriteEntryAsync(Path.Combine(unpacked, name), folder + name);
         }
+    }
+
+    private async Task<byte[]> SaveAsync(params string[] texts)
+    {
+        var bytes = await StoreKit.FillAsync(Path.Combine(_directory, "source"), texts);
+        await File.WriteAllBytesAsync(Archive, bytes);
+        return bytes;
     }
 
     private async Task BackUpAsync(ServerKit server)

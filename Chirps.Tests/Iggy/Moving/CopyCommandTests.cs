@@ -170,6 +170,7 @@ public sealed class CopyCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.StoredMessagesDamaged)]
     public async Task Damaged_messages_are_skipped_and_reported()
     {
         await SendAsync(_source, "orders", 0, 1000, 20);

@@ -116,7 +116,7 @@ public sealed class HostCommandTests : IAsyncLifetime
         if (restores)
         {
             backup.Position = 0;
-            await StoreFiles.RestoreAsync(backup, IggyHost.DirectoryOf(nodes[2]), CancellationToken.None);
+            await StoreFiles.RestoreAsync(backup, IggyHost.DirectoryOf(nodes[2]));
         }
 
         await _mesh.Host(nodes[2]).TakeOverAsync(CancellationToken.None);

@@ -86,7 +86,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
 
     /// <summary>Starts a server, optionally with other counters, another disk or another port.</summary>
     internal static async Task<EmbeddedIggyServer> StartAsync(
-        EmbeddedIggyOptions options, LogCounters? counters, TimeProvider time, ILoggerFactory loggers, IServerDisk? disk = null, Func<IServerPort?>? openPort = null)
+        EmbeddedIggyOptions options, LogCounters? counters, TimeProvider time, ILoggerFactory loggers, ServerDisk? disk = null, Func<IServerPort?>? openPort = null)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(loggers);

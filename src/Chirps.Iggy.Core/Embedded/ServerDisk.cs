@@ -2,17 +2,21 @@ using Chirps.Iggy.Embedded.Log;
 
 namespace Chirps.Iggy.Embedded;
 
-/// <summary>The data directory of a server in the file system.</summary>
-internal sealed class ServerDisk(string root) : IServerDisk
+/// <summary>The data directory of a server. Paths are relative to it.</summary>
+internal sealed class ServerDisk(string root, OpenFiles? limit = null)
 {
-    private const string RemovedSuffix = ".removed";
+    public const string RemovedSuffix = ".removed";
 
-    public ILogDirectory Open(string path) => new DiskDirectory(At(path));
+    /// <summary>Opens a directory, creating it if necessary.</summary>
+    /// <exception cref="DiskFullException">The directory does not exist, and the disk is full.</exception>
+    public DiskDirectory Open(string path) => new(At(path), limit);
 
     public bool Exists(string path) => Directory.Exists(At(path));
 
+    /// <summary>Returns the names of the subdirectories; none if the directory does not exist.</summary>
     public string[] DirectoriesIn(string path) => Exists(path) ? [.. Directory.EnumerateDirectories(At(path)).Select(static found => Path.GetFileName(found))] : [];
 
+    /// <summary>Deletes a directory with its content. The directory is marked first, so that an interrupted removal can be recognized and completed.</summary>
     public void Remove(string path)
     {
         var full = At(path);
@@ -24,14 +28,16 @@ internal sealed class ServerDisk(string root) : IServerDisk
         var marked = full + RemovedSuffix;
         if (Directory.Exists(marked))
         {
-            Directory.Delete(marked, recursive: true);
+            FileSystem.DeleteDirectory(marked, recursive: true);
         }
 
         // The rename is not synced: if a power failure restores the directory, the next start moves it aside.
-        Directory.Move(full, marked);
-        Directory.Delete(marked, recursive: true);
+        FileSystem.MoveDirectory(full, marked);
+        FileSystem.DeleteDirectory(marked, recursive: true);
     }
 
+    /// <summary>Completes an interrupted removal.</summary>
+    /// <returns><see langword="false"/>, without any change, if the directory is not marked as removed.</returns>
     public bool FinishRemoval(string path)
     {
         if (!path.EndsWith(RemovedSuffix, StringComparison.Ordinal))
@@ -39,10 +45,12 @@ internal sealed class ServerDisk(string root) : IServerDisk
             return false;
         }
 
-        Directory.Delete(At(path), recursive: true);
+        FileSystem.DeleteDirectory(At(path), recursive: true);
         return true;
     }
 
+    /// <summary>Moves a directory with its content into another one, which is created if necessary.</summary>
+    /// <returns>The new path. The name gets a number if it is taken.</returns>
     public string Move(string path, string into)
     {
         var names = Open(into);
@@ -52,10 +60,10 @@ internal sealed class ServerDisk(string root) : IServerDisk
             target = Path.Combine(At(into), $"{Path.GetFileName(path)}-{number}");
         }
 
-        Directory.Move(At(path), target);
+        FileSystem.MoveDirectory(At(path), target);
         names.Sync();
         return target;
     }
 
-    private string At(string path) => Path.GetFullPath(Path.Combine(root, path));
+    public string At(string path) => Path.GetFullPath(Path.Combine(root, path));
 }

@@ -100,7 +100,7 @@ internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open
             {
                 _log = null;
                 // Blocks under the gate: the files must be closed before they are opened again.
-                Close(log).GetAwaiter().GetResult();
+                log.CloseAsync().GetAwaiter().GetResult();
                 _extent = LogExtent.Of(log);
             }
         }
@@ -115,19 +115,7 @@ internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open
             var log = _log;
             _extent = LogExtent.Empty;
             _log = null;
-            return log is null ? Task.CompletedTask : Close(log);
-        }
-    }
-
-    private static async Task Close(PartitionLog log)
-    {
-        try
-        {
-            await log.DisposeAsync().ConfigureAwait(false);
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            // Everything confirmed is on disk. The next open determines the end of the log.
+            return log is null ? Task.CompletedTask : log.CloseAsync();
         }
     }
 

@@ -14,6 +14,7 @@ internal sealed partial class Storage : IAsyncDisposable
     // The data directory:
     //   lock                        held open while a server runs
     //   catalog.json, catalog/      streams, topics, groups, users: see CatalogLog
+    //   catalog-copy/               the same again
     //   topics/<key>/<partition>/   the segments of a partition, by TopicState.Key and PartitionState.Key
     //   offsets/                    the log of stored offsets
     //   aside/                      messages that are missing from the catalog
@@ -21,8 +22,8 @@ internal sealed partial class Storage : IAsyncDisposable
     public const string OffsetsPath = "offsets";
     public const string TopicsPath = "topics";
 
-    /// <summary>Contains messages that are missing from the catalog. The server never reads or deletes them.</summary>
-    private const string QuarantinePath = "aside";
+    /// <summary>Contains messages that are missing from the catalog, and damaged copies of it. The server never reads or deletes them.</summary>
+    public const string QuarantinePath = "aside";
 
     private const int CommitThreads = 4;
 
@@ -38,8 +39,11 @@ internal sealed partial class Storage : IAsyncDisposable
     /// <summary>Maximum number of closed logs that retention checks in each round.</summary>
     private const int TrimmedAtOnce = 100;
 
+    /// <summary>Minimum time between two log entries about failed requests.</summary>
+    private const int ReportMilliseconds = 10_000;
+
     private readonly EmbeddedIggyOptions _options;
-    private readonly IServerDisk _disk;
+    private readonly ServerDisk _disk;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly FileStream _lock;
@@ -59,8 +63,9 @@ internal sealed partial class Storage : IAsyncDisposable
     private CatalogLog _catalog = null!;
     private volatile CatalogState _state = new();
     private ulong _trimmed;
+    private long _quietUntil;
 
-    private Storage(EmbeddedIggyOptions options, IServerDisk disk, FileStream heldLock, LogCounters? counters, TimeProvider time, ILogger log)
+    private Storage(EmbeddedIggyOptions options, ServerDisk disk, FileStream heldLock, LogCounters? counters, TimeProvider time, ILogger log)
     {
         _options = options;
         _disk = disk;
@@ -97,15 +102,23 @@ internal sealed partial class Storage : IAsyncDisposable
     /// <summary>Opens the data directory, creating it if necessary.</summary>
     /// <exception cref="IOException">The directory is used by another server, or cannot be read or written.</exception>
     /// <exception cref="InvalidDataException">The catalog is damaged, or was written by a newer version.</exception>
-    public static async Task<Storage> OpenAsync(EmbeddedIggyOptions options, IServerDisk disk, LogCounters? counters, TimeProvider time, ILogger log)
+    public static async Task<Storage> OpenAsync(EmbeddedIggyOptions options, ServerDisk disk, LogCounters? counters, TimeProvider time, ILogger log)
     {
-        _ = disk.Open("");
+        var root = disk.Open("");
         var held = Lock(options.DataDirectory);
         Storage storage;
+        StoredCatalog stored;
         try
         {
-            // Checked before anything is opened: data of a newer version must not change.
-            _ = CatalogFile.TryRead(disk.Open(""), out _);
+            StoreSwap.Finish(root.FullPath);
+
+            // Checked before anything is opened: a store that cannot be served must not change.
+            stored = new StoredCatalog(root.FullPath);
+            if (stored.Loss is { } loss)
+            {
+                throw new InvalidDataException($"The store in {root.FullPath} is damaged: {loss}. {StoredCatalog.Remedy}.");
+            }
+
             storage = new Storage(options, disk, held, counters, time, log);
         }
         catch
@@ -116,8 +129,10 @@ internal sealed partial class Storage : IAsyncDisposable
 
         try
         {
-            (storage._catalog, storage._state) = await CatalogLog.OpenAsync(
-                disk, directory => storage.OpenLog(directory, new LogSettings { SegmentBytes = OffsetStore.SegmentBytes, DeduplicationWindow = 0 }), storage.Now()).ConfigureAwait(false);
+            var settings = new LogSettings { SegmentBytes = OffsetStore.SegmentBytes, DeduplicationWindow = 0 };
+            storage._state = stored.State ?? new CatalogState { SinceMicroseconds = storage.Now() };
+            storage._catalog = await CatalogLog.OpenAsync(disk, stored, storage._state, directory => storage.OpenLog(directory, settings), log).ConfigureAwait(false);
+            root.Delete(StoreSwap.RestoredName);
             storage.RecoverDirectories();
             foreach (var topic in storage.State.Topics)
             {
@@ -142,6 +157,17 @@ internal sealed partial class Storage : IAsyncDisposable
 
     /// <summary>Returns the runtime state of a topic; <see langword="null"/> if it was removed meanwhile.</summary>
     public ServerTopic? Find(TopicState topic) => _topics.GetValueOrDefault(topic.Key);
+
+    /// <summary>Logs why a request failed, unless its log has done that. Clients only get a code.</summary>
+    public void Report(Exception failure)
+    {
+        var now = Environment.TickCount64;
+        if (failure is not LogFailedException && now >= Volatile.Read(ref _quietUntil))
+        {
+            Volatile.Write(ref _quietUntil, now + ReportMilliseconds);
+            LogRequestFailed(_log, _options.DataDirectory, failure);
+        }
+    }
 
     /// <summary>Changes the catalog.</summary>
     /// <param name="decide">Validates the change.</param>
@@ -252,7 +278,7 @@ internal sealed partial class Storage : IAsyncDisposable
         await IgnoreFailures(() => Offsets.DisposeAsync().AsTask()).ConfigureAwait(false);
         if (_catalog is not null)
         {
-            await IgnoreFailures(() => _catalog.DisposeAsync().AsTask()).ConfigureAwait(false);
+            await _catalog.DisposeAsync().ConfigureAwait(false);
         }
 
         _committer.Dispose();
@@ -390,7 +416,7 @@ internal sealed partial class Storage : IAsyncDisposable
         }
     }
 
-    private PartitionLog OpenLog(ILogDirectory directory, LogSettings settings) => PartitionLog.Open(directory, settings, _committer, _time, _log);
+    private PartitionLog OpenLog(DiskDirectory directory, LogSettings settings) => PartitionLog.Open(directory, settings, _committer, _time, _log);
 
     /// <summary>
     /// Completes interrupted removals, and moves data aside that is missing from the catalog: it may be all that is left of
@@ -439,4 +465,7 @@ internal sealed partial class Storage : IAsyncDisposable
 
     [LoggerMessage(3125, LogLevel.Error, "The messages in {Path} are missing from the catalog of the embedded Iggy server: they are not served, and were moved to {Aside}")]
     private static partial void LogMovedAside(ILogger logger, string path, string aside);
+
+    [LoggerMessage(3130, LogLevel.Error, "A request failed, because a file of the store in {Directory} cannot be opened or read")]
+    private static partial void LogRequestFailed(ILogger logger, string directory, Exception failure);
 }

@@ -127,6 +127,11 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
         _names = new ReaderNameWatch(names, node, time, loggers.CreateLogger<ReaderNameWatch>());
         Lags = new ReaderLagWatch(new MeshChannels(() => this, feeds), node, time, loggers.CreateLogger<ReaderLagWatch>());
         _startedAt = time.GetTimestamp();
+        if (IggyHost.IsAllowed(node.Options))
+        {
+            Backup.StorePlace.Prepare(node, loggers.CreateLogger<IggyHost>());
+        }
+
         var iggy = node.Options.Backends.Iggy;
         if (iggy.Url.Length > 0 || iggy.Port > 0 || Directory.Exists(OutboxDirectory) || (IggyHost.IsAllowed(node.Options) && IggyHost.HasStoreOf(node)))
         {
@@ -212,8 +217,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     private string? ExplainSending(OutboxReport outbox)
     {
         var waiting = outbox.Messages == 1 ? "1 message waits" : $"{outbox.Messages} messages wait";
-        var space = outbox.HasRoom ? "has space left" : "is full";
-        return link.Problem is { } why ? $"{why.TrimEnd('.')}; {waiting} in the outbox, which {space}" : null;
+        return link.Problem is { } why ? $"{why.TrimEnd('.')}; {waiting} in the outbox, which {_outbox?.Condition ?? "has space left"}" : null;
     }
 
     /// <summary>Nodes of version 0.4 and older would take a reader with a released offset for a new one.</summary>

@@ -18,9 +18,10 @@ internal sealed class ArchiveWriter(TarWriter tar, string directory)
     /// <summary>The entry that lists the files of messages. Other entries were deleted from the store after they were written.</summary>
     public const string ListName = "files.txt";
 
-    private const string EndMarkName = "end.mark";
-
     private readonly Dictionary<string, long> _lengths = [];
+
+    // How far the open logs were confirmed before their files were read. The archive gets an end mark for them, so that later damage is not taken for an interrupted write.
+    private readonly Dictionary<string, ulong> _ends = [];
 
     /// <summary>The entry with the progress of readers.</summary>
     public static string OffsetsName => $"{Storage.OffsetsPath}/{LogSegment.NameOf(0)}";
@@ -51,17 +52,21 @@ internal sealed class ArchiveWriter(TarWriter tar, string directory)
     {
         var offsets = store.Offsets.All();
         var catalog = store.State;
+        foreach (var topic in catalog.Topics)
+        {
+            NoteEnds(store, topic);
+        }
+
         var names = await WriteMessagesAsync(catalog, cancellationToken).ConfigureAwait(false);
 
         // A partition that was deleted or emptied meanwhile may be missing, and start at offset 0 again.
         var kept = store.State.Topics.SelectMany(static topic => topic.Partitions.Select(partition => (topic.Key, partition.Key))).ToHashSet();
         var progress = offsets.Where(offset => kept.Contains((offset.Key.TopicKey, offset.Key.Partition))).Select(static offset => OffsetRecord.Encode(offset.Key, offset.Value));
         var records = catalog.ToRecords().Select(static record => StoredMessage.Wrap(record.Encode()));
-        await WriteAsync(OffsetsName, SegmentOf(progress, store.Now()), cancellationToken).ConfigureAwait(false);
-        await WriteAsync(CatalogLogName, SegmentOf(records, store.Now()), cancellationToken).ConfigureAwait(false);
+        await WriteLogAsync(Storage.OffsetsPath, [.. progress], store.Now(), cancellationToken).ConfigureAwait(false);
+        await WriteLogAsync(CatalogLog.Folder, [.. records], store.Now(), cancellationToken).ConfigureAwait(false);
         await WriteAsync(ListName, Encoding.UTF8.GetBytes(string.Join('\n', names)), cancellationToken).ConfigureAwait(false);
-        var format = await File.ReadAllBytesAsync(Path.Combine(directory, StoreFiles.CatalogName), cancellationToken).ConfigureAwait(false);
-        await WriteAsync(StoreFiles.CatalogName, format, cancellationToken).ConfigureAwait(false);
+        await WriteAsync(StoreFiles.CatalogName, Encoding.UTF8.GetBytes(CatalogFile.Content), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Writes one entry.</summary>
@@ -104,34 +109,51 @@ internal sealed class ArchiveWriter(TarWriter tar, string directory)
     /// <summary>A log only grows at its end, so its files are a state that a crash could have left.</summary>
     private async Task<List<string>> WritePartitionAsync(string path, CancellationToken cancellationToken)
     {
-        var files = new List<(string Name, FilePrefix Content)>();
-        try
+        // From the newest to the oldest, so that retention cannot leave a gap between them.
+        var names = FilesIn(Path.Combine(directory, path)).Select(file => $"{path}/{Path.GetFileName(file)}").Where(StoreFiles.IsPart).OrderDescending(StringComparer.Ordinal);
+        var mark = $"{path}/{CleanShutdownMarker.Name}";
+        var written = new List<string>();
+        foreach (var name in names.Where(name => name != mark || !_ends.ContainsKey(path)))
         {
-            // All files are opened first, from the newest to the oldest, so that retention cannot leave a gap between them.
-            var names = FilesIn(Path.Combine(directory, path)).Select(file => $"{path}/{Path.GetFileName(file)}").Where(StoreFiles.IsPart).OrderDescending(StringComparer.Ordinal);
-            foreach (var name in names)
+            using var content = FilePrefix.TryOpen(Path.Combine(directory, name));
+            if (content is null)
             {
-                if (FilePrefix.TryOpen(Path.Combine(directory, name)) is { } content)
-                {
-                    files.Add((name, content));
-                }
+                continue;
             }
 
-            foreach (var (name, content) in files)
+            if (name == mark || _lengths.GetValueOrDefault(name, -1) != content.Length)
             {
-                if (name.EndsWith(EndMarkName, StringComparison.Ordinal) || _lengths.GetValueOrDefault(name, -1) != content.Length)
-                {
-                    await WriteAsync(name, content, cancellationToken).ConfigureAwait(false);
-                    _lengths[name] = content.Length;
-                }
+                await WriteAsync(name, content, cancellationToken).ConfigureAwait(false);
+                _lengths[name] = content.Length;
             }
 
-            return files.ConvertAll(static file => file.Name);
+            written.Add(name);
         }
-        finally
+
+        if (written.Count > 0 && _ends.TryGetValue(path, out var end))
         {
-            files.ForEach(static file => file.Content.Dispose());
+            await WriteAsync(mark, CleanShutdownMarker.Encode(end), cancellationToken).ConfigureAwait(false);
+            written.Add(mark);
         }
+
+        return written;
+    }
+
+    private void NoteEnds(Storage store, TopicState topic)
+    {
+        foreach (var partition in store.Find(topic)?.Partitions ?? [])
+        {
+            if (partition.OpenLog is { } log)
+            {
+                _ends[Storage.PathOf(topic, partition.Key)] = log.NextOffset;
+            }
+        }
+    }
+
+    private async Task WriteLogAsync(string folder, byte[][] messages, ulong now, CancellationToken cancellationToken)
+    {
+        await WriteAsync($"{folder}/{LogSegment.NameOf(0)}", SegmentOf(messages, now), cancellationToken).ConfigureAwait(false);
+        await WriteAsync($"{folder}/{CleanShutdownMarker.Name}", CleanShutdownMarker.Encode((ulong)messages.Length), cancellationToken).ConfigureAwait(false);
     }
 
     private Task WriteAsync(string name, Stream content, CancellationToken cancellationToken)

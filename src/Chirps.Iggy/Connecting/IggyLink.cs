@@ -109,8 +109,11 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
         { } server when !server.Client.IsConnected || IsLost(server)
             => $"the durable server at {Address}{(server.Host.IsDefault ? "" : $", hosted by {server.Host},")} cannot be reached: {Explain(server)}",
         { } server => server.Client.MissingMajority ?? ExplainRefusal(server),
-        null => $"no durable server is available: {ExplainNone()}",
+        null => $"no durable server is available: {HostingProblem ?? ExplainNone()}",
     };
+
+    /// <summary>Why the last start of this node's own server failed.</summary>
+    internal string? HostingProblem { get; set; }
 
     /// <summary>Why a crash of the server may lose confirmed messages; <see langword="null"/> if no such reason is known.</summary>
     internal string? Caveat => _server is { } server && (server.Caveat ?? WeaknessOf(server.Client)) is { } why ? $"a crash of the server may lose messages whose receipt says Persisted: {why}" : null;

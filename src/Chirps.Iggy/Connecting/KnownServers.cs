@@ -1,4 +1,3 @@
-using System.Text;
 using Chirps.Iggy.Client;
 using Microsoft.Extensions.Logging;
 
@@ -19,7 +18,13 @@ internal sealed partial class KnownServers(string path, IggyClientOptions config
     {
         try
         {
-            var lines = File.Exists(path) ? File.ReadAllLines(path, Encoding.UTF8) : [];
+            var file = CheckedFile.Load(path, IsReleased);
+            if (file.IsDamaged)
+            {
+                LogFailed(log, path, file.Problem);
+            }
+
+            var lines = file.Text.Split('\n');
             var servers = lines.FirstOrDefault() == _key ? lines[1..] : [];
             Array.ForEach(servers, static server => _ = IggyUrl.ParseServer(server));
             return _stored = servers;
@@ -45,7 +50,7 @@ internal sealed partial class KnownServers(string path, IggyClientOptions config
             _stored = servers;
             try
             {
-                AtomicFile.Write(path, string.Join('\n', servers.Prepend(_key)), AtomicFile.OwnerOnly);
+                CheckedFile.Write(path, string.Join('\n', servers.Prepend(_key)));
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
@@ -53,6 +58,12 @@ internal sealed partial class KnownServers(string path, IggyClientOptions config
             }
         }
     }
+
+    /// <summary>Checks the file if it exists.</summary>
+    public static IEnumerable<FileFinding> Check(string path)
+        => File.Exists(path) ? [CheckedFile.Read(path, IsReleased).ToFinding(path, FileVerdict.Repairable, "The node asks the servers in Backends:Iggy:Url for the list")] : [];
+
+    private static bool IsReleased(string text) => Array.TrueForAll(text.Split('\n'), static line => line.Contains(':'));
 
     [LoggerMessage(3205, LogLevel.Warning, "The list of the Iggy cluster's servers in {Path} cannot be used. At a start, this node needs one of the servers in Backends:Iggy:Url: {Why}")]
     private static partial void LogFailed(ILogger logger, string path, string why);

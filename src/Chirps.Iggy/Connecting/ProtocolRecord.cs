@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Chirps.Iggy.Backend;
 
 /// <summary>
@@ -19,7 +17,8 @@ internal sealed class ProtocolRecord(string path, string server)
         var text = $"{server}\n{protocol}";
         if (_written != text)
         {
-            AtomicFile.Write(path, text, AtomicFile.OwnerOnly);
+            _written = null;
+            CheckedFile.Write(path, text);
             _written = text;
         }
     }
@@ -27,12 +26,30 @@ internal sealed class ProtocolRecord(string path, string server)
     /// <summary>Returns the protocol that the server used when it last had the stream, if it differs from the current one.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public string? FormerProtocol(string protocol)
-        => File.Exists(path) && File.ReadAllText(path, Encoding.UTF8).Split('\n') is [var known, var former] && known == server && former != protocol ? former : null;
+    {
+        var file = CheckedFile.Load(path, IsReleased);
+        if (file.IsDamaged)
+        {
+            // Creating the stream can delete the files of another version, so an operator decides.
+            return $"an unknown protocol ({path} is damaged)";
+        }
+
+        return file.Text.Split('\n') is [var known, var former] && known == server && former != protocol ? former : null;
+    }
 
     /// <summary>Deletes the entry, after an operator has confirmed that the stream may be created.</summary>
     public void Forget()
     {
         _written = null;
-        File.Delete(path);
+        FileSystem.Delete(path);
     }
+
+    /// <summary>Checks the file if it exists.</summary>
+    public static IEnumerable<FileFinding> Check(string path)
+    {
+        const string AtStart = "The node writes it again if the server has the stream. Otherwise it waits for 'chirps channels --accept-server'";
+        return File.Exists(path) ? [CheckedFile.Read(path, IsReleased).ToFinding(path, FileVerdict.Repairable, AtStart)] : [];
+    }
+
+    private static bool IsReleased(string text) => text.Split('\n') is [var address, [_, ..]] && address.Contains(':');
 }

@@ -114,6 +114,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
             {
                 // The node must be able to use another server while this one cannot start.
                 _link.Release();
+                _link.HostingProblem = $"this node cannot start its server. {exception.Message}";
                 LogNotHosting(_log, _options.DataDirectory, exception);
                 await Task.Delay(_retryPause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -181,6 +182,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
             var server = await EmbeddedIggyServer.StartAsync(_options, _metrics.Value.Log, _time, _loggers, openPort: OpenPort).ConfigureAwait(false);
             await using var stopped = server.ConfigureAwait(false);
             (_server, _served) = (server, server.Storage);
+            _link.HostingProblem = null;
             var store = server.Storage.State.SinceMicroseconds;
             var own = new AnnouncedServer(self.Id, AddressOf(server), hosting.Rank ?? store) { Store = store, IsAnnounced = false };
             _link.Use(own);

@@ -12,6 +12,8 @@ namespace Chirps.Iggy.Backend;
 /// </summary>
 internal sealed partial class Outbox : IAsyncDisposable
 {
+    public const string LogFolder = "log";
+
     /// <summary>The size at which a log file is closed. Files are deleted when all their messages have left.</summary>
     private const long SegmentBytes = 8 * 1024 * 1024;
 
@@ -41,6 +43,8 @@ internal sealed partial class Outbox : IAsyncDisposable
     private volatile RemovedRanges _removed;
     private long _compactAt;
 
+    private volatile string? _diskProblem;
+
     /// <summary>Opens the outbox, or creates an empty one.</summary>
     /// <param name="directory">The directory of the outbox.</param>
     /// <param name="messagesMax">The maximum number of messages.</param>
@@ -56,9 +60,24 @@ internal sealed partial class Outbox : IAsyncDisposable
         _log = log;
         // Deduplication must be off: each accepted message is counted, so none may be skipped as a duplicate.
         var settings = new LogSettings { SegmentBytes = segmentBytes, DeduplicationWindow = 0 };
-        _messages = PartitionLog.Open(new DiskDirectory(Path.Combine(directory, "log")), settings, _committer, time, log);
-        _checkpoint = new OutboxCheckpoint(directory);
-        _removed = CountStored(_checkpoint.Read(_messages.StartOffset, _messages.NextOffset));
+        try
+        {
+            var files = new DiskDirectory(Path.Combine(directory, LogFolder));
+            var hadSegments = LogSegment.BasesIn(files).Count > 0;
+            _messages = PartitionLog.Open(files, settings, _committer, time, log);
+            _checkpoint = new OutboxCheckpoint(directory, _messages.NextOffset);
+            ReportDamage(files.FullPath, hadSegments);
+            _checkpoint.Repair();
+            _removed = CountStored(_checkpoint.Left.With([(0, _messages.StartOffset)]));
+        }
+        catch
+        {
+            _ = _messages?.CloseAsync();
+            _committer.Dispose();
+            throw;
+        }
+
+        WriteCheckpoint(_removed);
         _compactAt = CompactedSegments * segmentBytes;
     }
 
@@ -85,6 +104,9 @@ internal sealed partial class Outbox : IAsyncDisposable
 
     /// <summary>The size of the messages in bytes.</summary>
     public long Bytes => Interlocked.Read(ref _bytes);
+
+    /// <summary>Whether a message would be accepted, as text for operators: "the outbox, which ...".</summary>
+    public string Condition => Report.HasRoom ? _diskProblem ?? "has space left" : "is full";
 
     /// <summary>Completes when the current compaction has ended, if there is one.</summary>
     internal Task Compacting { get; private set; } = Task.CompletedTask;
@@ -183,6 +205,27 @@ internal sealed partial class Outbox : IAsyncDisposable
         return buffer.Span.ToArray();
     }
 
+    /// <summary>Logs the damage that no read will meet.</summary>
+    private void ReportDamage(string path, bool hadSegments)
+    {
+        foreach (var file in _checkpoint.Findings.Where(static file => file.Verdict != FileVerdict.Intact))
+        {
+            LogPositionIgnored(_log, file.Path, file.Problem);
+        }
+
+        if (!hadSegments && _checkpoint.ProvesLog)
+        {
+            LogSegmentsMissing(_log, path);
+        }
+
+        var left = _checkpoint.Left;
+        var lost = _messages.Gaps.Where(gap => gap.NextOffset <= _messages.StartOffset).Sum(gap => CountWaiting(left, Math.Max(gap.Offset, left.Next), gap.NextOffset));
+        if (lost > 0)
+        {
+            LogDamaged(_log, lost);
+        }
+    }
+
     private void Remove(IReadOnlyList<(ulong From, ulong To)> positions, int count, long bytes)
     {
         // Written to disk first, and without the lock, so that appends do not wait for the disk. _removed cannot change in the meantime, because only one caller at a time removes messages.
@@ -262,7 +305,7 @@ internal sealed partial class Outbox : IAsyncDisposable
     {
         try
         {
-            _checkpoint.Write(_removed, left);
+            _checkpoint.Write(left);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -276,12 +319,15 @@ internal sealed partial class Outbox : IAsyncDisposable
         try
         {
             await _messages.AppendAsync(stored, 1).ConfigureAwait(false);
+            _diskProblem = null;
             Changed.Raise();
             return true;
         }
         catch (Exception exception) when (exception is DiskFullException or LogFailedException or ObjectDisposedException)
         {
             LogNotKept(_log, exception);
+            var isFull = DiskSpace.IsFull(exception.GetBaseException());
+            _diskProblem = isFull ? "rejected the last message because its disk was full" : "rejected the last message because its disk failed";
             lock (_gate)
             {
                 _count--;
@@ -344,8 +390,14 @@ internal sealed partial class Outbox : IAsyncDisposable
         return left.With(removed);
     }
 
-    [LoggerMessage(3220, LogLevel.Error, "Lost {Count} messages of the outbox, because they are damaged on disk")]
+    [LoggerMessage(3220, LogLevel.Error, "Lost {Count} messages of the outbox, because they are damaged or missing on disk")]
     private static partial void LogDamaged(ILogger logger, int count);
+
+    [LoggerMessage(3225, LogLevel.Warning, "The outbox ignores {Path}: {Why}. It sends all messages in its log, so some may arrive twice")]
+    private static partial void LogPositionIgnored(ILogger logger, string path, string why);
+
+    [LoggerMessage(3226, LogLevel.Error, "All segments of the outbox in {Directory} are missing. Any messages that were queued in it are lost")]
+    private static partial void LogSegmentsMissing(ILogger logger, string directory);
 
     [LoggerMessage(3222, LogLevel.Warning, "Recording which messages have left the outbox failed. After a restart, some of them are sent again")]
     private static partial void LogNotNoted(ILogger logger, Exception exception);

@@ -1,61 +1,94 @@
 using System.Globalization;
-using System.Text;
 
 namespace Chirps.Iggy.Backend;
 
 /// <summary>Records on disk which messages have left the outbox. Messages that are not recorded are sent again after a restart.</summary>
-/// <param name="directory">The directory of the outbox.</param>
-internal sealed class OutboxCheckpoint(string directory)
+internal sealed class OutboxCheckpoint
 {
     /// <summary>The file with the position before which all messages have left.</summary>
-    private readonly string _position = Path.Combine(directory, "position");
+    private readonly string _positionPath;
 
     /// <summary>The file with the ranges of later messages that have left. Exists only if there are some.</summary>
-    private readonly string _behind = Path.Combine(directory, "behind");
+    private readonly string _behindPath;
 
-    private bool _hasBehind;
+    private readonly Dictionary<string, FileContent> _found = [];
+    private ulong? _written;
 
-    /// <summary>Reads the recorded positions.</summary>
-    /// <param name="start">The first position in the log.</param>
+    /// <summary>Reads the files, and changes nothing. Damaged ones are ignored: it is safer to send messages again than to skip them.</summary>
+    /// <param name="directory">The directory of the outbox.</param>
     /// <param name="next">The position after the last message in the log.</param>
-    /// <exception cref="IOException">The files exist but cannot be read.</exception>
-    public RemovedRanges Read(ulong start, ulong next)
+    /// <exception cref="IOException">The files exist but cannot be opened.</exception>
+    public OutboxCheckpoint(string directory, ulong next)
     {
-        var position = File.Exists(_position) && ulong.TryParse(File.ReadAllText(_position, Encoding.UTF8), NumberStyles.None, CultureInfo.InvariantCulture, out var noted) ? noted : 0;
-        _hasBehind = File.Exists(_behind);
+        (_positionPath, _behindPath) = (Path.Combine(directory, "position"), Path.Combine(directory, "behind"));
+        _found[_positionPath] = CheckedFile.Read(_positionPath, IsValid);
+        _found[_behindPath] = CheckedFile.Read(_behindPath, IsValid);
+        _ = TryParse(_found[_positionPath].Text, out var position);
+        var behind = RemovedRanges.TryParse(_found[_behindPath].Text, out var ranges) ? ranges : [];
+        Left = RemovedRanges.Before(position).With(behind);
 
-        // Positions outside of the log belong to another log. Ignore the files: it is safer to send messages again than to skip them.
-        if (position > next || !RemovedRanges.TryParse(_hasBehind ? File.ReadAllText(_behind, Encoding.UTF8) : "", out var behind) || (behind.Count > 0 && behind[^1].To > next))
+        // Positions outside of the log belong to another log, or this one has lost its end.
+        if (position > next || behind.Exists(range => range.To > next))
         {
-            File.Delete(_position);
-            File.Delete(_behind);
-            _hasBehind = false;
-            return RemovedRanges.Before(start);
+            Left = RemovedRanges.Before(0);
+            foreach (var path in _found.Keys.Where(path => _found[path].IsReadable).ToArray())
+            {
+                _found[path] = FileContent.Damaged("it names messages after the end of the log, so the log may have lost some");
+            }
         }
 
-        return RemovedRanges.Before(Math.Max(position, start)).With(behind);
+        _written = _found[_positionPath].State == FileState.Intact ? position : null;
     }
 
-    /// <summary>Writes the positions that have changed.</summary>
-    /// <param name="before">The positions that were written last.</param>
-    /// <param name="now">The current positions.</param>
+    /// <summary>The positions that were read.</summary>
+    public RemovedRanges Left { get; }
+
+    /// <summary>Whether the outbox has had a log, which is created before the first position is written.</summary>
+    public bool ProvesLog => _found[_positionPath].State != FileState.Missing;
+
+    /// <summary>The state of the files that were read.</summary>
+    public IEnumerable<FileFinding> Findings => _found.Where(static file => file.Value.State != FileState.Missing)
+        .Select(static file => file.Value.ToFinding(file.Key, FileVerdict.Repairable, "The node sends all messages in the log, so some may arrive twice"));
+
+    /// <summary>Deletes the files that were ignored, because new messages could make their positions look valid, and adds a checksum to those of released versions.</summary>
+    /// <exception cref="IOException">The disk has failed.</exception>
+    public void Repair()
+    {
+        foreach (var (path, content) in _found)
+        {
+            if (content.IsDamaged)
+            {
+                FileSystem.Delete(path);
+                DiskSync.Name(path);
+            }
+            else if (content.State == FileState.Released)
+            {
+                _ = CheckedFile.Load(path, IsValid);
+            }
+        }
+    }
+
+    /// <summary>Writes the positions.</summary>
     /// <exception cref="IOException">The disk is full or has failed. The previous content is still valid.</exception>
-    public void Write(RemovedRanges before, RemovedRanges now)
+    public void Write(RemovedRanges left)
     {
-        if (now.Next > before.Next)
+        if (left.Next != _written)
         {
-            AtomicFile.Write(_position, now.Next.ToString(CultureInfo.InvariantCulture), AtomicFile.OwnerOnly);
+            CheckedFile.Write(_positionPath, left.Next.ToString(CultureInfo.InvariantCulture));
+            _written = left.Next;
         }
 
-        if (now.IsBroken)
+        if (left.IsBroken)
         {
-            AtomicFile.Write(_behind, now.TextBehindNext(), AtomicFile.OwnerOnly);
-            _hasBehind = true;
+            CheckedFile.Write(_behindPath, left.TextBehindNext());
         }
-        else if (_hasBehind)
+        else if (File.Exists(_behindPath))
         {
-            File.Delete(_behind);
-            _hasBehind = false;
+            FileSystem.Delete(_behindPath);
         }
     }
+
+    private static bool IsValid(string text) => TryParse(text, out _) || RemovedRanges.TryParse(text, out _);
+
+    private static bool TryParse(string text, out ulong position) => ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out position);
 }

@@ -53,7 +53,7 @@ internal sealed class RefusedMessages(string directory, TimeProvider time, int m
         // After a crash, the outbox sends the message again, and the same name is used.
         var path = Path.Combine(Directory, string.Create(CultureInfo.InvariantCulture, $"{message.Position}-{DurableCodec.MessageIdOf(message.Message.Id):N}.json"));
         var json = Encode(message, reason);
-        var others = Array.FindAll(Files(), file => file.FullName != path);
+        var others = Array.FindAll(FilesIn(Directory), file => file.FullName != path);
         if (others.Length >= messagesMax || others.Sum(static file => file.Length) + json.Length > bytesMax)
         {
             return null;
@@ -68,13 +68,30 @@ internal sealed class RefusedMessages(string directory, TimeProvider time, int m
         return path;
     }
 
-    private FileInfo[] Files() => System.IO.Directory.Exists(Directory) ? new DirectoryInfo(Directory).GetFiles("*.json") : [];
+    /// <summary>Checks the files in a directory by their content. The node only counts them.</summary>
+    public static IEnumerable<FileFinding> Check(string directory) => FilesIn(directory).Select(static file => CheckFile(file.FullName));
+
+    private static FileFinding CheckFile(string path)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(File.ReadAllBytes(path));
+            _ = json.RootElement.GetProperty("base64").GetBytesFromBase64();
+            return FileFinding.Intact(path);
+        }
+        catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        {
+            return new FileFinding(path, FileVerdict.Loss, "it is not a refused message in JSON", "The node does not read it. Save what you need from it, and delete it");
+        }
+    }
+
+    private static FileInfo[] FilesIn(string directory) => System.IO.Directory.Exists(directory) ? new DirectoryInfo(directory).GetFiles("*.json") : [];
 
     private int CountFiles()
     {
         try
         {
-            return Files().Length;
+            return FilesIn(Directory).Length;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -144,7 +144,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         }
         else if (failure is IggyException lost)
         {
-            Complete(messages, Outcome.Unknown, lost.Failure == IggyFailure.ConnectionLost ? FailureReason.NotConnected : FailureReason.DeadlinePassed);
+            Complete(messages, Outcome.Unknown, ReasonOf(lost.Failure));
         }
         else
         {
@@ -219,6 +219,13 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
             }
         }
     }
+
+    private static FailureReason ReasonOf(IggyFailure failure) => failure switch
+    {
+        IggyFailure.ConnectionLost => FailureReason.NotConnected,
+        IggyFailure.Refused or IggyFailure.Malformed => FailureReason.ServerFailed,
+        _ => FailureReason.DeadlinePassed,
+    };
 
     private static void Complete(IReadOnlyList<OutgoingMessage> messages, Outcome outcome, FailureReason reason)
     {

@@ -29,17 +29,69 @@ public sealed class CatalogTests
         Assert.NotNull(await kit.Connect().GetTopicAsync("s", "t"));
     }
 
-    [Fact]
-    public async Task A_missing_catalog_log_is_not_treated_as_an_empty_store()
+    [Theory]
+    [MemberData(nameof(StoredFiles.Ways), MemberType = typeof(StoredFiles))]
+    [Expects(LogEvent.CatalogRepaired)]
+    public async Task Each_part_of_the_catalog_is_repaired_from_the_others(string how)
     {
         await using var kit = await ServerKit.StartAsync();
-        var (folder, copy) = (Path.Combine(kit.Options.DataDirectory, "catalog"), Path.Combine(kit.Options.DataDirectory, "copy"));
+        await (await kit.ConnectWithTopicAsync()).SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(1));
 
-        await Assert.ThrowsAsync<InvalidDataException>(() => kit.RestartAsync(() => Directory.Move(folder, copy)));
+        // Each step needs what the one before has repaired.
+        foreach (var (folder, name) in new[] { ("", "catalog.json"), ("catalog", "*.log"), ("catalog-copy", "*.log"), ("catalog", "*.log"), ("", "catalog.json") })
+        {
+            await kit.RestartAsync(() => StoredFiles.Break(Directory.GetFiles(Path.Combine(kit.Options.DataDirectory, folder), name).Single(), how));
 
-        Directory.Delete(folder, recursive: true);
-        Directory.Move(copy, folder);
-        await kit.RestartAsync();
+            Assert.Equal([1], await ServerKit.PollAsync(kit.Connect(), PollingStrategy.First));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(StoredFiles.Ways), MemberType = typeof(StoredFiles))]
+    public async Task A_store_with_two_damaged_catalogs_is_rejected_and_not_changed(string how)
+    {
+        await using var kit = await ServerKit.StartAsync();
+        await kit.ConnectWithTopicAsync();
+        var (data, before) = (kit.Options.DataDirectory, "");
+
+        var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => kit.RestartAsync(() =>
+        {
+            Array.ForEach(Directory.GetDirectories(data, "catalog*"), folder => StoredFiles.Break(Directory.GetFiles(folder, "*.log").Single(), how));
+            before = Describe(data);
+        }));
+
+        Assert.Contains("chirps iggy restore", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(before, Describe(data));
+    }
+
+    [Fact]
+    [Expects(LogEvent.CatalogRepaired)]
+    public async Task A_wrong_bit_in_the_number_of_the_format_is_not_taken_for_a_newer_version()
+    {
+        await using var kit = await ServerKit.StartAsync();
+        var file = Path.Combine(kit.Options.DataDirectory, "catalog.json");
+        var known = await File.ReadAllTextAsync(file);
+
+        await kit.RestartAsync(() => File.WriteAllText(file, known.Replace('2', '3')));
+
+        Assert.Equal(known, await File.ReadAllTextAsync(file));
+    }
+
+    [Fact]
+    public async Task A_store_with_more_partitions_than_descriptors_serves_all_of_them()
+    {
+        var limit = new Chirps.Iggy.Embedded.Log.OpenFiles(8);
+        await using var kit = await ServerKit.StartAsync(disk: root => new Chirps.Iggy.Embedded.ServerDisk(root, limit));
+        var client = await kit.ConnectWithTopicAsync(partitions: 30);
+
+        for (var number = 0; number < 60; number++)
+        {
+            await client.SendAsync("s", "t", Partitioning.To((uint)number % 30), ServerKit.Message(number));
+            Assert.InRange(limit.Count, 1, 8);
+        }
+
+        var polled = await Task.WhenAll(Enumerable.Range(0, 30).Select(number => ServerKit.PollAsync(client, PollingStrategy.First, partition: (uint)number)));
+        Assert.All(polled, static (numbers, index) => Assert.Equal([index, index + 30], numbers));
     }
 
     [Fact]

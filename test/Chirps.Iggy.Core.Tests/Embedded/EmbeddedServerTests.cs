@@ -252,6 +252,7 @@ public sealed class EmbeddedServerTests
         {
             File.Delete(file);
             Directory.Move(folder, copy);
+            Directory.Delete($"{folder}-copy", recursive: true);
         });
         client = await kit.ConnectWithTopicAsync();
         var (messages, offset) = (await ServerKit.PollAsync(client, PollingStrategy.First), await client.GetOffsetAsync(IggyConsumer.Of("reader"), "s", "t", 0));

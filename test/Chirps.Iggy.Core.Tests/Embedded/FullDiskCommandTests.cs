@@ -43,8 +43,8 @@ public sealed class FullDiskCommandTests
     [Expects(LogEvent.StoreDiskFull)]
     public async Task A_rejected_command_has_no_effect(string command)
     {
-        FillingDisk disk = null!;
-        await using var kit = await ServerKit.StartAsync(options => options with { MaintenanceInterval = TimeSpan.FromDays(1) }, disk: root => disk = new FillingDisk(root));
+        using var disk = new LogFolder();
+        await using var kit = await ServerKit.StartAsync(options => options with { MaintenanceInterval = TimeSpan.FromDays(1), DataDirectory = disk.Disk.Root });
         var client = await PrepareAsync(kit);
         var before = await DescribeAsync(client);
         for (var writes = 0; ; writes++)
@@ -72,8 +72,8 @@ public sealed class FullDiskCommandTests
     [Expects(LogEvent.StoreDiskFull)]
     public async Task Items_deleted_on_a_full_disk_leave_nothing_to_new_ones()
     {
-        FillingDisk disk = null!;
-        await using var kit = await ServerKit.StartAsync(options => options with { MaintenanceInterval = TimeSpan.FromDays(1) }, disk: root => disk = new FillingDisk(root));
+        using var disk = new LogFolder();
+        await using var kit = await ServerKit.StartAsync(options => options with { MaintenanceInterval = TimeSpan.FromDays(1), DataDirectory = disk.Disk.Root });
         var client = await PrepareAsync(kit);
 
         // The disk has space for the change of the catalog, but not for that of the offsets.

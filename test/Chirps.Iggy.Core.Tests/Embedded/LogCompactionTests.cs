@@ -15,7 +15,8 @@ public sealed class LogCompactionTests : IDisposable
     [Fact]
     public async Task Compaction_reclaims_obsolete_messages_and_keeps_the_offsets_of_others()
     {
-        await using var log = _kit.Open(new FaultyDirectory());
+        using var disk = new LogFolder();
+        await using var log = _kit.Open(disk);
         await AppendAsync(log);
         var (bytes, segments) = (log.SizeBytes, log.SegmentCount);
 
@@ -31,13 +32,19 @@ public sealed class LogCompactionTests : IDisposable
     [MemberData(nameof(Steps))]
     public async Task A_power_failure_at_any_step_loses_no_needed_message(int step)
     {
-        var disk = new FaultyDirectory();
-        var directory = new DyingDirectory(disk);
-        var log = _kit.Open(directory);
+        using var disk = new LogFolder();
+        var log = _kit.Open(disk);
         await AppendAsync(log);
 
-        directory.StepsLeft = step;
+        var left = step;
+        disk.Disk.Fault = operation =>
+        {
+            left -= operation.StartsWith("write", StringComparison.Ordinal) ? 0 : 1;
+            disk.Disk.IsOff = left < 0;
+            return null;
+        };
         _ = await Record.ExceptionAsync(() => log.CompactAsync(IsGone));
+        disk.Disk.Fault = static _ => null;
         disk.LosePower(new SeededRandom((ulong)step));
 
         await using var again = _kit.Open(disk);

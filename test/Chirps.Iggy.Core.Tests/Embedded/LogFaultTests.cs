@@ -5,9 +5,13 @@ namespace Chirps.Tests.Iggy.Embedded;
 public sealed class LogFaultTests : IDisposable
 {
     private readonly LogTestKit _kit = new();
-    private readonly FaultyDirectory _directory = new();
+    private readonly LogFolder _directory = new();
 
-    public void Dispose() => _kit.Dispose();
+    public void Dispose()
+    {
+        _kit.Dispose();
+        _directory.Dispose();
+    }
 
     [Fact]
     public async Task A_torn_frame_is_truncated_and_everything_before_it_is_kept()
@@ -18,13 +22,12 @@ public sealed class LogFaultTests : IDisposable
         await LogTestKit.Append(log, 2);
         var end = (int)_directory[first].Length;
         await LogTestKit.Append(log, 3);
-        var full = new byte[_directory[first].Length];
-        _directory[first].Read(full, 0);
+        var full = _directory.Disk.Cached().Entries.Single().Bytes!;
 
         for (var length = end; length < full.Length; length++)
         {
-            var torn = new FaultyDirectory();
-            torn.Create(first).Write(full.AsSpan(0, length), 0);
+            using var torn = new LogFolder();
+            torn.Open().Create(first).Write(full.AsSpan(0, length), 0);
             await using var opened = _kit.Open(torn);
             Assert.Equal([1UL, 2UL], LogTestKit.Read(opened, 0).Select(message => message.Content));
             Assert.Equal(length - end, opened.TornBytes);
@@ -46,15 +49,16 @@ public sealed class LogFaultTests : IDisposable
 
         for (var position = start; position < end; position++)
         {
-            _directory[first].FlipBit(position, (int)position % 8);
-            await using var opened = _kit.Open(Copy(_directory));
+            _directory.FlipBit(first, position, (int)position % 8);
+            using var copy = Copy(_directory);
+            await using var opened = _kit.Open(copy);
             Assert.Equal([(0UL, 0UL)], LogTestKit.Read(opened, 0));
             var refusal = Assert.Throws<LogCorruptException>(() => LogTestKit.Read(opened, 1));
             Assert.Equal((1UL, 2UL), (refusal.Offset, refusal.NextOffset));
             Assert.Equal([(2UL, 2UL), (3UL, 3UL)], LogTestKit.Read(opened, 2));
             Assert.Equal([(1UL, 2UL)], opened.Gaps);
             Assert.Equal(4UL, opened.NextOffset);
-            _directory[first].FlipBit(position, (int)position % 8);
+            _directory.FlipBit(first, position, (int)position % 8);
         }
     }
 
@@ -63,7 +67,7 @@ public sealed class LogFaultTests : IDisposable
     {
         await using var log = _kit.Open(_directory);
         await Task.WhenAll(Enumerable.Range(0, 100).Select(number => LogTestKit.Append(log, (ulong)number)));
-        _directory[LogSegment.NameOf(0)].FlipBit(FrameHeader.Bytes + 70, 3);
+        _directory.FlipBit(LogSegment.NameOf(0), FrameHeader.Bytes + 70, 3);
 
         Assert.Throws<LogCorruptException>(() => LogTestKit.Read(log, 0));
         Assert.NotEmpty(LogTestKit.Read(log, 1));
@@ -78,7 +82,7 @@ public sealed class LogFaultTests : IDisposable
             await LogTestKit.Append(log, 1);
         }
 
-        _directory[LogSegment.NameOf(0)].FlipBit(_directory[LogSegment.NameOf(0)].Length - 1, 0);
+        _directory.FlipBit(LogSegment.NameOf(0), _directory[LogSegment.NameOf(0)].Length - 1, 0);
         for (var restart = 0; restart < 2; restart++)
         {
             await using var again = _kit.Open(_directory);
@@ -97,9 +101,9 @@ public sealed class LogFaultTests : IDisposable
             await Task.WhenAll(Enumerable.Range(0, 200).Select(number => LogTestKit.Append(log, (ulong)number)));
         }
 
-        var indexes = _directory.Files().Where(name => name.EndsWith(".index", StringComparison.Ordinal)).Order(StringComparer.Ordinal).ToArray();
-        _directory.Delete(indexes[0]);
-        _directory[indexes[1]].FlipBit(60, 1);
+        var indexes = _directory.Open().Files().Where(name => name.EndsWith(".index", StringComparison.Ordinal)).Order(StringComparer.Ordinal).ToArray();
+        _directory.Open().Delete(indexes[0]);
+        _directory.FlipBit(indexes[1], 60, 1);
 
         await using var again = _kit.Open(_directory);
         Assert.Equal(200, LogTestKit.Read(again, 0).Count);
@@ -111,13 +115,13 @@ public sealed class LogFaultTests : IDisposable
     {
         await using var log = _kit.Open(_directory);
         await LogTestKit.Append(log, 0);
-        for (var room = 0; room < 152; room++)
+        for (var bytes = 8; bytes < 200; bytes += 8)
         {
-            _directory.Room = room;
-            await Assert.ThrowsAsync<DiskFullException>(() => LogTestKit.Append(log, 99));
+            _directory.WritesLeft = 0;
+            await Assert.ThrowsAsync<DiskFullException>(() => LogTestKit.Append(log, 99, bytes));
         }
 
-        _directory.Room = long.MaxValue;
+        _directory.WritesLeft = int.MaxValue;
         Assert.Equal(1UL, (await LogTestKit.Append(log, 1)).FirstOffset);
         Assert.Equal([0UL, 1UL], LogTestKit.Read(log, 0).Select(message => message.Content));
     }
@@ -127,10 +131,10 @@ public sealed class LogFaultTests : IDisposable
     {
         await using var log = _kit.Open(_directory);
         await LogTestKit.Append(log, 0, payloadBytes: 3900);
-        _directory.Room = 0;
+        _directory.WritesLeft = 0;
         await Assert.ThrowsAsync<DiskFullException>(() => LogTestKit.Append(log, 99, payloadBytes: 3900));
 
-        _directory.Room = long.MaxValue;
+        _directory.WritesLeft = int.MaxValue;
         Assert.Equal(1UL, (await LogTestKit.Append(log, 1, payloadBytes: 3900)).FirstOffset);
         Assert.Equal([0UL, 1UL], LogTestKit.Read(log, 0).Select(message => message.Content));
     }
@@ -175,24 +179,50 @@ public sealed class LogFaultTests : IDisposable
     {
         await using var log = _kit.Open(_directory);
         await LogTestKit.Append(log, 0);
-        (_directory.Room, _directory.FailsToTruncate) = (60, true);
+        (_directory.WritesLeft, _directory.FailsToTruncate) = (0, true);
         await Assert.ThrowsAsync<LogFailedException>(() => LogTestKit.Append(log, 99));
 
-        (_directory.Room, _directory.FailsToTruncate) = (long.MaxValue, false);
+        (_directory.WritesLeft, _directory.FailsToTruncate) = (int.MaxValue, false);
         await LogTestKit.Append(log, 1);
         Assert.Equal([0UL, 1UL], LogTestKit.Read(log, 0).Select(message => message.Content));
     }
 
-    private static FaultyDirectory Copy(FaultyDirectory directory)
+    [Fact]
+    public async Task A_segment_whose_creation_failed_hides_no_later_message_after_a_power_failure()
     {
-        var copy = new FaultyDirectory();
-        foreach (var name in directory.Files())
-        {
-            var bytes = new byte[directory[name].Length];
-            directory[name].Read(bytes, 0);
-            copy.Create(name).Write(bytes, 0);
-        }
+        var log = _kit.Open(_directory);
+        await LogTestKit.Append(log, 0);
+        _directory.Disk.Fault = static operation => operation == "sync ." ? new IOException("The disk does not answer.") : null;
+        await Assert.ThrowsAsync<LogFailedException>(() => LogTestKit.Append(log, 99, payloadBytes: 3900));
+        _directory.Disk.Fault = static _ => null;
+        await LogTestKit.Append(log, 1);
 
+        foreach (var state in _directory.Disk.AfterPowerFailure(seed: 1, randomStates: 0))
+        {
+            _directory.Disk.Boot(state);
+            await using var again = _kit.Open(_directory);
+            Assert.Equal([0UL, 1UL], LogTestKit.Read(again, 0).Select(message => message.Content));
+        }
+    }
+
+    [Fact]
+    public void A_sync_that_fails_when_a_file_gives_up_its_descriptor_fails_its_next_sync()
+    {
+        var directory = new DiskDirectory(_directory.Disk.Root, new OpenFiles(1));
+        using var first = directory.Create("first");
+        first.Write([1], 0);
+        _directory.FailingSyncs = 1;
+
+        using var second = directory.Create("second");
+
+        Assert.Equal(1, _directory.Syncs);
+        Assert.Throws<IOException>(first.Sync);
+    }
+
+    private static LogFolder Copy(LogFolder directory)
+    {
+        var copy = new LogFolder();
+        copy.Disk.Boot(directory.Disk.Cached());
         return copy;
     }
 }

@@ -33,7 +33,7 @@ public sealed class LogModelTests
     private sealed class Run(ulong seed) : IDisposable
     {
         private readonly LogTestKit _kit = new() { Settings = new LogSettings { SegmentBytes = 2048, IndexStrideBytes = 300, DeduplicationWindow = 8 } };
-        private readonly FaultyDirectory _directory = new();
+        private readonly LogFolder _directory = new();
         private readonly SeededRandom _random = new(seed);
 
         /// <summary>Confirmed messages by offset.</summary>
@@ -44,18 +44,25 @@ public sealed class LogModelTests
 
         public async Task Play()
         {
-            _log = _kit.Open(_directory);
+            _log = Open();
             for (var step = 0; step < Operations; step++)
             {
                 await Step();
             }
 
             await _log.DisposeAsync();
-            _log = _kit.Open(_directory);
+            _log = Open();
             Compare();
         }
 
-        public void Dispose() => _kit.Dispose();
+        public void Dispose()
+        {
+            _kit.Dispose();
+            _directory.Dispose();
+        }
+
+        /// <summary>Half of the runs have so few descriptors that files are closed and opened all the time.</summary>
+        private PartitionLog Open() => _kit.Open(new DiskDirectory(_directory.Disk.Root, seed % 2 == 0 ? new OpenFiles(2) : null));
 
         private async Task Step()
         {
@@ -69,15 +76,15 @@ public sealed class LogModelTests
                     break;
                 case 12:
                     await _log.DisposeAsync();
-                    _log = _kit.Open(_directory);
+                    _log = Open();
                     break;
                 case 13 or 14:
                     await LosePower();
                     break;
                 case 15:
-                    _directory.Room = _random.Next(600);
+                    _directory.WritesLeft = _random.Next(3);
                     await Append(1 + _random.Next(6));
-                    _directory.Room = long.MaxValue;
+                    _directory.WritesLeft = int.MaxValue;
                     break;
                 case 16:
                     _directory.FailingSyncs = 1 + _random.Next(3);
@@ -120,7 +127,7 @@ public sealed class LogModelTests
         private async Task Compact()
         {
             var needed = _model.Keys.Where(_ => _random.Next(3) == 0).ToHashSet();
-            _directory.Room = _random.Next(3) == 0 ? _random.Next(3000) : long.MaxValue;
+            _directory.WritesLeft = _random.Next(3) == 0 ? _random.Next(20) : int.MaxValue;
             try
             {
                 await _log.CompactAsync((from, to) => !needed.Any(offset => offset >= from && offset < to));
@@ -129,7 +136,7 @@ public sealed class LogModelTests
             {
             }
 
-            _directory.Room = long.MaxValue;
+            _directory.WritesLeft = int.MaxValue;
             var kept = LogTestKit.Read(_log, 0).Select(message => message.Offset).ToHashSet();
             foreach (var offset in _model.Keys.Where(offset => !needed.Contains(offset) && !kept.Contains(offset)).ToArray())
             {
@@ -147,7 +154,7 @@ public sealed class LogModelTests
             await lost;
             _model.Add(_log.NextOffset - 1, ulong.MaxValue);
             _directory.LosePower(_random);
-            _log = _kit.Open(_directory);
+            _log = Open();
             Assert.Empty(_log.Gaps);
             Compare();
         }

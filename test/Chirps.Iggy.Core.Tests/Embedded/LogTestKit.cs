@@ -16,7 +16,9 @@ internal sealed class LogTestKit : IDisposable
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    public PartitionLog Open(ILogDirectory directory) => PartitionLog.Open(directory, Settings, _committer, Time, NullLogger.Instance);
+    public PartitionLog Open(DiskDirectory directory) => PartitionLog.Open(directory, Settings, _committer, Time, NullLogger.Instance);
+
+    public PartitionLog Open(LogFolder folder) => Open(folder.Open());
 
     /// <summary>Creates a message with a number as its payload. With an id, it is subject to deduplication.</summary>
     public static byte[] Message(UInt128 id, ulong content, int payloadBytes = 40)

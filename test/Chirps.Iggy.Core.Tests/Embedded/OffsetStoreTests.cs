@@ -7,9 +7,13 @@ namespace Chirps.Tests.Iggy.Embedded;
 public sealed class OffsetStoreTests : IDisposable
 {
     private readonly LogTestKit _kit = new() { Settings = new LogSettings { SegmentBytes = 4096, DeduplicationWindow = 0 } };
-    private readonly FaultyDirectory _directory = new();
+    private readonly LogFolder _directory = new();
 
-    public void Dispose() => _kit.Dispose();
+    public void Dispose()
+    {
+        _kit.Dispose();
+        _directory.Dispose();
+    }
 
     [Fact]
     public async Task Offsets_survive_a_crash_and_their_log_does_not_grow_without_end()
@@ -33,7 +37,7 @@ public sealed class OffsetStoreTests : IDisposable
     {
         var store = new OffsetStore(_kit.Open(_directory));
         await store.StoreAsync(Key(1), 5);
-        _directory.Room = 10;
+        _directory.WritesLeft = 0;
 
         await Assert.ThrowsAsync<DiskFullException>(() => store.StoreAsync([(Key(1), 6), (Key(2), 7)]));
         await Assert.ThrowsAsync<DiskFullException>(() => store.Remove(Key(1))!);
@@ -41,7 +45,7 @@ public sealed class OffsetStoreTests : IDisposable
 
         Assert.Equal((5UL, null), (store.Find(Key(1)), store.Find(Key(2))));
         _directory.LosePower(new Chirps.Engine.Time.SeededRandom(3));
-        _directory.Room = long.MaxValue;
+        _directory.WritesLeft = int.MaxValue;
         await using var again = new OffsetStore(_kit.Open(_directory));
         Assert.Equal((5UL, null), (again.Find(Key(1)), again.Find(Key(2))));
     }

@@ -7,9 +7,13 @@ namespace Chirps.Tests.Iggy.Embedded;
 public sealed class PartitionLogTests : IDisposable
 {
     private readonly LogTestKit _kit = new();
-    private readonly FaultyDirectory _directory = new();
+    private readonly LogFolder _directory = new();
 
-    public void Dispose() => _kit.Dispose();
+    public void Dispose()
+    {
+        _kit.Dispose();
+        _directory.Dispose();
+    }
 
     [Fact]
     public async Task Messages_get_ascending_offsets_and_are_read_back_from_any_of_them()

@@ -138,14 +138,14 @@ public sealed class RealDiskTests : IDisposable
         Assert.Equal(stored + 1, (ulong)LogTestKit.Read(log, 0).Count);
     }
 
-    private static ILogFile Create(DiskDirectory directory, string name, byte content)
+    private static IDataFile Create(DiskDirectory directory, string name, byte content)
     {
         var file = directory.Create(name);
         file.Write([content], 0);
         return file;
     }
 
-    private static int ContentOf(ILogFile file)
+    private static int ContentOf(IDataFile file)
     {
         var content = new byte[1];
         Assert.Equal(1, file.Read(content, 0));

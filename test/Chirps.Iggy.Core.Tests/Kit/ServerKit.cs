@@ -18,10 +18,10 @@ internal sealed class ServerKit : IAsyncDisposable
     private readonly List<IggyClient> _clients = [];
     private readonly WarningWatch _warnings = new();
     private readonly TimeProvider _time;
-    private readonly IServerDisk? _disk;
+    private readonly ServerDisk? _disk;
     private EmbeddedIggyServer? _server;
 
-    private ServerKit(Func<EmbeddedIggyOptions, EmbeddedIggyOptions> change, TimeProvider time, Func<string, IServerDisk>? disk)
+    private ServerKit(Func<EmbeddedIggyOptions, EmbeddedIggyOptions> change, TimeProvider time, Func<string, ServerDisk>? disk)
     {
         Options = change(new EmbeddedIggyOptions
         {
@@ -40,7 +40,7 @@ internal sealed class ServerKit : IAsyncDisposable
     /// <summary>The URL of the server, with the root user.</summary>
     public string Url => $"iggy://iggy:{Password}@{Server.LocalEndPoint}";
 
-    public static async Task<ServerKit> StartAsync(Func<EmbeddedIggyOptions, EmbeddedIggyOptions>? change = null, TimeProvider? time = null, Func<string, IServerDisk>? disk = null)
+    public static async Task<ServerKit> StartAsync(Func<EmbeddedIggyOptions, EmbeddedIggyOptions>? change = null, TimeProvider? time = null, Func<string, ServerDisk>? disk = null)
     {
         var kit = new ServerKit(change ?? (options => options), time ?? TimeProvider.System, disk);
         await kit.StartServerAsync();

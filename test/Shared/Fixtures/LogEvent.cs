@@ -49,11 +49,15 @@ internal static class LogEvent
     public const int ServerConnectionLost = 3002;
     public const int ServerConnectFailed = 3003;
     public const int ServerLimitReached = 3006;
+    public const int LogEndRemoved = 3100;
+    public const int StoredMessagesDamaged = 3101;
     public const int StoreDiskFull = 3102;
     public const int StoreWriteFailed = 3104;
+    public const int StoreNotWritten = 3109;
     public const int MissingFromCatalog = 3125;
     public const int ClientVersionRejected = 3126;
     public const int InboxAccessDenied = 3127;
+    public const int CatalogRepaired = 3128;
     public const int NoDurableServer = 3201;
     public const int ServerStreamMissing = 3204;
     public const int ChannelAcceptsNothing = 3206;
@@ -66,6 +70,8 @@ internal static class LogEvent
     public const int OutboxWriteFailed = 3221;
     public const int OutboxPositionNotStored = 3222;
     public const int OutboxCloseFailed = 3223;
+    public const int OutboxPositionIgnored = 3225;
+    public const int OutboxSegmentsMissing = 3226;
     public const int MessagesRejected = 3230;
     public const int OutboxMessageRejected = 3244;
     public const int PartitionWentBack = 3252;

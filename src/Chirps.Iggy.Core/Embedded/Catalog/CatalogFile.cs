@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Chirps.Iggy.Embedded.Log;
@@ -13,61 +12,61 @@ internal static class CatalogFile
     /// <summary>The format written by this version.</summary>
     private const int Format = 2;
 
-    private const string Name = "catalog.json";
-    private const string NewName = "catalog.json.new";
+    public const string Name = "catalog.json";
+
+    /// <summary>The text of the file. Versions that know only the first format expect an object at "Streams", and refuse to start instead of treating the store as empty.</summary>
+    /// <remarks>A later format must change more than the number: a text that differs in one character counts as damaged.</remarks>
+    public static string Content { get; } = $$"""{ "{{nameof(Format)}}": {{Format}}, "Streams": "in the folder {{CatalogLog.Folder}}" }""";
 
     /// <summary>Reads the file.</summary>
-    /// <param name="directory">The data directory.</param>
+    /// <param name="path">The file.</param>
     /// <param name="older">The catalog of a store in the first format; otherwise <see langword="null"/>.</param>
-    /// <returns>Whether the file exists.</returns>
-    /// <exception cref="InvalidDataException">
-    /// The file is damaged, or a newer version has written the store. The server must not start on a guess of the content.
-    /// </exception>
-    public static bool TryRead(ILogDirectory directory, out CatalogState? older)
+    /// <exception cref="InvalidDataException">A newer version has written the store.</exception>
+    public static FileState Read(string path, out CatalogState? older)
     {
         older = null;
-        if (!directory.Files().Contains(Name))
+        var file = CheckedFile.Read(path, static _ => true);
+        if (!file.IsReadable)
         {
-            return false;
+            return file.State;
+        }
+
+        if (file.Text.Length == Content.Length && file.Text.Zip(Content).Count(static pair => pair.First != pair.Second) <= 1)
+        {
+            return file.Text == Content ? FileState.Intact : FileState.Damaged;
         }
 
         try
         {
-            using var file = directory.Open(Name);
-            var bytes = new byte[file.Length];
-            var content = bytes.AsMemory(0, file.Read(bytes, 0));
-            using var json = JsonDocument.Parse(content);
+            using var json = JsonDocument.Parse(file.Text);
             if (!json.RootElement.TryGetProperty(nameof(Format), out var format))
             {
-                older = (json.RootElement.Deserialize(FirstFormatJson.Default.FirstFormat) ?? throw new InvalidDataException($"{Name} is empty.")).ToState();
-            }
-            else if (format.GetInt32() > Format)
-            {
-                throw new InvalidDataException($"A newer version of Chirps has written this store, in format {format.GetInt32()}. This version reads formats up to {Format}. Nothing was changed.");
+                older = json.RootElement.Deserialize(FirstFormatJson.Default.FirstFormat)!.ToState();
+                return FileState.Released;
             }
 
-            return true;
+            return format.GetInt32() > Format
+                ? throw new InvalidDataException($"A newer version of Chirps has written this store, in format {format.GetInt32()}. This version reads formats up to {Format}. Nothing was changed.")
+                : FileState.Damaged;
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException or FormatException)
         {
-            throw new InvalidDataException($"{Name} is damaged: {exception.Message}", exception);
+            return FileState.Damaged;
         }
     }
 
     /// <summary>Marks the store as converted to the format of this version. The file is on stable storage when this returns.</summary>
     /// <exception cref="IOException">The write failed. The file is unchanged, or the new one may not survive a crash.</exception>
-    public static void Write(ILogDirectory directory)
+    public static void Write(string path)
     {
-        // Versions that know only the first format expect an object at "Streams". They refuse to start instead of treating the store as empty.
-        directory.Delete(NewName);
-        using (var file = directory.Create(NewName))
+        try
         {
-            file.Write(Encoding.UTF8.GetBytes($$"""{ "{{nameof(Format)}}": {{Format}}, "Streams": "in the folder {{CatalogLog.Folder}}" }"""), 0);
-            file.Sync();
+            AtomicFile.Write(path, Content, AtomicFile.OwnerOnly);
         }
-
-        directory.Rename(NewName, Name);
-        directory.Sync();
+        catch (IOException exception) when (DiskSpace.IsFull(exception))
+        {
+            throw new DiskFullException(exception);
+        }
     }
 }
 

@@ -1,61 +1,70 @@
-using System.Text.Json;
 using Chirps.Iggy.Embedded.Log;
 using Chirps.Iggy.Protocol;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Embedded.Catalog;
 
-/// <summary>Stores the catalog on disk as a log of changes in JSON. The log is rewritten when most of it is obsolete.</summary>
+/// <summary>Stores the catalog on disk as two equal logs of changes in JSON. A log is rewritten when most of it is obsolete, and when it differs from the other.</summary>
 /// <remarks>Not thread-safe.</remarks>
-internal sealed class CatalogLog : IAsyncDisposable
+internal sealed partial class CatalogLog : IAsyncDisposable
 {
-    /// <summary>Path of the log in the data directory.</summary>
+    /// <summary>Path of the first log in the data directory.</summary>
     public const string Folder = "catalog";
-
-    private const uint ReadCount = 10_000;
-    private const int ReadBytes = 4 * 1024 * 1024;
 
     /// <summary>Fewer obsolete records than this are not worth a rewrite.</summary>
     private const int HistoryMin = 10_000;
 
-    private readonly IServerDisk _disk;
-    private readonly Func<ILogDirectory, PartitionLog> _open;
-    private PartitionLog? _log;
+    private readonly ServerDisk _disk;
+    private readonly Func<DiskDirectory, PartitionLog> _open;
+    private readonly ILogger _logger;
 
-    private CatalogLog(IServerDisk disk, Func<ILogDirectory, PartitionLog> open) => (_disk, _open) = (disk, open);
+    // The logs that have the current catalog, by folder.
+    private readonly SortedList<string, PartitionLog> _logs = new(StringComparer.Ordinal);
+    private bool _hasFormat;
 
-    /// <summary>Reads the catalog. Converts a store of an older version to the current format.</summary>
+    private CatalogLog(ServerDisk disk, Func<DiskDirectory, PartitionLog> open, ILogger logger) => (_disk, _open, _logger) = (disk, open, logger);
+
+    /// <summary>Paths of both logs.</summary>
+    public static IReadOnlyList<string> Folders { get; } = [Folder, "catalog-copy"];
+
+    /// <summary>Opens the logs. Repairs damaged files, and converts a store of an older version.</summary>
     /// <param name="disk">The data directory.</param>
+    /// <param name="stored">What its files contain.</param>
+    /// <param name="state">The stored catalog, or that of a new store.</param>
     /// <param name="open">Opens a log.</param>
-    /// <param name="now">The current time, stored as the creation time of a new store.</param>
-    /// <exception cref="InvalidDataException">The catalog is damaged, or was written by a newer version.</exception>
-    public static async Task<(CatalogLog Log, CatalogState State)> OpenAsync(IServerDisk disk, Func<ILogDirectory, PartitionLog> open, ulong now)
+    /// <param name="logger">The logger.</param>
+    public static async Task<CatalogLog> OpenAsync(ServerDisk disk, StoredCatalog stored, CatalogState state, Func<DiskDirectory, PartitionLog> open, ILogger logger)
     {
-        var log = new CatalogLog(disk, open);
-        var isThere = CatalogFile.TryRead(disk.Open(""), out var older);
-        if (isThere && older is null)
-        {
-            try
-            {
-                return (log, log.Read());
-            }
-            catch
-            {
-                await log.DisposeAsync().ConfigureAwait(false);
-                throw;
-            }
-        }
-
-        var state = older ?? new CatalogState { SinceMicroseconds = now };
+        var catalog = new CatalogLog(disk, open, logger) { _hasFormat = stored.Format == FileState.Intact };
         try
         {
-            await log.BeginAsync(state).ConfigureAwait(false);
+            foreach (var folder in Folders.Where((_, index) => stored.IsCurrent(stored.Copies[index])))
+            {
+                catalog._logs.Add(folder, open(disk.Open(folder)));
+            }
         }
-        catch (IOException)
+        catch
         {
-            // On a full disk, the server still serves what is stored. The next change tries again.
+            await catalog.DisposeAsync().ConfigureAwait(false);
+            throw;
         }
 
-        return (log, state);
+        foreach (var repair in stored.FindRepairs())
+        {
+            LogRepaired(logger, repair.Path, repair.Problem, repair.AtStart);
+        }
+
+        try
+        {
+            await catalog.CompleteAsync(state).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // On a full disk, the server still serves what is stored. The next change tries again.
+            catalog.Report("", exception);
+        }
+
+        return catalog;
     }
 
     /// <summary>Writes a change to stable storage.</summary>
@@ -65,25 +74,27 @@ internal sealed class CatalogLog : IAsyncDisposable
     /// <exception cref="IOException">It is unknown whether the change was written.</exception>
     public async Task AppendAsync(CatalogState before, CatalogRecord[] records)
     {
-        if (_log is null)
-        {
-            await BeginAsync(before).ConfigureAwait(false);
-        }
-
-        var (messages, count) = Encode(records);
-        await _log!.AppendAsync(messages, count, mayRunHere: true).ConfigureAwait(false);
+        await CompleteAsync(before).ConfigureAwait(false);
+        await ChangeAsync(log => AppendAsync(log, records)).ConfigureAwait(false);
     }
 
-    /// <summary>Rewrites the log if most of it is obsolete.</summary>
+    /// <summary>Writes what an earlier failure left out, and rewrites the logs if most of them is obsolete.</summary>
     public async Task MaintainAsync(CatalogState state)
     {
-        if (_log is { } log && log.NextOffset - log.StartOffset > (ulong)(HistoryMin + (2 * state.RecordCount)))
+        await CompleteAsync(state).ConfigureAwait(false);
+        if (_logs.Values.Any(log => log.NextOffset - log.StartOffset > (ulong)(HistoryMin + (2 * state.RecordCount))))
         {
-            await log.ReplaceAsync(() => Encode(state.ToRecords())).ConfigureAwait(false);
+            await ChangeAsync(log => log.ReplaceAsync(() => Encode(state.ToRecords()))).ConfigureAwait(false);
         }
     }
 
-    public ValueTask DisposeAsync() => _log?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_logs.Values.Select(static log => log.CloseAsync())).ConfigureAwait(false);
+
+    private static Task<AppendResult> AppendAsync(PartitionLog log, IEnumerable<CatalogRecord> records)
+    {
+        var (messages, count) = Encode(records);
+        return log.AppendAsync(messages, count, mayRunHere: true);
+    }
 
     private static (byte[] Messages, int Count) Encode(IEnumerable<CatalogRecord> records)
     {
@@ -98,54 +109,88 @@ internal sealed class CatalogLog : IAsyncDisposable
         return (buffer.Span.ToArray(), count);
     }
 
-    /// <summary>Writes the whole catalog, and only then the format file: until then, the store keeps its former format.</summary>
-    private async Task BeginAsync(CatalogState state)
+    /// <summary>The first log decides the result: a change that it has cannot be taken back. If the second one fails, it is behind, and is rewritten later.</summary>
+    private async Task ChangeAsync(Func<PartitionLog, Task> change)
     {
-        _disk.Remove(Folder);
-        var log = _open(_disk.Open(Folder));
+        await change(_logs.Values[0]).ConfigureAwait(false);
+        foreach (var (folder, log) in _logs.Skip(1))
+        {
+            try
+            {
+                await change(log).ConfigureAwait(false);
+            }
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+            {
+                Report(folder, exception);
+            }
+        }
+    }
+
+    /// <summary>Writes the logs that are missing or behind, and only then the format file: until then, the store keeps its former format.</summary>
+    private async Task CompleteAsync(CatalogState state)
+    {
+        if (_logs.Values is [var first, var second] && first.NextOffset != second.NextOffset)
+        {
+            _logs.RemoveAt(1);
+            await second.CloseAsync().ConfigureAwait(false);
+        }
+
+        foreach (var folder in Folders.Where(folder => !_logs.ContainsKey(folder)))
+        {
+            try
+            {
+                _logs.Add(folder, await RewriteAsync(folder, state).ConfigureAwait(false));
+            }
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException && _logs.Count > 0)
+            {
+                Report(folder, exception);
+            }
+        }
+
+        if (!_hasFormat)
+        {
+            CatalogFile.Write(_disk.At(CatalogFile.Name));
+            _hasFormat = true;
+        }
+    }
+
+    /// <summary>Writes the whole catalog to a new log that ends at the same offset as the other one. A damaged log may have changes that the other lacks, so it is kept.</summary>
+    private async Task<PartitionLog> RewriteAsync(string folder, CatalogState state)
+    {
+        if (CatalogCopy.Read(_disk.At(folder)).Damage is not null)
+        {
+            _disk.Move(folder, Storage.QuarantinePath);
+        }
+
+        _disk.Remove(folder);
+        var directory = _disk.Open(folder);
+        var start = _logs.Count == 0 ? 0 : _logs.Values[0].NextOffset - (ulong)state.RecordCount;
+        directory.Create(LogSegment.NameOf(start)).Dispose();
+        var log = _open(directory);
         try
         {
-            var (messages, count) = Encode(state.ToRecords());
-            await log.AppendAsync(messages, count).ConfigureAwait(false);
-            CatalogFile.Write(_disk.Open(""));
+            await AppendAsync(log, state.ToRecords()).ConfigureAwait(false);
+            return log;
         }
         catch
         {
-            await log.DisposeAsync().ConfigureAwait(false);
+            await log.CloseAsync().ConfigureAwait(false);
             throw;
         }
-
-        _log = log;
     }
 
-    private CatalogState Read()
+    /// <summary>A full disk has its own event.</summary>
+    private void Report(string folder, Exception failure)
     {
-        _log = _open(_disk.Open(Folder));
-        if (_log.NextOffset == _log.StartOffset)
+        if (failure is not DiskFullException)
         {
-            throw new InvalidDataException($"The catalog is missing: the folder {Folder} is empty. Restore it, "
-                + "or delete catalog.json to start with an empty store; stored messages are then moved aside.");
+            LogNotCopied(_logger, _disk.At(folder), failure);
         }
-
-        var state = new CatalogState();
-        try
-        {
-            using var buffer = new WireBuffer();
-            for (var offset = _log.StartOffset; offset < _log.NextOffset;)
-            {
-                buffer.Clear();
-                offset = _log.Read(offset, ReadCount, ReadBytes, buffer).LastOffset + 1;
-                for (var rest = buffer.Span; StoredMessage.TrySize(rest, out var size); rest = rest[size..])
-                {
-                    state = CatalogRecord.Decode(rest[StoredMessage.HeaderBytes..size]).ApplyTo(state);
-                }
-            }
-        }
-        catch (Exception exception) when (exception is LogCorruptException or JsonException)
-        {
-            throw new InvalidDataException($"The catalog in the folder {Folder} is damaged: {exception.Message}", exception);
-        }
-
-        return state;
     }
+
+    [LoggerMessage(3128, LogLevel.Warning, "The part {Path} of the catalog cannot be used: {Why}. {Repair}")]
+    private static partial void LogRepaired(ILogger logger, string path, string why, string repair);
+
+    [LoggerMessage(3129, LogLevel.Warning, "Writing a copy of the catalog in {Path} failed. It will be retried")]
+    private static partial void LogNotCopied(ILogger logger, string path, Exception failure);
 }

@@ -6,7 +6,7 @@ namespace Chirps.Iggy.Embedded.Log;
 /// <summary>The file that records the end of the log at a clean stop. With it, damage at the very end is not mistaken for an interrupted write.</summary>
 internal static class CleanShutdownMarker
 {
-    private const string Name = "end.mark";
+    public const string Name = "end.mark";
     private const string NewName = "end.mark.new";
 
     // "end_mark" in ASCII. Distinguishes the checksum of a mark from that of any other eight bytes.
@@ -19,14 +19,14 @@ internal static class CleanShutdownMarker
     private const int Bytes = 32;
 
     /// <summary>Returns the offset below which everything was on stable storage at the last clean stop; 0 if unknown.</summary>
-    public static ulong Read(ILogDirectory directory)
+    public static ulong Read(DiskDirectory directory)
     {
         Span<byte> mark = stackalloc byte[Bytes];
         return Read(directory, mark) >= OffsetBytes && IsIntact(mark, sizeof(ulong)) ? BinaryPrimitives.ReadUInt64LittleEndian(mark) : 0;
     }
 
     /// <summary>Returns the next offset and the length of the last segment at the last clean stop; <see langword="null"/> if unknown.</summary>
-    public static (ulong NextOffset, long Position)? ReadEnd(ILogDirectory directory)
+    public static (ulong NextOffset, long Position)? ReadEnd(DiskDirectory directory)
     {
         Span<byte> mark = stackalloc byte[Bytes];
         return Read(directory, mark) == Bytes && IsIntact(mark, ChecksumAt)
@@ -34,22 +34,40 @@ internal static class CleanShutdownMarker
             : null;
     }
 
-    public static void Write(ILogDirectory directory, ulong nextOffset, long position)
+    /// <summary>Whether the file exists and fails its checksum.</summary>
+    public static bool IsDamaged(DiskDirectory directory)
+    {
+        Span<byte> mark = stackalloc byte[Bytes];
+        return Read(directory, mark) switch
+        {
+            OffsetBytes => !IsIntact(mark, sizeof(ulong)),
+            Bytes => !IsIntact(mark, ChecksumAt),
+            _ => File.Exists(directory.PathOf(Name)),
+        };
+    }
+
+    /// <summary>Returns the content of the file. Without a position, it only says that the log reaches at least to the offset.</summary>
+    public static byte[] Encode(ulong nextOffset, long position = -1)
+    {
+        Span<byte> mark = stackalloc byte[Bytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(mark, nextOffset);
+        Seal(mark, sizeof(ulong));
+        BinaryPrimitives.WriteInt64LittleEndian(mark[PositionAt..], position);
+        Seal(mark, ChecksumAt);
+        return mark.ToArray();
+    }
+
+    public static void Write(DiskDirectory directory, ulong nextOffset, long position)
     {
         if (ReadEnd(directory) == (nextOffset, position))
         {
             return;
         }
 
-        Span<byte> mark = stackalloc byte[Bytes];
-        BinaryPrimitives.WriteUInt64LittleEndian(mark, nextOffset);
-        Seal(mark, sizeof(ulong));
-        BinaryPrimitives.WriteInt64LittleEndian(mark[PositionAt..], position);
-        Seal(mark, ChecksumAt);
         directory.Delete(NewName);
         using (var file = directory.Create(NewName))
         {
-            file.Write(mark, 0);
+            file.Write(Encode(nextOffset, position), 0);
             file.Sync();
         }
 
@@ -57,9 +75,9 @@ internal static class CleanShutdownMarker
         directory.Sync();
     }
 
-    private static int Read(ILogDirectory directory, Span<byte> mark)
+    private static int Read(DiskDirectory directory, Span<byte> mark)
     {
-        if (!directory.Files().Contains(Name))
+        if (!File.Exists(directory.PathOf(Name)))
         {
             return 0;
         }

@@ -6,7 +6,7 @@ namespace Chirps.Iggy.Embedded.Log;
 /// A new segment with the content of older ones, without obsolete messages. Offsets do not change: an empty frame stands for the
 /// removed messages.
 /// </summary>
-internal sealed class CompactedSegment(ulong baseOffset, ILogFile file, int strideBytes)
+internal sealed class CompactedSegment(ulong baseOffset, IDataFile file, int strideBytes)
 {
     private const int CopyBytes = 1024 * 1024;
 
@@ -57,7 +57,7 @@ internal sealed class CompactedSegment(ulong baseOffset, ILogFile file, int stri
         }
     }
 
-    private void Copy(ILogFile source, long from, long to)
+    private void Copy(IDataFile source, long from, long to)
     {
         if (from == to)
         {

@@ -5,7 +5,7 @@ namespace Chirps.Iggy.Embedded.Log;
 /// <summary>Reads a segment frame by frame and continues after damage. Not thread-safe.</summary>
 internal sealed class FrameWalker : IDisposable
 {
-    private readonly ILogFile _file;
+    private readonly IDataFile _file;
     private readonly long _end;
     private byte[] _window;
     private long _windowStart;
@@ -18,7 +18,7 @@ internal sealed class FrameWalker : IDisposable
     /// <param name="end">End of the last frame.</param>
     /// <param name="offset">Offset expected at the position.</param>
     /// <param name="windowBytes">Number of bytes to read at a time.</param>
-    public FrameWalker(ILogFile file, long position, long end, ulong offset, int windowBytes)
+    public FrameWalker(IDataFile file, long position, long end, ulong offset, int windowBytes)
     {
         _file = file;
         _end = end;

@@ -14,7 +14,7 @@ internal readonly record struct LogExtent(ulong StartOffset, ulong NextOffset, l
 
     /// <summary>Reads the facts of a closed log from its files.</summary>
     /// <returns><see langword="null"/> if the log must be opened, because it was not closed cleanly.</returns>
-    public static LogExtent? Read(ILogDirectory directory)
+    public static LogExtent? Read(DiskDirectory directory)
     {
         var bases = LogSegment.BasesIn(directory);
         if (bases.Count == 0 || CleanShutdownMarker.ReadEnd(directory) is not { } end)

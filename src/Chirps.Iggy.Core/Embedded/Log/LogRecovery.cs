@@ -12,13 +12,16 @@ internal sealed class LogRecovery
     /// <summary>The segments, at least one. The last one is active.</summary>
     public List<LogSegment> Segments { get; }
 
-    /// <summary>Number of bytes truncated from the end. They were being written during the crash and were never confirmed.</summary>
+    /// <summary>Number of bytes truncated from the end. An interrupted write leaves them, and so does damage after a crash.</summary>
     public long TornBytes { get; private set; }
 
     /// <summary>The offsets of confirmed messages that can no longer be read.</summary>
     public List<(ulong Offset, ulong NextOffset)> Gaps { get; } = [];
 
-    public static LogRecovery Open(ILogDirectory directory, LogSettings settings)
+    /// <inheritdoc cref="SegmentList.LacksEnd"/>
+    public bool LacksEnd { get; private set; }
+
+    public static LogRecovery Open(DiskDirectory directory, LogSettings settings)
     {
         var recovery = new LogRecovery([]);
         try
@@ -34,7 +37,7 @@ internal sealed class LogRecovery
     }
 
     /// <summary>Creates an empty segment and syncs its name to stable storage.</summary>
-    public static LogSegment Create(ILogDirectory directory, ulong baseOffset, int strideBytes)
+    public static LogSegment Create(DiskDirectory directory, ulong baseOffset, int strideBytes)
     {
         var name = LogSegment.NameOf(baseOffset);
         directory.Delete(LogSegment.IndexNameOf(baseOffset));
@@ -54,7 +57,7 @@ internal sealed class LogRecovery
     }
 
     /// <summary>Writes the index of a closed segment. If that fails, the index is rebuilt when needed.</summary>
-    public static void WriteIndex(ILogDirectory directory, LogSegment segment)
+    public static void WriteIndex(DiskDirectory directory, LogSegment segment)
     {
         var name = LogSegment.IndexNameOf(segment.BaseOffset);
         try
@@ -69,37 +72,61 @@ internal sealed class LogRecovery
         }
     }
 
-    private void Run(ILogDirectory directory, LogSettings settings)
+    private void Run(DiskDirectory directory, LogSettings settings)
     {
-        var bases = LogSegment.BasesIn(directory);
-        for (var index = 0; index < bases.Count - 1; index++)
+        var list = new SegmentList(directory);
+        var bases = list.Bases;
+        LacksEnd = list.LacksEnd;
+        if (list.MissingStart is { } missing)
         {
-            Segments.Add(Followed(directory, bases[index], bases[index + 1], settings.IndexStrideBytes));
+            Gaps.Add(missing);
+        }
+
+        // The loss is reported once, and the last segment is about to outgrow its index.
+        if (list.StrayIndexes.Count > 0)
+        {
+            list.StrayIndexes.ForEach(offset => directory.Delete(LogSegment.IndexNameOf(offset)));
+            directory.Sync();
+        }
+
+        foreach (var (baseOffset, nextBase) in bases.Zip(bases.Skip(1)))
+        {
+            var segment = Followed(directory, baseOffset, nextBase, settings.IndexStrideBytes);
+            Segments.Add(segment);
+            if (segment.Summary.NextOffset < nextBase)
+            {
+                Gaps.Add((segment.Summary.NextOffset, nextBase));
+            }
         }
 
         if (bases.Count == 0)
         {
-            // Without files, offsets continue after the last clean stop: consumers have stored their offsets, and would skip messages that start at 0 again.
-            Segments.Add(Create(directory, CleanShutdownMarker.Read(directory), settings.IndexStrideBytes));
+            Segments.Add(Create(directory, list.StartOffset, settings.IndexStrideBytes));
             return;
         }
 
-        OpenLast(directory, bases[^1], settings);
+        OpenLast(directory, bases[^1], list.MarkedEnd, settings);
     }
 
-    private void OpenLast(ILogDirectory directory, ulong baseOffset, LogSettings settings)
+    private void OpenLast(DiskDirectory directory, ulong baseOffset, ulong durable, LogSettings settings)
     {
-        var durable = CleanShutdownMarker.Read(directory);
         var file = directory.Open(LogSegment.NameOf(baseOffset));
         var last = new LogSegment(baseOffset, file, new SparseIndex(settings.IndexStrideBytes), default);
         Segments.Add(last);
         var scan = SegmentScan.Last(file, baseOffset, durable, settings.IndexStrideBytes);
-        Gaps.AddRange(scan.Gaps);
+        var next = Math.Max(durable, scan.Summary.NextOffset);
+        Gaps.AddRange(scan.GapsBefore(next));
         TornBytes = scan.TornBytes;
         if (TornBytes > 0)
         {
             file.Truncate(scan.Summary.EndPosition);
             file.Sync();
+        }
+
+        // The code that created an empty segment may not have synced its name.
+        if (file.Length == 0)
+        {
+            directory.Sync();
         }
 
         Segments[^1] = new LogSegment(baseOffset, file, scan.Index, scan.Summary);
@@ -110,23 +137,16 @@ internal sealed class LogRecovery
         }
 
         // Confirmed messages are missing at the end. Their offsets are not assigned again, and the damaged bytes are kept.
-        var next = Math.Max(durable, scan.Summary.NextOffset);
-        if (next > scan.Summary.NextOffset)
-        {
-            Gaps.RemoveAll(gap => gap.Offset == scan.Summary.NextOffset);
-            Gaps.Add((scan.Summary.NextOffset, next));
-        }
-
-        WriteIndex(directory, Segments[^1]);
         Segments.Add(Create(directory, next, settings.IndexStrideBytes));
+        WriteIndex(directory, Segments[^2]);
     }
 
-    private static LogSegment Followed(ILogDirectory directory, ulong baseOffset, ulong nextBase, int strideBytes)
+    private static LogSegment Followed(DiskDirectory directory, ulong baseOffset, ulong nextBase, int strideBytes)
     {
         var file = directory.Open(LogSegment.NameOf(baseOffset));
         try
         {
-            if (TryReadIndex(directory, baseOffset, strideBytes, out var summary) is { } index && summary.NextOffset <= nextBase)
+            if (TryReadIndex(directory, baseOffset, strideBytes, out var summary) is { } index && summary.NextOffset <= nextBase && summary.EndPosition <= file.Length)
             {
                 return new LogSegment(baseOffset, file, index, summary);
             }
@@ -143,7 +163,8 @@ internal sealed class LogRecovery
         }
     }
 
-    private static SparseIndex? TryReadIndex(ILogDirectory directory, ulong baseOffset, int strideBytes, out SegmentSummary summary)
+    /// <returns><see langword="null"/> if the index is missing or damaged.</returns>
+    public static SparseIndex? TryReadIndex(DiskDirectory directory, ulong baseOffset, int strideBytes, out SegmentSummary summary)
     {
         summary = default;
         try

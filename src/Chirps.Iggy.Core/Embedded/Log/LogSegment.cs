@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Chirps.Iggy.Embedded.Log;
 
 /// <summary>A file of a partition's log with consecutive frames, starting at a base offset. Only the last segment is written.</summary>
-internal sealed class LogSegment(ulong baseOffset, ILogFile file, SparseIndex index, SegmentSummary summary) : IDisposable
+internal sealed class LogSegment(ulong baseOffset, IDataFile file, SparseIndex index, SegmentSummary summary) : IDisposable
 {
     /// <summary>File name suffix of segments.</summary>
     public const string Suffix = ".log";
@@ -13,7 +13,7 @@ internal sealed class LogSegment(ulong baseOffset, ILogFile file, SparseIndex in
     /// <summary>Offset of the first message.</summary>
     public ulong BaseOffset => baseOffset;
 
-    public ILogFile File => file;
+    public IDataFile File => file;
 
     public SparseIndex Index => index;
 
@@ -25,12 +25,19 @@ internal sealed class LogSegment(ulong baseOffset, ILogFile file, SparseIndex in
     public static string IndexNameOf(ulong baseOffset) => baseOffset.ToString("D20", CultureInfo.InvariantCulture) + IndexSuffix;
 
     /// <summary>Returns the base offsets of the segments in a directory, ascending.</summary>
-    public static List<ulong> BasesIn(ILogDirectory directory)
+    public static List<ulong> BasesIn(DiskDirectory directory) => BasesIn(directory, Suffix);
+
+    /// <summary>Returns the base offsets of the indexes in a directory, ascending.</summary>
+    public static List<ulong> IndexesIn(DiskDirectory directory) => BasesIn(directory, IndexSuffix);
+
+    public void Dispose() => file.Dispose();
+
+    private static List<ulong> BasesIn(DiskDirectory directory, string suffix)
     {
         var bases = new List<ulong>();
         foreach (var name in directory.Files())
         {
-            if (name.EndsWith(Suffix, StringComparison.Ordinal) && ulong.TryParse(name.AsSpan(0, name.Length - Suffix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var parsed))
+            if (name.EndsWith(suffix, StringComparison.Ordinal) && ulong.TryParse(name.AsSpan(0, name.Length - suffix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var parsed))
             {
                 bases.Add(parsed);
             }
@@ -39,6 +46,4 @@ internal sealed class LogSegment(ulong baseOffset, ILogFile file, SparseIndex in
         bases.Sort();
         return bases;
     }
-
-    public void Dispose() => file.Dispose();
 }

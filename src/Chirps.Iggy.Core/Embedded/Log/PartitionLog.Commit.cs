@@ -293,6 +293,12 @@ internal sealed partial class PartitionLog
         }
 
         _view = _view with { Last = _next };
+        if (_isFailing)
+        {
+            _isFailing = false;
+            LogRescued(_log, _next.NextOffset);
+        }
+
         if (_isFull)
         {
             _isFull = false;

@@ -6,6 +6,39 @@ internal sealed partial class PartitionLog
     private const int CopyBytes = 1024 * 1024;
     private const string RescueName = "rescue.new";
 
+    // The ends of the damaged ranges that were logged. Guarded by _gate.
+    private readonly HashSet<ulong> _reported = [];
+
+    // Whether a failure was logged since the last successful commit.
+    private bool _isFailing;
+
+    private void ReportDamage(ulong offset, ulong nextOffset)
+    {
+        bool isNew;
+        lock (_gate)
+        {
+            isNew = _reported.Add(nextOffset);
+        }
+
+        if (isNew)
+        {
+            LogDamaged(_log, _directory.FullPath, offset, nextOffset);
+        }
+    }
+
+    /// <summary>An exception that is not the disk's would end the process on a committer thread. It fails the appends that have no result yet.</summary>
+    private void CommitGuarded(List<AppendRequest> group)
+    {
+        try
+        {
+            Commit(group);
+        }
+        catch (Exception exception)
+        {
+            Refuse(group, exception);
+        }
+    }
+
     /// <summary>Fails the requests of a commit. Earlier confirmations remain valid.</summary>
     private void Refuse(List<AppendRequest> part, Exception failure)
     {
@@ -13,6 +46,11 @@ internal sealed partial class PartitionLog
         {
             _isFull = true;
             LogFull(_log);
+        }
+        else if (failure is not DiskFullException && !_isFailing)
+        {
+            _isFailing = true;
+            LogNotWritten(_log, _directory.FullPath, failure);
         }
 
         // After a failed sync or truncation, the messages may still be in the file.
@@ -50,7 +88,7 @@ internal sealed partial class PartitionLog
     /// </summary>
     private void GiveUpSegment(Exception failure)
     {
-        _hasFailed = true;
+        (_hasFailed, _isFailing) = (true, true);
         LogFailed(_log, failure);
         if (_durable.EndPosition != _view.Last.EndPosition)
         {
@@ -97,6 +135,7 @@ internal sealed partial class PartitionLog
         if (start == 0)
         {
             _view = _view with { Segments = [.. _view.Segments[..^1], _active], Last = summary };
+            old.Dispose();
         }
         else
         {
@@ -108,7 +147,6 @@ internal sealed partial class PartitionLog
 
         _durable = summary;
         _hasFailed = false;
-        LogRescued(_log, summary.NextOffset);
     }
 
     private (SparseIndex Index, SegmentSummary Summary) Verify(long start, long end, ulong baseOffset)
@@ -130,7 +168,7 @@ internal sealed partial class PartitionLog
         return (index, summary);
     }
 
-    private static void Copy(ILogFile from, long start, long end, ILogFile to)
+    private static void Copy(IDataFile from, long start, long end, IDataFile to)
     {
         var buffer = GC.AllocateUninitializedArray<byte>(CopyBytes);
         for (var position = start; position < end;)

@@ -4,11 +4,12 @@ namespace Chirps.Iggy.Embedded.Log;
 
 internal sealed partial class PartitionLog
 {
-    [LoggerMessage(3100, LogLevel.Information, "Truncated {Bytes} bytes of unconfirmed messages at the end of a log after a crash; its next offset is {NextOffset}")]
-    private static partial void LogTorn(ILogger logger, long bytes, ulong nextOffset);
+    [LoggerMessage(3100, LogLevel.Warning, "Removed {Bytes} unreadable bytes at the end of the log in {Directory}. Either a crash interrupted a write, "
+        + "or the file was damaged and confirmed messages from offset {NextOffset} on are lost")]
+    private static partial void LogTorn(ILogger logger, long bytes, string directory, ulong nextOffset);
 
-    [LoggerMessage(3101, LogLevel.Error, "Stored messages are damaged on disk and cannot be read: from offset {Offset} to {NextOffset} (exclusive)")]
-    private static partial void LogDamaged(ILogger logger, ulong offset, ulong nextOffset);
+    [LoggerMessage(3101, LogLevel.Error, "Stored messages in {Directory} are damaged or missing: from offset {Offset} to {NextOffset} (exclusive)")]
+    private static partial void LogDamaged(ILogger logger, string directory, ulong offset, ulong nextOffset);
 
     [LoggerMessage(3102, LogLevel.Error, "The disk of a log is full; appends are rejected until space is available")]
     private static partial void LogFull(ILogger logger);
@@ -27,4 +28,10 @@ internal sealed partial class PartitionLog
 
     [LoggerMessage(3106, LogLevel.Warning, "Could not truncate a failed segment; it may contain unconfirmed messages")]
     private static partial void LogNotCut(ILogger logger, Exception failure);
+
+    [LoggerMessage(3108, LogLevel.Error, "The newest segment of the log in {Directory} is missing, and its messages are lost. The log continues at offset {NextOffset}")]
+    private static partial void LogEndMissing(ILogger logger, string directory, ulong nextOffset);
+
+    [LoggerMessage(3109, LogLevel.Error, "Writing to the log in {Directory} failed. No message is confirmed until a write succeeds")]
+    private static partial void LogNotWritten(ILogger logger, string directory, Exception failure);
 }

@@ -31,6 +31,11 @@ internal sealed partial class PartitionLog
                 ReadFrom(view, Math.Max(offset, view.StartOffset), count, bytesMax, ref output, ref result);
                 return result;
             }
+            catch (LogCorruptException damage)
+            {
+                ReportDamage(damage.Offset, damage.NextOffset);
+                throw;
+            }
             catch (ObjectDisposedException) when (!ReferenceEquals(view.Segments, _view.Segments))
             {
                 // A segment was deleted during the read. The messages read so far are valid.

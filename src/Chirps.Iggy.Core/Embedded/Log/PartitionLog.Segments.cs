@@ -100,7 +100,7 @@ internal sealed partial class PartitionLog
         }
 
         // Creates the new file first: if the disk is full, nothing has changed.
-        var created = LogRecovery.Create(_directory, last.NextOffset, Settings.IndexStrideBytes);
+        var created = CreateNext(last.NextOffset);
         var old = _active;
         old.Summary = last;
         LogRecovery.WriteIndex(_directory, old);
@@ -113,6 +113,20 @@ internal sealed partial class PartitionLog
 
         // The new file is empty. Closing the old one does not change up to which offset data is on stable storage.
         _durable = new SegmentSummary(Math.Min(_durable.NextOffset, last.NextOffset), 0, 0);
+    }
+
+    private LogSegment CreateNext(ulong baseOffset)
+    {
+        try
+        {
+            return LogRecovery.Create(_directory, baseOffset, Settings.IndexStrideBytes);
+        }
+        catch (IOException exception) when (exception is not DiskFullException)
+        {
+            // The new file may exist after a power failure, and would hide whatever the active one gets from now on.
+            GiveUpSegment(exception);
+            throw;
+        }
     }
 
     private void Begin(LogSegment created, LogSegment[] before, long bytesBefore)
@@ -140,18 +154,21 @@ internal sealed partial class PartitionLog
         _view = new LogView(segments[count..], _view.Last, _view.SealedBytes - removed.Sum(segment => segment.Summary.EndPosition));
         foreach (var segment in removed)
         {
-            Delete(segment.BaseOffset);
             _unsynced.Remove(segment);
             segment.Dispose();
         }
 
+        // The files are listed from the directory, because an earlier attempt may have failed here.
+        LogSegment.BasesIn(_directory).FindAll(offset => offset < _view.StartOffset).ForEach(Delete);
         return count;
     }
 
     /// <summary>Deletes the files of a segment and syncs the deletion before the next one, so that a crash leaves no gap.</summary>
     private void Delete(ulong baseOffset)
     {
+        // An index without its segment would report a loss: see SegmentList.
         _directory.Delete(LogSegment.IndexNameOf(baseOffset));
+        _directory.Sync();
         _directory.Delete(LogSegment.NameOf(baseOffset));
         _directory.Sync();
     }
@@ -193,7 +210,7 @@ internal sealed partial class PartitionLog
         _durable = reached;
     }
 
-    private void Sync(ILogFile file)
+    private void Sync(IDataFile file)
     {
         var start = Stopwatch.GetTimestamp();
         file.Sync();

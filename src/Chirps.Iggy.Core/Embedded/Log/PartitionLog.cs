@@ -16,7 +16,7 @@ internal sealed partial class PartitionLog : IAsyncDisposable
     private const int GatherMin = 4;
     private const int GatherShare = 2;
 
-    private readonly ILogDirectory _directory;
+    private readonly DiskDirectory _directory;
     private readonly LogCommitter _committer;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -37,13 +37,13 @@ internal sealed partial class PartitionLog : IAsyncDisposable
     private int _lastGroup;
     private TimeSpan _lastCommit;
 
-    private PartitionLog(ILogDirectory directory, LogSettings settings, LogCommitter committer, TimeProvider time, ILogger log, LogRecovery recovered)
+    private PartitionLog(DiskDirectory directory, LogSettings settings, LogCommitter committer, TimeProvider time, ILogger log, LogRecovery recovered)
     {
         _directory = directory;
         Settings = settings;
         _committer = committer;
         _time = time;
-        _log = log;
+        _log = log.Guarded();
         _recent = new RecentMessages(settings.DeduplicationWindow);
         Gaps = recovered.Gaps;
         TornBytes = recovered.TornBytes;
@@ -61,7 +61,7 @@ internal sealed partial class PartitionLog : IAsyncDisposable
     /// <summary>The offsets of confirmed messages that were damaged when the log was opened.</summary>
     public IReadOnlyList<(ulong Offset, ulong NextOffset)> Gaps { get; }
 
-    /// <summary>Number of bytes of unconfirmed messages that were truncated when the log was opened.</summary>
+    /// <summary>Number of unreadable bytes that were truncated when the log was opened.</summary>
     public long TornBytes { get; }
 
     /// <summary>Offset of the oldest message; in an empty log, of the next one.</summary>
@@ -77,17 +77,23 @@ internal sealed partial class PartitionLog : IAsyncDisposable
 
     /// <summary>Opens a log, creating it if necessary.</summary>
     /// <exception cref="IOException">The directory cannot be read or written.</exception>
-    public static PartitionLog Open(ILogDirectory directory, LogSettings settings, LogCommitter committer, TimeProvider time, ILogger log)
+    public static PartitionLog Open(DiskDirectory directory, LogSettings settings, LogCommitter committer, TimeProvider time, ILogger log)
     {
-        var opened = new PartitionLog(directory, settings, committer, time, log, LogRecovery.Open(directory, settings));
+        var recovery = LogRecovery.Open(directory, settings);
+        var opened = new PartitionLog(directory, settings, committer, time, log, recovery);
+        if (recovery.LacksEnd)
+        {
+            LogEndMissing(log, directory.FullPath, opened.NextOffset);
+        }
+
         if (opened.TornBytes > 0)
         {
-            LogTorn(log, opened.TornBytes, opened.NextOffset);
+            LogTorn(log, opened.TornBytes, directory.FullPath, opened.NextOffset);
         }
 
         foreach (var (offset, nextOffset) in opened.Gaps)
         {
-            LogDamaged(log, offset, nextOffset);
+            opened.ReportDamage(offset, nextOffset);
         }
 
         opened.LoadRecentIds();
@@ -167,6 +173,19 @@ internal sealed partial class PartitionLog : IAsyncDisposable
         await closing.ConfigureAwait(false);
     }
 
+    /// <summary>As <see cref="DisposeAsync"/>, but ignores a failure of the disk. The next open then determines the end of the log.</summary>
+    public async Task CloseAsync()
+    {
+        try
+        {
+            await DisposeAsync().ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // A failed sync was logged.
+        }
+    }
+
     /// <summary>Runs the pending work once. Called by the committer.</summary>
     /// <param name="buffer">A write buffer. It belongs to the caller again when this returns.</param>
     /// <returns>Whether more work is pending, so that the log must run again.</returns>
@@ -187,7 +206,7 @@ internal sealed partial class PartitionLog : IAsyncDisposable
         if (group.Count > 0)
         {
             var start = Stopwatch.GetTimestamp();
-            Commit(group);
+            CommitGuarded(group);
             (_lastGroup, _lastCommit) = (group.Count, Stopwatch.GetElapsedTime(start));
         }
 

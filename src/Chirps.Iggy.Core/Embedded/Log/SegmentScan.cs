@@ -5,7 +5,7 @@ internal sealed class SegmentScan
 {
     private const int WindowBytes = 1024 * 1024;
 
-    private readonly List<(long Position, ulong Offset)> _damage = [];
+    private readonly List<(long Position, ulong Offset, ulong NextOffset)> _damage = [];
 
     private SegmentScan(SparseIndex index) => Index = index;
 
@@ -13,18 +13,15 @@ internal sealed class SegmentScan
 
     public SegmentSummary Summary { get; private set; }
 
-    /// <summary>Number of bytes after the last valid frame that were never confirmed. They must be truncated.</summary>
+    /// <summary>Number of bytes after the last valid frame that are not known to have been confirmed. They must be truncated.</summary>
     public long TornBytes { get; private set; }
-
-    /// <summary>Ranges of confirmed messages that can no longer be read: (first offset, next readable offset).</summary>
-    public List<(ulong Offset, ulong NextOffset)> Gaps { get; } = [];
 
     /// <summary>Reads the last segment completely and classifies the damage at its end.</summary>
     /// <param name="file">The segment.</param>
     /// <param name="baseOffset">Its base offset.</param>
     /// <param name="durableOffset">All messages below this offset were on stable storage.</param>
     /// <param name="strideBytes">Distance between index entries, in bytes.</param>
-    public static SegmentScan Last(ILogFile file, ulong baseOffset, ulong durableOffset, int strideBytes)
+    public static SegmentScan Last(IDataFile file, ulong baseOffset, ulong durableOffset, int strideBytes)
     {
         var scan = new SegmentScan(new SparseIndex(strideBytes));
         var witness = scan.Walk(file, baseOffset, file.Length, ulong.MaxValue, durableOffset, verify: true);
@@ -48,14 +45,23 @@ internal sealed class SegmentScan
     /// <param name="baseOffset">Its base offset.</param>
     /// <param name="nextBase">Base offset of the following segment. Messages from this offset on are ignored.</param>
     /// <param name="strideBytes">Distance between index entries, in bytes.</param>
-    public static SegmentScan Followed(ILogFile file, ulong baseOffset, ulong nextBase, int strideBytes)
+    /// <param name="verify">Whether to verify the messages too.</param>
+    public static SegmentScan Followed(IDataFile file, ulong baseOffset, ulong nextBase, int strideBytes, bool verify = false)
     {
         var scan = new SegmentScan(new SparseIndex(strideBytes));
-        scan.Walk(file, baseOffset, file.Length, nextBase, durableOffset: 0, verify: false);
+        scan.Walk(file, baseOffset, file.Length, nextBase, durableOffset: 0, verify);
         return scan;
     }
 
-    private ulong Walk(ILogFile file, ulong baseOffset, long end, ulong limit, ulong durableOffset, bool verify)
+    /// <summary>Returns the ranges of confirmed messages that can no longer be read.</summary>
+    /// <param name="end">The offset up to which the segment should have messages.</param>
+    public IEnumerable<(ulong Offset, ulong NextOffset)> GapsBefore(ulong end)
+    {
+        var inner = _damage.Where(place => place.Position < Summary.EndPosition).Select(static place => (place.Offset, place.NextOffset));
+        return inner.Append((Offset: Summary.NextOffset, NextOffset: end)).Where(static gap => gap.Offset < gap.NextOffset);
+    }
+
+    private ulong Walk(IDataFile file, ulong baseOffset, long end, ulong limit, ulong durableOffset, bool verify)
     {
         var witness = durableOffset;
         Summary = new SegmentSummary(baseOffset, 0, 0);
@@ -70,8 +76,7 @@ internal sealed class SegmentScan
 
             if (step == WalkStep.Damage)
             {
-                _damage.Add((walker.Position, walker.Offset));
-                Gaps.Add((walker.Offset, walker.NextOffset));
+                _damage.Add((walker.Position, walker.Offset, walker.NextOffset));
                 continue;
             }
 

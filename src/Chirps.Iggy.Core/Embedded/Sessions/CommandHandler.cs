@@ -51,6 +51,7 @@ internal sealed partial class CommandHandler(ServerContext server)
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
+            Storage.Report(exception);
             return IggyStatus.TransientNotCommitted;
         }
     }

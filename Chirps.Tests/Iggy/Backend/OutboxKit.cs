@@ -1,0 +1,36 @@
+using System.Text;
+using Chirps.Engine.Membership;
+using Chirps.Engine.Time;
+using Chirps.Iggy.Backend;
+
+namespace Chirps.Tests.Iggy.Backend;
+
+/// <summary>Uses an outbox without a node. Messages are texts.</summary>
+internal static class OutboxKit
+{
+    /// <returns>Whether all were accepted.</returns>
+    public static async Task<bool> Append(Outbox outbox, params string[] texts)
+        => (await Task.WhenAll(texts.Select(Message).Select(outbox.TryAppendAsync))).All(static isKept => isKept);
+
+    public static void Remove(Outbox outbox, params string[] texts)
+    {
+        using var batch = outbox.Peek(0)!;
+        outbox.Remove([.. batch.Messages.Where(message => texts.Contains(TextOf(message)))]);
+    }
+
+    public static List<string> Texts(Outbox outbox)
+    {
+        var texts = new List<string>();
+        for (var next = 0ul; outbox.Peek(next) is { } batch; next = batch.Next)
+        {
+            texts.AddRange(batch.Messages.Select(TextOf));
+            batch.Dispose();
+        }
+
+        return texts;
+    }
+
+    private static string TextOf(OutboxMessage message) => Encoding.UTF8.GetString(message.Message.Payload.Span);
+
+    private static OutgoingMessage Message(string text) => new("orders", new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "t", new HybridTimestamp(1)), Encoding.UTF8.GetBytes(text));
+}

@@ -1,0 +1,56 @@
+using Chirps.Node;
+using Chirps.Tests.Iggy.Backend;
+using Chirps.Tests.Iggy.Embedded;
+using Chirps.Tests.Node;
+
+namespace Chirps.Tests.Iggy.Disks;
+
+/// <summary>What a host with a bad disk tells its senders and its operator.</summary>
+public sealed class HostDiskTests : IAsyncLifetime
+{
+    private readonly DurableMesh _mesh = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
+
+    [Theory]
+    [InlineData("write", LogEvent.StoreNotWritten)]
+    [InlineData("sync", LogEvent.StoreWriteFailed)]
+    [Expects(LogEvent.StoreNotWritten, LogEvent.StoreWriteFailed, LogEvent.ChannelAcceptsNothing)]
+    public async Task Failures_of_the_disk_are_logged_once_and_named_in_the_receipt(string failing, int logged)
+    {
+        var options = _mesh.Options("a");
+        options.Backends.Iggy.SendTimeout = MeshFixture.WaitTimeout;
+        using var disk = new SimulatedFileSystem(Directory.CreateDirectory(Path.Combine(options.Mesh.DataDirectory, "iggy")).FullName);
+        await using var node = await _mesh.StartAsync(options);
+        await _mesh.ReachesServer(node);
+        var channels = _mesh.Channels(node);
+        Assert.Equal(Outcome.Persisted, (await channels.PublishAsync("orders", new byte[1])).Outcome);
+
+        disk.Fault = operation => operation.StartsWith(failing, StringComparison.Ordinal) && Path.HasExtension(operation) ? new IOException("Input/output error", 5) : null;
+        for (var count = 0; count < 5; count++)
+        {
+            var result = await channels.PublishAsync("orders", new byte[1]);
+            Assert.Equal((Outcome.Unknown, FailureReason.ServerFailed), (result.Outcome, result.Reason));
+        }
+
+        disk.Fault = static _ => null;
+        Assert.Equal(Outcome.Persisted, (await channels.PublishAsync("orders", new byte[1])).Outcome);
+        Assert.Equal(1, _mesh.Warnings.Count(logged));
+    }
+
+    [Fact]
+    [Expects(LogEvent.HostingFailed, LogEvent.NoDurableServer)]
+    public async Task A_node_whose_catalog_is_lost_starts_and_its_status_has_the_command_that_continues()
+    {
+        var options = _mesh.Options("a");
+        var store = Path.Combine(options.Mesh.DataDirectory, "iggy", "a");
+        await StoreKit.FillAsync(store, "a");
+        StoredFiles.Damage(store, "SinceMicroseconds");
+
+        var node = await _mesh.StartAsync(options);
+
+        await MeshFixture.Eventually("the status has the remedy", () => _mesh.Channels(node).Status.Problem?.Contains("chirps iggy restore", StringComparison.Ordinal) == true);
+    }
+}
