@@ -28,6 +28,9 @@ switch (settings["Role"])
             .AddHostedService<DurableWorkload>()
             .AddHostedService<LeaseWorkload>()
             .AddHostedService<StreamWorkload>();
+#if !RELEASED
+        builder.AddAdapterWorkloads();
+#endif
         break;
     case "Orleans":
         // A pod has its endpoints from the manifest.

@@ -60,6 +60,13 @@ internal sealed class Story
         {
             var began = process == A ? at : at + 0.5;
             Add(process, at, Ready()).Add(process, began + 0.1, new Held("turn", ++_number, began)).Add(process, began, new CounterWritten(_number, $"{_number}", began, Outcome.Confirmed));
+            Add(process, began + 0.1, new Locked(began));
+            foreach (var sender in (string[])[A, B])
+            {
+                var received = History.Of<HubReceived>().Count(one => one.Process == process && one.Sender == sender);
+                Add(process, at, new HubReceived(sender, received + 1)).Add(process, at, new CacheEvicted(Entry.NodeOf(sender), 0));
+            }
+
             foreach (var flow in Enum.GetValues<Flow>())
             {
                 foreach (var (target, handlers) in TargetsOf(flow))

@@ -12,5 +12,9 @@ internal static class Setups
     /// <summary>Returns a checker for each workload of the setup.</summary>
     public static Checker[] Checkers(this Setup setup) => setup == Setup.Orleans
         ? [new OrleansChecker(), new HealthChecker(setup)]
-        : [new MembershipChecker(), new MessageChecker(), new EmitChecker(), new DurableChecker(), new LeaseChecker(), new StreamChecker(), new CertificateChecker(), new HealthChecker(setup)];
+        :
+        [
+            new MembershipChecker(), new MessageChecker(), new EmitChecker(), new DurableChecker(), new LeaseChecker(), new StreamChecker(), new CertificateChecker(),
+            new HubChecker(), new CacheChecker(), new LockChecker(), new HealthChecker(setup),
+        ];
 }

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Chirps.Faults;
 
-// This file is all that workers and checkers share. It uses no type of Chirps.
+// This file and AdapterEntries.cs are all that workers and checkers share. They use no type of Chirps.
 
 /// <summary>Seconds on the monotonic clock, which is the same for all processes of a machine.</summary>
 public static class Clock
@@ -81,6 +81,7 @@ public enum Flow
     GrainChannel,
     Emit,
     GrainEvent,
+    HubResult,
 }
 
 /// <summary>What the caller of an operation was told.</summary>

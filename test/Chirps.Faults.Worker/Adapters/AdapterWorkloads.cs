@@ -1,0 +1,18 @@
+using Chirps.DistributedLock;
+using Chirps.FusionCache;
+using Chirps.SignalR;
+
+namespace Chirps.Faults.Workloads;
+
+/// <summary>The last release has none of these packages, so its worker is built without this folder.</summary>
+public static class AdapterWorkloads
+{
+    public static void AddAdapterWorkloads(this WebApplicationBuilder builder)
+    {
+        builder.Logging.AddFilter("ZiggyCreatures", LogLevel.Warning);
+        builder.Services.AddSignalR().AddChirps();
+        builder.Services.AddFusionCache().WithChirpsBackplane();
+        builder.Services.AddChirpsDistributedLocks(leaseTime: TimeSpan.Zero); // that of the other leases, which the freezes and partitions of the suite outlast
+        builder.Services.AddHostedService<HubWorkload>().AddHostedService<CacheWorkload>().AddHostedService<LockWorkload>();
+    }
+}
