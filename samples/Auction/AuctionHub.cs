@@ -20,13 +20,13 @@ public sealed class AuctionHub(Database database, HybridCache cache, IDistribute
         await database.WritePriceAsync(price, held.HandleLostToken);
 
         await cache.RemoveAsync(Lot);
-        await Clients.Group(Lot).SendAsync("bid", bidder, price, mesh.Self.Id);
+        await Clients.Group(Lot).SendAsync("bid", bidder, price, mesh.Self.Id.Value);
     }
 
     public async Task<object> Look()
     {
         var cached = await cache.GetOrCreateAsync(Lot, async stop => new CachedPrice(await database.ReadPriceAsync(stop), DateTimeOffset.UtcNow));
-        return new { cached.Price, cached.LoadedAt, Instance = mesh.Self.Id, Members = mesh.Members.Select(member => new { member.Id, State = $"{member.State}" }) };
+        return new { cached.Price, cached.LoadedAt, Instance = mesh.Self.Id.Value, Members = mesh.Members.Select(member => new { Id = member.Id.Value, State = $"{member.State}" }) };
     }
 
     private sealed record CachedPrice(int Price, DateTimeOffset LoadedAt);
