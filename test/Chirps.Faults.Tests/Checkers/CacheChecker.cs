@@ -12,7 +12,7 @@ internal sealed class CacheChecker() : Checker("cache", resumeSeconds: 15)
         return from loaded in history.Of<CacheLoaded>()
                where lasting.Contains(loaded.Process) && !evicted.Contains((loaded.Process, loaded.Owner, loaded.Slot))
                join removed in history.Of<CacheRemoved>() on (loaded.Owner, loaded.Slot) equals (removed.Node, removed.Slot)
-               where loaded.At < removed.Began
+               where loaded.At < removed.Began && !HadTwoProcesses(history, loaded.Node, removed) && !HadTwoProcesses(history, removed.Node, removed)
                select new Finding("stale", removed.At, $"{loaded.Process} still has the entry {loaded.Slot}, which {removed.Process} has removed");
     }
 
@@ -25,6 +25,10 @@ internal sealed class CacheChecker() : Checker("cache", resumeSeconds: 15)
 
     protected override IEnumerable<Success> Successes(History history, double since)
         => history.Of<CacheEvicted>().Where(one => one.At >= since).Select(static one => new Success(TaskOf(one.Owner, one.Process), one.At));
+
+    /// <summary>Only one of two processes with the same name is a member.</summary>
+    private static bool HadTwoProcesses(History history, string node, CacheRemoved removed)
+        => history.Processes.Count(process => process.Node == node && process.Started <= removed.Began && removed.Began < process.Ended) > 1;
 
     private static string TaskOf(string owner, string reader) => $"{owner} evicts an entry of {reader}";
 }
