@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Text.RegularExpressions;
+using Chirps.Iggy.Client;
 using Chirps.Node;
 using Chirps.Silo.Configuration;
 using Chirps.Tests.Iggy.Backend;
@@ -40,6 +41,10 @@ public sealed partial class IggyUrlTests : IDisposable
 
         Assert.Contains("Chirps:Backends:Iggy:Url", error.Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void The_client_says_why_it_refuses_QUIC()
+        => Assert.Matches(@"no ALPN.*iggy\+tls://", Assert.Throws<FormatException>(static () => IggyClientOptions.FromUrl("iggy+quic://user:p@ss@host:8080")).Message);
 
     [GeneratedRegex(@"iggy(\+tls)?://\w[^\s`""|)]*(?<!:)")]
     private static partial Regex Url();

@@ -54,6 +54,8 @@ public sealed class OptionsReaderTests
     [InlineData("Chirps:Backends:Quic:AddressValidation", "never", "UnderLoad, Always")]
     [InlineData("Chirps:Tls:RenewWithin", "00:00:00", "1ms to 30d")]
     [InlineData("Chirps:Backends:Iggy:Url", "quic://host:8090", "iggy://")]
+    [InlineData("Chirps:Backends:Iggy:Url", "quic://host:8090", "no ALPN, which OpenSSL and msquic require. Use the server's TCP port: iggy+tls://")]
+    [InlineData("Chirps:Backends:Iggy:Url", "http://host:8090", "iggy://")]
     [InlineData("Chirps:Backends:Iggy:Dialect", "new", "Auto, Classic, Vsr")]
     [InlineData("Chirps:Backends:Iggy:Durability", "sometimes", "Fsync, Interval, None")]
     [InlineData("Chirps:Backends:Iggy:Partitions", "0", "1 to 1000")]

@@ -23,6 +23,11 @@ internal static class IggyUrl
     /// <exception cref="FormatException">The URL is invalid.</exception>
     public static IggyClientOptions Parse(string url)
     {
+        if (IggyScheme.IsQuic(url))
+        {
+            throw new FormatException($"An Iggy URL cannot use QUIC: {IggyScheme.QuicAdvice}.");
+        }
+
         try
         {
             return Read(url);

@@ -145,7 +145,11 @@ internal static class MeshOptionsValidator
     {
         // Only the scheme is checked here. The client of Iggy parses the rest.
         var scheme = iggy.Url.TrimStart().Split("://")[0].ToLowerInvariant();
-        if (iggy.Url.Length > 0 && scheme is not ("iggy" or "iggy+tls"))
+        if (IggyScheme.IsQuic(iggy.Url))
+        {
+            yield return ("Chirps:Backends:Iggy:Url", $"cannot use QUIC: {IggyScheme.QuicAdvice}");
+        }
+        else if (iggy.Url.Length > 0 && scheme is not ("iggy" or "iggy+tls"))
         {
             yield return ("Chirps:Backends:Iggy:Url", "is not the address of an Iggy server: use iggy://user:password@host:8090 or iggy+tls://…");
         }
