@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json.Nodes;
 using Chirps.Hosting;
 using Chirps.Node;
 using Chirps.Silo.Commands;
@@ -68,6 +69,19 @@ public sealed class MapChirpsTests : IAsyncLifetime
 
         await reader.ReadToEndAsync().WaitAsync(MeshFixture.WaitTimeout);
         await stopping.WaitAsync(MeshFixture.WaitTimeout);
+    }
+
+    [Fact]
+    public async Task Metrics_are_JSON_for_a_request_that_asks_for_it()
+    {
+        using var http = new HttpClient { BaseAddress = new Uri(_address), DefaultRequestHeaders = { { "Accept", "application/json" } } };
+
+        using var response = await http.GetAsync("/chirps/metrics");
+
+        var metrics = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+        Assert.Equal(("application/json", "Accept"), (response.Content.Headers.ContentType?.MediaType, Assert.Single(response.Headers.Vary)));
+        Assert.Equal("counter", (string?)metrics["chirps_messages_sent_total"]!["type"]);
+        Assert.Contains(metrics["chirps_messages_sent_total"]!["samples"]!.AsArray(), static sample => (string?)sample!["labels"]!["profile"] == "control");
     }
 
     [Fact]

@@ -38,7 +38,9 @@ internal static class HealthEndpoints
     {
         var services = context.RequestServices;
         var text = services.GetRequiredService<MeshNode>().Metrics.ToPrometheusText() + services.GetRequiredService<GrainMeter>().ToPrometheusText();
-        return Results.Text(text, PrometheusText).ExecuteAsync(context);
+        var result = MetricsJson.IsPreferredBy(context.Request) ? Results.Text(MetricsJson.From(text), MetricsJson.MediaType) : Results.Text(text, PrometheusText);
+        context.Response.Headers.Append("Vary", "Accept");
+        return result.ExecuteAsync(context);
     }
 
     /// <summary>Returns the overall status, followed by a line for each check. Scripts should use the HTTP status code.</summary>
