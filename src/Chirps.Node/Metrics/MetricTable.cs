@@ -69,7 +69,8 @@ public sealed class MetricTable
     /// <summary>Adds values that go up and down, by label.</summary>
     internal void Gauge(string name, string unit, string description, MetricLabels labels, Func<int, double> read)
     {
-        _meter.CreateObservableGauge(name, () => Measure(labels, read), unit, description);
+        // NaN stands for an unknown value in the text. Receivers of OTLP, such as Aspire's dashboard, reject it.
+        _meter.CreateObservableGauge(name, () => Measure(labels, read).Where(static one => double.IsFinite(one.Value)), unit, description);
         Add(Prometheus(name, unit), description, "gauge", (text, row) => Render(text, row, labels, read));
     }
 
