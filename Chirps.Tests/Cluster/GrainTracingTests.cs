@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Chirps.Grains.Cluster;
 using Chirps.Node;
 using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Diagnostics;
 
 namespace Chirps.Tests.Cluster;
@@ -56,6 +58,21 @@ public sealed class GrainTracingTests : IAsyncLifetime
 
         Assert.Equal(ActivityStatusCode.Error, (await Stopped("IMeshGrain/SendTo", ActivityKind.Client, caller)).Status);
         Assert.Equal(ActivityStatusCode.Error, (await Stopped("IMeshGrain/SendTo", ActivityKind.Server, caller)).Status);
+    }
+
+    [Fact]
+    public async Task The_calls_that_silos_make_for_Chirps_are_not_recorded_even_if_everything_is_sampled()
+    {
+        using var listener = Listen();
+        var silo = _a.SiloServices.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+
+        using var caller = new Activity("caller").SetIdFormat(ActivityIdFormat.W3C).Start();
+        await _a.SiloServices.GetRequiredService<ClusterServiceClient>().At(silo).Published([]);
+        await _a.Mesh.Members();
+
+        Assert.False((await Stopped("IClusterService/Published", ActivityKind.Client, caller)).Recorded);
+        Assert.False((await Stopped("IClusterService/Published", ActivityKind.Server, caller)).Recorded);
+        Assert.True((await Stopped("IMeshGrain/Members", ActivityKind.Server, caller)).Recorded);
     }
 
     private ActivityListener Listen()
