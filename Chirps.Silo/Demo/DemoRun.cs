@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Chirps.Hosting.Http;
+using Chirps.Node;
 using Chirps.Node.Credentials;
 using DemoTools;
 
@@ -21,6 +22,7 @@ internal sealed partial class DemoRun(IReadOnlyList<DemoNode> nodes, DemoDisplay
 
     public static async Task<int> RunAsync(int count, bool keep, CancellationToken cancellationToken)
     {
+        RunFolder.HideFromGit("run");
         var directory = Path.GetFullPath(Path.Combine("run", "demo"));
         var authority = AuthorityStore.At(Path.Combine(directory, "certs"));
         var nodes = Enumerable.Range(1, count)

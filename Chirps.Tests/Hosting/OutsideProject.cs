@@ -18,7 +18,9 @@ public sealed record OutsideProject(string Name, string Sdk, IReadOnlyDictionary
     {
         foreach (var (name, text) in Files)
         {
-            File.WriteAllText(Path.Combine(folder, name), text);
+            var file = new FileInfo(Path.Combine(folder, name));
+            file.Directory!.Create();
+            File.WriteAllText(file.FullName, text);
         }
 
         var reference = Reference is null ? "" : $"""<ProjectReference Include="../{Reference}/{Reference}.csproj" />""";

@@ -151,5 +151,6 @@ public sealed class HealthyStartTests : IDisposable
         Assert.Equal(
             ["Chirps.Node.MeshNode[2013]", "Chirps.Node.MeshNode[2010]", "ready:"],
             lines.Select(static line => line.Split(' ')).Select(static words => words[0] == "chirps" ? words[1] : words[2]));
+        Assert.True(File.Exists(Path.Combine(_directory, "run", ".gitignore")));
     }
 }

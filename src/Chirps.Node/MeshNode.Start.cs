@@ -26,6 +26,7 @@ public sealed partial class MeshNode
         var warmUp = EngineWarmUp.Start();
         loggers = loggers.Guarded();
         var log = loggers.CreateLogger<MeshNode>();
+        RunFolder.HideFromGit(options.Mesh.DataDirectory);
         if (!DataDirectory.Check(options.Mesh.DataDirectory))
         {
             LogDiskFull(log, Path.GetFullPath(options.Mesh.DataDirectory));

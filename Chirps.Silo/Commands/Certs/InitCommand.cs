@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Chirps.Node;
 using Chirps.Node.Credentials;
 
 namespace Chirps.Silo.Commands.Certs;
@@ -19,6 +20,7 @@ internal static class InitCommand
         command.SetAction(parsed => CertsCommand.Run(parsed, output =>
         {
             var path = parsed.GetRequiredValue(directory);
+            RunFolder.HideFromGit(path);
             AuthorityStore.Create(path, parsed.GetRequiredValue(name), TimeSpan.FromDays(parsed.GetValue(days) ?? DefaultDays), parsed.GetValue(force));
             var (authority, key) = (Path.Combine(path, "ca.crt"), Path.Combine(path, "ca.key"));
             if (parsed.GetValue(json))

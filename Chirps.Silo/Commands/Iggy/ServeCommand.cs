@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Chirps.Iggy.Embedded;
 using Chirps.Iggy.Embedded.Log;
+using Chirps.Node;
 using Chirps.Silo.Commands.Display;
 
 namespace Chirps.Silo.Commands.Iggy;
@@ -63,7 +64,9 @@ internal static class ServeCommand
         using var loggers = LoggerFactory.Create(logging => logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace));
         try
         {
-            await using var server = await EmbeddedIggyServer.StartAsync(options(), TimeProvider.System, loggers);
+            var chosen = options();
+            RunFolder.HideFromGit(chosen.DataDirectory);
+            await using var server = await EmbeddedIggyServer.StartAsync(chosen, TimeProvider.System, loggers);
             await parsed.InvocationConfiguration.Output.WriteLineAsync($"{ReadyMark} {server.LocalEndPoint}");
             await Stopped(cancellationToken);
             return 0;

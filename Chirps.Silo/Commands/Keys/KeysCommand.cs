@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using Chirps.Node;
 using Chirps.Node.Udp;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
@@ -39,6 +40,7 @@ internal static class KeysCommand
         {
             if (!File.Exists(path))
             {
+                RunFolder.HideFromGit(path);
                 return Saved(KeyFile.Create(Today()), path, [1], "created, with key 1 in use. Copy it to each node (Chirps:Udp:KeyPath), readable by the node's user only.");
             }
 
