@@ -45,13 +45,14 @@ public sealed class PageMeshTests(BrowserFixture browser) : IAsyncLifetime
     }
 
     [ChromiumFact]
-    public async Task Roles_and_zone_are_shown_and_many_roles_do_not_widen_the_table()
+    public async Task Roles_zone_and_disk_are_shown_and_many_roles_do_not_widen_the_table()
     {
         string[] roles = [.. Enumerable.Range(0, 8).Select(static number => $"--Chirps:Mesh:Roles:{number}=role-{number}")];
-        await using var silo = await SiloUnderTest.StartAsync("solo", _directory, [.. roles, "--Chirps:Mesh:Zone=eu-west-1a"]);
+        await using var silo = await SiloUnderTest.StartAsync("solo", _directory, [.. roles, "--Chirps:Mesh:Zone=eu-west-1a", "--Chirps:Mesh:Disk=Temporary"]);
         var page = await browser.OpenAsync(silo.Address);
 
         await Expect(page.Locator("#members tbody th .labels")).ToHaveTextAsync("role-0, role-1, role-2, role-3, role-4, role-5, role-6, role-7 in eu-west-1a");
+        await Expect(page.Locator("#members td[data-label=Disk]")).ToHaveTextAsync("temporary");
         await page.ClickAsync("#members tr[data-id=solo]");
         await Expect(page.Locator("#detail .facts")).ToContainTextAsync("role-7Zoneeu-west-1a");
         Assert.InRange((await page.Locator("#members tbody th").BoundingBoxAsync())!.Width, 1, 200);

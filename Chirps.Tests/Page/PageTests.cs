@@ -1,4 +1,5 @@
 using Chirps.Hosting.Page;
+using Chirps.Iggy.Backend;
 using DemoTools;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -41,7 +42,7 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
     }
 
     [ChromiumFact]
-    public async Task The_first_line_says_what_is_wrong_and_the_worst_member_is_shown()
+    public async Task Problems_are_listed_with_their_remedies_and_the_worst_member_is_shown()
     {
         var mesh = new SimulatedMesh(5);
         await using var host = await PageHost.StartAsync(mesh);
@@ -53,8 +54,11 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
         mesh.Troubles = ["iggy: no server can be reached"];
         mesh.Waiting = new PageOutbox(100, 100);
 
-        await Expect(page.Locator("#verdict")).ToHaveTextAsync(
-            "node-1 is not ready. iggy: no server can be reached. 100 durable messages wait for their server, and new ones are rejected: the outbox is full. node-3 is dead; node-4 is suspect.");
+        await Expect(page.Locator("#verdict")).ToHaveTextAsync("node-1 is not ready. 4 problems:");
+        await Expect(page.Locator("#problems .problem")).ToHaveTextAsync(
+            ["iggy: no server can be reached.", "node-3 is dead.", "node-4 is suspect.", "100 durable messages wait for their server, and new ones are rejected: the outbox is full."]);
+        await Expect(page.Locator("#problems .remedy")).ToContainTextAsync(["chirps channels", "chirps reach", "Wait", "empties by itself"]);
+        await Expect(page.Locator("#detail .facts")).ToContainTextAsync("Incarnation0Phi0.4");
         await Expect(page.Locator("#detail h2")).ToContainTextAsync("node-3");
         await Expect(page.Locator(".node").Last).ToHaveAttributeAsync("data-id", "node-3");
         await Expect(page.Locator(".line.dead text")).ToHaveTextAsync("dead");
@@ -88,19 +92,20 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
 
         await page.Keyboard.PressAsync("Tab");
         await Expect(page.Locator(".skip")).ToBeFocusedAsync();
+        await TabTo(page, "#members tbody tr");
+        await page.Keyboard.PressAsync("End");
+        await page.Keyboard.PressAsync("Enter");
+        await Expect(page.Locator("#detail h2")).ToContainTextAsync("node-5");
+        await Expect(page.Locator("#members tr[data-id=node-5]")).ToHaveAttributeAsync("aria-selected", "true");
+
         await TabTo(page, ".node");
+        await page.Keyboard.PressAsync("Home");
         await page.Keyboard.PressAsync("ArrowRight");
         await page.Keyboard.PressAsync("ArrowRight");
         await Expect(page.Locator("#tip")).ToContainTextAsync("node-3");
         await page.Keyboard.PressAsync("Enter");
         await Expect(page.Locator("#detail h2")).ToContainTextAsync("node-3");
         await Expect(page.Locator(".node[data-id=node-3]")).ToHaveAttributeAsync("aria-selected", "true");
-
-        await TabTo(page, "#members tbody tr");
-        await page.Keyboard.PressAsync("End");
-        await page.Keyboard.PressAsync("Enter");
-        await Expect(page.Locator("#detail h2")).ToContainTextAsync("node-5");
-        await Expect(page.Locator("#members tr[data-id=node-5]")).ToHaveAttributeAsync("aria-selected", "true");
         await page.Context.CloseAsync();
     }
 
@@ -134,11 +139,12 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
         var page = await browser.OpenAsync(host.Address);
         var rows = page.Locator("#members tbody tr");
         await Expect(rows).ToHaveCountAsync(12);
-
-        await page.GetByRole(AriaRole.Button, new() { Name = "Phi", Exact = true }).ClickAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Phi", Exact = true }).ClickAsync();
         await Expect(rows.First).ToHaveAttributeAsync("data-id", "node-7");
-        await Expect(page.Locator("#members th[aria-sort=descending]")).ToContainTextAsync("Phi");
+
+        await page.Locator("#members thead button").First.ClickAsync();
+        await page.Locator("#members thead button").First.ClickAsync();
+        await Expect(rows.First).ToHaveAttributeAsync("data-id", "node-12");
+        await Expect(page.Locator("#members th[aria-sort=descending]")).ToContainTextAsync("Node");
 
         await page.FillAsync("#filter", "node-1");
         await Expect(rows).ToHaveCountAsync(4);
@@ -175,6 +181,20 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
 
         await Expect(page.Locator("#mesh-note")).ToHaveTextAsync("13 of 13 connected; all names begin with eu-west-orders-");
         await Expect(page.Locator(".node[data-id=eu-west-orders-9] .name")).ToHaveTextAsync("9");
+        await page.Context.CloseAsync();
+    }
+
+    [ChromiumFact]
+    public async Task On_a_laptop_the_table_of_members_is_not_cut_off_and_the_channels_are_on_the_first_screen()
+    {
+        var mesh = new SimulatedMesh(5);
+        mesh.Rename("node-3", "auction-frontend-7d9c6b5f84-x2k9q");
+        await using var host = await PageHost.StartAsync(mesh, more: Channels);
+        var page = await browser.OpenAsync(host.Address, 1366, 768);
+        await Expect(page.Locator("#members tbody tr")).ToHaveCountAsync(5);
+
+        await Expect(page.Locator("#durable tbody tr")).ToBeInViewportAsync();
+        Assert.Equal(0, await page.Locator("#members").EvaluateAsync<int>("table => table.scrollWidth - table.clientWidth"));
         await page.Context.CloseAsync();
     }
 
@@ -217,7 +237,7 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
     }
 
     [ChromiumFact]
-    public async Task Channels_show_the_lag_of_readers_and_a_missing_server_is_reported()
+    public async Task Channels_show_the_lag_of_readers_and_the_dead_letters_that_were_not_resent_and_a_missing_server_is_reported()
     {
         await using var with = await PageHost.StartAsync(new SimulatedMesh(3), more: Channels);
         await using var without = await PageHost.StartAsync(new SimulatedMesh(3));
@@ -226,6 +246,9 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
 
         await Expect(page.Locator("#durable tbody tr")).ToContainTextAsync("orders");
         await Expect(page.Locator("#durable .behind")).ToContainTextAsync("3 chirps.stream.node-1");
+        await Expect(page.Locator("#durable td.bad")).ToHaveTextAsync("2");
+        await Expect(page.Locator("#problems .problem")).ToHaveTextAsync("2 dead letters wait in orders.dead.");
+        await Expect(page.Locator("#problems .remedy")).ToContainTextAsync("chirps channels orders.dead --resend");
         await Expect(other.Locator("#durable-note")).ToHaveTextAsync("no durable server");
         await page.Context.CloseAsync();
         await other.Context.CloseAsync();
@@ -234,9 +257,10 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
     private static void Channels(WebApplication app)
     {
         app.MapGet("/api/channels", () => Results.Content(
-            """{"server":{"connected":true,"url":"127.0.0.1:40123","host":"node-1","stream":"demo"},"outbox":{"messages":0,"bytes":0,"messagesMax":100000,"bytesMax":268435456},"channels":[{"name":"orders","messages":1812,"sizeBytes":345622,"partitions":[]}]}""",
+            """{"server":{"connected":true,"url":"127.0.0.1:40123","host":"node-1","stream":"demo"},"outbox":{"messages":0,"bytes":0,"messagesMax":100000,"bytesMax":268435456},"channels":[{"name":"orders","messages":1812,"sizeBytes":345622,"partitions":[]},{"name":"orders.dead","messages":5,"sizeBytes":900,"partitions":[]}]}""",
             "application/json"));
-        app.MapGet("/api/lag", (string channel) => Results.Json(new { channel, consumers = new[] { new { consumer = "chirps.stream.node-1", group = false, lag = 3 } } }));
+        app.MapGet("/api/lag", (string channel, string? consumer) => Results.Json(
+            new { channel, consumers = new[] { new { consumer = consumer ?? "chirps.stream.node-1", group = false, lag = consumer == DurableChannels.Resender ? 2 : 3 } } }));
     }
 
     private static async Task TabTo(IPage page, string selector)

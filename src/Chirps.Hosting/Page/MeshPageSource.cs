@@ -86,6 +86,7 @@ internal sealed class MeshPageSource(IServiceProvider services, TimeProvider clo
                 Accuser = member.Status is MemberStatus.Suspect or MemberStatus.Dead ? Accuser(node.History(member.Id)) : null,
                 Software = MemberVersion.Of(state),
                 Labels = MemberLabels.Of(member, state).ToString(),
+                Disk = MemberDisk.Of(member, state)?.ToString(),
             })],
             [.. view.Members.Where(member => member.Id != view.Self.Id).Select(member => Link(node, member))],
             [.. view.Members.SelectMany(member => node.History(member.Id)).OrderBy(record => record.Change.Version).TakeLast(EventsMax).Select(Event)],

@@ -89,6 +89,9 @@ internal sealed record PageMember(string Id, MemberState State, ulong Generation
 
     /// <summary>Its roles and its zone, such as <c>cache, web in eu-1</c>; empty if it has neither.</summary>
     public string Labels { get; init; } = "";
+
+    /// <summary><c>Lasting</c> or <c>Temporary</c>; <see langword="null"/> if the member has not announced its disk.</summary>
+    public string? Disk { get; init; }
 }
 
 /// <summary>This node's measurements of one member.</summary>

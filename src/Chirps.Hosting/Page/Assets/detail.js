@@ -63,7 +63,7 @@ function render(id, detail) {
   host.replaceChildren(
     make("h2", {}, badge(member.state), ` ${member.id} `, make("small", {}, `${member.state} since ${moment(member.since)}`)),
     make("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": `Details of ${member.id}` },
-      facts(member, evidence, link, streams), lanes(link), accusations(evidence), keyValues(keys, keysLeftOff)));
+      facts(member, evidence, link, streams), accusations(evidence), keyValues(keys, keysLeftOff), lanes(link)));
   host.querySelector(".scroll").scrollTop = scroll;
 }
 

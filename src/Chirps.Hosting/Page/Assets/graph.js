@@ -167,9 +167,9 @@ function showTip(group) {
   const link = known.data.links.get(member.id);
   tip.replaceChildren(
     make("strong", {}, badge(member.state), ` ${member.id}`),
-    make("span", {}, `${member.state} for ${age(member.since, known.now)}, incarnation ${member.incarnation}`),
+    make("span", {}, `${member.state} for ${age(member.since, known.now)}`),
     make("span", {}, member.address),
-    ...(link ? [make("span", {}, `round trip ${milliseconds(roundTrip(link, member.state))}, phi ${link.phi ?? "–"}, ${link.connected ? "connected" : "not connected"}`),
+    ...(link ? [make("span", {}, `round trip ${milliseconds(roundTrip(link, member.state))}, ${link.connected ? "connected" : "not connected"}`),
       link.sentPerSecond || link.receivedPerSecond ? make("span", {}, `${bytes(link.sentPerSecond)}/s to it, ${bytes(link.receivedPerSecond)}/s from it`) : ""] : [make("span", {}, "this node")]));
   set(tip, { hidden: null });
   const spot = group.querySelector(".shape").getBoundingClientRect();

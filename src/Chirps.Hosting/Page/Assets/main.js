@@ -16,6 +16,7 @@ import * as verdict from "./verdict.js";
 
 const detailMilliseconds = 5000;
 let data = empty;
+let deadLetters = [];
 let selected = decodeURIComponent(location.hash.replace(/^#node=/, ""));
 let isScheduled = false;
 
@@ -26,7 +27,7 @@ function select(id, isFromList = false) {
   selected = id;
   history.replaceState(null, "", `#node=${encodeURIComponent(id)}`);
   render();
-  if (isFromList) byId("detail").focus({ preventScroll: innerWidth > 1000 });
+  if (isFromList) byId("detail").focus();
 }
 
 function schedule() {
@@ -47,7 +48,7 @@ function render() {
   write(byId("title-cluster"), `cluster ${data.node.cluster} · Chirps ${data.node.software}`);
   set(byId("dashboard"), { hidden: !data.node.dashboard });
   set(byId("sign-out"), { hidden: !data.node.tokenNeeded });
-  verdict.show(data);
+  verdict.show(data, deadLetters);
   tiles.show(data);
   graph.show(data, shown, now());
   members.show(data, shown, now());
@@ -69,7 +70,10 @@ graph.begin(select);
 members.begin(select);
 timeline.begin(select);
 timeline.reset();
-durable.begin();
+durable.begin((channels) => {
+  deadLetters = channels;
+  schedule();
+});
 leases.begin();
 setInterval(detail.refresh, detailMilliseconds);
 addEventListener("hashchange", () => select(decodeURIComponent(location.hash.replace(/^#node=/, ""))));

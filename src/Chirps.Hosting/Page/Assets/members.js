@@ -10,14 +10,9 @@ const columns = [
   { name: "State", value: (row) => row.state, compare: (one, other) => badness(other) - badness(one) || states.indexOf(one) - states.indexOf(other) },
   { name: "For", value: (row) => -new Date(row.since), text: (row) => age(row.since, row.now), title: (row) => `since ${moment(row.since)}`, hint: "Time in this state" },
   { name: "Address", value: (row) => row.address, compare: byName, className: "address" },
-  { name: "Accused by", value: (row) => row.accuser ?? "", text: (row) => row.accuser ?? "–", compare: byName, hint: "The member that got no answer from it" },
-  { name: "Round trip", short: "RTT", value: (row) => row.rtt ?? Infinity, text: (row) => (row.isSelf ? "this node" : milliseconds(row.rtt)), isNumber: true, hint: "From this node, smoothed" },
+  { name: "Disk", value: (row) => row.disk ?? "", text: (row) => row.disk?.toLowerCase() ?? "–", compare: byName, hint: "Whether its data outlasts its container" },
+  { name: "Round trip", value: (row) => row.rtt ?? Infinity, text: (row) => (row.isSelf ? "this node" : milliseconds(row.rtt)), isNumber: true, hint: "From this node, smoothed" },
   { name: "Version", value: (row) => row.software, compare: byName, hint: "Its version of Chirps" },
-  { name: "Phi", value: (row) => row.phi ?? -1, text: (row) => row.phi ?? "–", isNumber: true, hint: "How late its heartbeat is, in mean intervals; 0 is on time" },
-  { name: "Incarnation", short: "Inc.", value: (row) => row.incarnation, isNumber: true, hint: "How often it refuted a suspicion about itself" },
-  { name: "Local health", short: "Health", value: (row) => row.health ?? -1, text: (row) => row.health ?? "–", isNumber: true, hint: "Lifeguard's multiplier, 0 is healthy; a node knows only its own" },
-  { name: "Generation", value: (row) => row.generation, isNumber: true, hint: "Identifies the start of its process" },
-  { name: "State version", short: "Keys @ version", value: (row) => row.stateVersion, text: (row) => `${row.keys} @ ${row.stateVersion}`, isNumber: true, hint: "Its key-values, and the version up to which they are known here" },
 ];
 
 const rows = new Map();
@@ -50,7 +45,7 @@ function refresh() {
   const all = data.members.map((member) => {
     const link = data.links.get(member.id);
     const isSelf = member.id === data.node.id;
-    return { ...member, isSelf, now, rtt: isSelf ? null : roundTrip(link, member.state), phi: link?.phi ?? null, health: isSelf ? data.node.localHealth : null };
+    return { ...member, isSelf, now, rtt: isSelf ? null : roundTrip(link, member.state) };
   });
   const column = columns[sorting.column];
   const compare = column.compare ?? ((one, other) => (one < other ? -1 : one > other ? 1 : 0));
@@ -95,7 +90,7 @@ function showRow(row, isSelected) {
 
 function header(column, index) {
   const cell = make("th", { scope: "col", class: column.isNumber ? "number" : null, "aria-sort": index === sorting.column ? "ascending" : "none" },
-    make("button", { type: "button", title: column.hint ?? null, "aria-label": column.name, onclick: () => sort(index) }, column.short ?? column.name));
+    make("button", { type: "button", title: column.hint ?? null, onclick: () => sort(index) }, column.name));
   return cell;
 }
 

@@ -1,11 +1,11 @@
-// The first line: whether this node is ready, and what is wrong.
+// The top of the page: whether this node is ready, and the list of problems with their remedies.
 
-import { byId, make, set } from "./dom.js";
-import { byName, count } from "./format.js";
+import { byId, make } from "./dom.js";
+import { byName } from "./format.js";
+import { problemsOf } from "./problems.js";
 import { badness } from "./states.js";
 
-const host = byId("verdict");
-const namedMax = 3;
+const host = byId("status");
 let shown = "";
 
 /** The member that needs the most attention; this node if none does. */
@@ -15,29 +15,25 @@ export function worst({ node, members, links }) {
   return bad[0]?.id ?? node.id;
 }
 
-export function show(data) {
+export function show(data, deadLetters) {
   const { node, members } = data;
+  const problems = problemsOf(data, deadLetters);
   const isReady = node.troubles.length === 0;
-  const parts = [...[...node.troubles, ...node.notes].map((text) => `${text}.`), outbox(node.waiting), others(members)];
-  const text = parts.filter(Boolean).join(" ");
-  const isCalm = isReady && !node.waiting && node.notes.length === 0 && members.every((member) => badness(member.state) === 0);
-  if (shown === text + isReady) return;
-  shown = text + isReady;
-  set(host, { class: `verdict ${isReady ? (isCalm ? "good" : "warn") : "down"}` });
-  host.replaceChildren(make("b", {}, `${node.id} is ${isReady ? "ready" : "not ready"}.`), ` ${text.trim()}`);
+  const title = `${node.id} is ${isReady ? "ready" : "not ready"}.`;
+  const text = summary(members, problems);
+  const state = JSON.stringify([title, text, problems]);
+  if (shown === state) return;
+  shown = state;
+  host.classList.toggle("warn", problems.length > 0);
+  host.classList.toggle("down", !isReady);
+  byId("verdict").replaceChildren(make("b", {}, title), ` ${text}`);
+  byId("problems").replaceChildren(...problems.map((problem) => make("li", { class: problem.isSevere ? "severe" : null },
+    make("span", { class: "problem" }, problem.text),
+    make("span", { class: "remedy" }, problem.remedy.split("`").map((part, index) => (index % 2 ? make("code", {}, part) : part))))));
 }
 
-function outbox(waiting) {
-  if (!waiting) return "";
-  const isFull = waiting.messages >= waiting.messagesMax;
-  return `${count(waiting.messages)} durable messages wait for their server${isFull ? ", and new ones are rejected: the outbox is full" : ""}.`;
-}
-
-function others(members) {
-  const counted = members.filter((member) => member.state !== "Left");
-  const sentences = ["Dead", "Suspect"].map((state) => [state.toLowerCase(), counted.filter((member) => member.state === state).map((member) => member.id).sort(byName)])
-    .filter(([, names]) => names.length > 0)
-    .map(([state, names]) => `${names.slice(0, namedMax).join(", ")}${names.length > namedMax ? ` and ${names.length - namedMax} more` : ""} ${names.length > 1 ? "are" : "is"} ${state}`);
-  if (sentences.length > 0) return `${sentences.join("; ")}.`;
-  return counted.length === 1 ? "It is the only member." : `All ${counted.length} members are alive.`;
+function summary(members, problems) {
+  if (problems.length > 0) return problems.length === 1 ? "1 problem:" : `${problems.length} problems:`;
+  const alive = members.filter((member) => member.state === "Alive").length;
+  return alive === 1 ? "It is the only member." : `All ${alive} members are alive.`;
 }

@@ -1,0 +1,26 @@
+// What to do about a line of /readyz. The first entry whose text begins the line applies. docs/operations/troubleshooting.md has the long form.
+
+const restart = "Restart this node, and report the exception in its log.";
+
+const remedies = [
+  ["joined: no seed", "Start a seed, or correct `Mesh:Seeds:Nodes`. If a seed refuses this node, events 2102 and 2503 in the log say why."],
+  ["joined: another process", "Stop one of the two, or give it its own `Mesh:NodeId` and certificate."],
+  ["joined: the other members", "If a second process has this node's name, stop one of the two. Otherwise check the network with `chirps reach`."],
+  ["joined: the node is leaving", "Restart it to join again."],
+  ["peers", "Start the other members. If they run, check this node's certificate, clock and network."],
+  ["certificate", "Event 2317 in the log says what is missing."],
+  ["revocations: the certificate", "If this node may come back, invite it again with `chirps certs invite`."],
+  ["revocations", "Wait: this takes up to 20 s for each member that does not answer."],
+  ["authority", "Run that command where the authority's key is."],
+  ["address", "After the correction, test all paths with `chirps reach`."],
+  ["transport: nothing", "Check the network interface and the route, and whether a firewall blocks UDP."],
+  ["transport", restart],
+  ["loop: late", "Look for swapping, a paused virtual machine or CPU throttling."],
+  ["loop", restart],
+  ["membership", restart],
+  ["iggy", "`chirps channels` names the durable server. Start it if it is down; otherwise check its disk and its log."],
+  ["disk: no space", "Free space, or enlarge the volume."],
+  ["voter", "Leases need a majority of the voters. `chirps leases` shows who votes."],
+];
+
+export const remedyOf = (line) => remedies.find(([start]) => line.startsWith(start))?.[1] ?? "This node's log has the details.";
