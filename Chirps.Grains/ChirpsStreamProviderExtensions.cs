@@ -1,5 +1,6 @@
 using Chirps.Grains.Cluster;
 using Chirps.Grains.EventStream;
+using Chirps.Grains.Settings;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
@@ -20,6 +21,12 @@ public static class ChirpsStreamProviderExtensions
     public static ISiloBuilder AddChirpsStreams(this ISiloBuilder silo, string name, Action<ChirpsStreamProviderOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(silo);
+        if (ProviderSettings.HasStreams(silo.Services, name))
+        {
+            silo.Services.Configure<ChirpsStreamProviderOptions>(name, options => configure?.Invoke(options));
+            return silo;
+        }
+
         EventStreamAdapter.CheckName(silo.Services, name);
         silo.Services.AddOptions<ChirpsStreamProviderOptions>(name)
             .Configure(options => configure?.Invoke(options))

@@ -1,3 +1,4 @@
+using Chirps.Node;
 using Orleans.Streams;
 
 namespace Chirps.Grains;
@@ -11,6 +12,7 @@ public sealed class ChirpsStreamProviderOptions
 
     /// <summary>How long events are kept at least, handled or not. Zero keeps them forever. It also applies to an existing channel.</summary>
     /// <value><see langword="null"/>: a new channel keeps events for 7 days, and an existing one stays as it is.</value>
+    [Retention]
     public TimeSpan? Retention { get; set; }
 
     /// <summary>How an event is delivered again after a subscriber has failed. After the last attempt it becomes a dead letter.</summary>

@@ -2,6 +2,7 @@ using Chirps.Grains.DurableStream;
 using Chirps.Grains.EventStream;
 using Chirps.Grains.MeshStream;
 using Chirps.Grains.Nodes;
+using Chirps.Grains.Settings;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Orleans.Streams;
@@ -29,6 +30,11 @@ public static class ChirpsClientBuilderExtensions
     public static IClientBuilder AddChirpsStreams(this IClientBuilder client, string name)
     {
         ArgumentNullException.ThrowIfNull(client);
+        if (ProviderSettings.HasStreams(client.Services, name))
+        {
+            return client;
+        }
+
         EventStreamAdapter.CheckName(client.Services, name);
         DurableDeliveryFilter.AddTo(client.Services);
         return client.AddPersistentStreams(name, CreateAdapter, static _ => { });

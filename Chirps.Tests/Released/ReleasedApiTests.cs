@@ -1,3 +1,5 @@
+using Chirps.Clustering;
+
 namespace Chirps.Tests.Released;
 
 /// <summary>The API of each release still exists, in the same assembly or forwarded from there.</summary>
@@ -18,7 +20,7 @@ public sealed class ReleasedApiTests
         var promised = types.SelectMany(one => one.Below.Prepend("").Select(line => $"{one.Title} {line}"));
         var today = types.SelectMany(one => Find(package, one.Title) is { } type ? ApiText.Lines(type).Prepend("").Select(line => $"{ApiText.Title(type)} {line}") : []);
 
-        ReleasedVersion.Of(version).AssertKept(promised, today);
+        ReleasedVersion.Of(version).AssertKept(promised, today.SelectMany(WithMovedExtension));
     }
 
     /// <summary>Users implement interfaces and derive classes, for example in tests. A new member with a default body does not break them.</summary>
@@ -27,6 +29,14 @@ public sealed class ReleasedApiTests
     public void Implementations_and_derived_classes_need_no_new_members(string version, string package)
         => ReleasedVersion.Of(version).AssertNone(
             _versions[version][package].SelectMany(one => Find(package, one.Title) is { } type ? ApiText.Demands(type).Except(one.Below).Select(line => $"{one.Title} demands {line}") : []));
+
+    /// <summary>A method may lose its <c>this</c> to a class of the same namespace in a package below. Old binaries then call the former, and old sources the latter.</summary>
+    private static IEnumerable<string> WithMovedExtension(string line)
+    {
+        var title = ApiText.Title(typeof(ChirpsClusteringExtensions));
+        var moved = ApiText.Lines(typeof(ChirpsClientClusteringExtensions)).Select(method => $"{title} {method}");
+        return line.StartsWith(title, StringComparison.Ordinal) ? moved.Where(method => method.Replace("(this ", "(", StringComparison.Ordinal) == line).Append(line) : [line];
+    }
 
     /// <summary>Resolves a type as a user's program does. A moved type is found through its forward.</summary>
     private static Type? Find(string package, string title) => System.Reflection.Assembly.Load(package).GetType(title.Split(' ')[^1]);

@@ -1,4 +1,4 @@
-using System.Net;
+using System.ComponentModel;
 using Chirps.Consensus;
 using Chirps.Hosting;
 using Chirps.Node;
@@ -6,7 +6,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Messaging;
 using Orleans.Serialization;
 
 namespace Chirps.Clustering;
@@ -24,7 +23,23 @@ public static class ChirpsClusteringExtensions
     {
         ArgumentNullException.ThrowIfNull(silo);
         silo.Services.AddChirpsConsensus(configure);
+        if (!silo.Services.Any(static service => service.ServiceType == typeof(MeshMembershipTable)))
+        {
+            AddTable(silo);
+        }
 
+        silo.Services.AddSingleton<IMembershipTable>(static services => services.GetRequiredService<MeshMembershipTable>());
+        ClusteringChoice.AddTo<IMembershipTable, MeshMembershipTable>(silo.Services, silo.Configuration);
+        return silo;
+    }
+
+    /// <inheritdoc cref="ChirpsClientClusteringExtensions.UseChirpsClustering" />
+    /// <remarks>For programs that were compiled when this was the extension method. A second extension method would make calls ambiguous.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IClientBuilder UseChirpsClustering(IClientBuilder client, params string[] gateways) => client.UseChirpsClustering(gateways);
+
+    private static void AddTable(ISiloBuilder silo)
+    {
         // Orleans records the shutdown of the silo in the table, so the voter and the node must stop after the silo.
         silo.Services.Remove(silo.Services.Single(static service => service.ImplementationType == typeof(ConsensusHostedService)));
         silo.Services.AddSingleton<ConsensusHostedService>();
@@ -45,19 +60,5 @@ public static class ChirpsClusteringExtensions
             services.GetRequiredService<IFatalErrorHandler>(),
             services.GetRequiredService<TimeProvider>(),
             services.GetRequiredService<ILogger<MeshMembershipTable>>()));
-        silo.Services.AddSingleton<IMembershipTable>(static services => services.GetRequiredService<MeshMembershipTable>());
-        return silo;
-    }
-
-    /// <summary>Finds the gateways of the silos by host name. A name can resolve to several addresses, and is resolved again every minute. Names that do not resolve are skipped.</summary>
-    /// <param name="client">A client outside the mesh.</param>
-    /// <param name="gateways">The gateways, each as <c>host:port</c>, for example <c>silos.default.svc:30000</c>.</param>
-    /// <exception cref="ArgumentException">A gateway is not <c>host:port</c>.</exception>
-    public static IClientBuilder UseChirpsClustering(this IClientBuilder client, params string[] gateways)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        var names = NamedGateways.Parse(gateways);
-        client.Services.AddSingleton<IGatewayListProvider>(services => new NamedGateways(names, Dns.GetHostAddressesAsync, TimeProvider.System, services.GetRequiredService<ILogger<NamedGateways>>()));
-        return client;
     }
 }

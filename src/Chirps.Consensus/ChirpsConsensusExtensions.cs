@@ -25,13 +25,18 @@ public static class ChirpsConsensusExtensions
     public static IServiceCollection AddChirpsConsensus(this IServiceCollection services, Action<ConsensusOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
+        if (configure is not null)
+        {
+            services.AddSingleton(configure); // also for a later call, because Orleans' settings can cause the first one
+        }
+
         if (services.Any(static service => service.ServiceType == typeof(VoterNode)))
         {
             return services;
         }
 
         services.TryAddSingleton(TimeProvider.System);
-        services.AddSingleton(provider => ReadOptions(provider.GetService<IConfiguration>(), configure));
+        services.AddSingleton(ReadOptions);
         AddVoter(services);
         services.AddSingleton(static provider =>
         {
@@ -78,15 +83,25 @@ public static class ChirpsConsensusExtensions
     private static string DirectoryOf(ConsensusOptions options, INodeContext mesh)
         => options.DataDirectory.Length > 0 ? options.DataDirectory : DataDirectory.FolderOf(mesh.Options.Mesh.DataDirectory, "consensus", mesh.Self);
 
-    private static ConsensusOptions ReadOptions(IConfiguration? configuration, Action<ConsensusOptions>? configure)
+    private static ConsensusOptions ReadOptions(IServiceProvider provider)
     {
         var options = new ConsensusOptions();
-        if (configuration is not null)
+        if (provider.GetService<IConfiguration>() is { } configuration)
         {
             OptionsReader.Read(configuration.GetSection("Chirps:Consensus"), options, static _ => []);
         }
 
-        configure?.Invoke(options);
+        foreach (var configure in provider.GetServices<Action<ConsensusOptions>>())
+        {
+            configure(options);
+        }
+
+        if (provider.GetService<INodeIsolation>() is not null)
+        {
+            options.Voters = [];
+            options.DataDirectory = "";
+        }
+
         OptionsReader.Read(new ConfigurationBuilder().Build().GetSection("Chirps:Consensus"), options, ConsensusOptions.Problems); // options set in code have the same limits
         return options;
     }

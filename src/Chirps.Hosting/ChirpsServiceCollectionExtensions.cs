@@ -35,8 +35,9 @@ public static class ChirpsServiceCollectionExtensions
     /// <inheritdoc cref="AddChirps(IServiceCollection, IConfiguration, Action{MeshOptions})" />
     public static IServiceCollection AddChirps(this IServiceCollection services, MeshOptions options)
     {
-        services.AddMeshNode(options);
-        services.AddHostedService<MeshNodeHostedService>();
+        var node = NodeRegistration.Of(services);
+        node.Use(options);
+        node.RunInHost();
         return services;
     }
 
@@ -57,21 +58,12 @@ public static class ChirpsServiceCollectionExtensions
         services.AddHostedService<ConfigurationReloader>();
     }
 
-    /// <summary>Adds the node without the service that starts and stops it.</summary>
-    internal static void AddMeshNode(this IServiceCollection services, MeshOptions options)
+    /// <summary>Adds the services of the node. <see cref="NodeRegistration"/> adds its options, and what starts it.</summary>
+    internal static void AddMeshNode(this IServiceCollection services)
     {
-        ArgumentNullException.ThrowIfNull(services);
-        ArgumentNullException.ThrowIfNull(options);
-        if (services.Any(service => service.ServiceType == typeof(MeshNodeHost)))
-        {
-            throw new InvalidOperationException("AddChirps was called twice, but a host can have only one mesh node.");
-        }
-
-        HostSettings.ThrowIfInvalid(options);
         services.TryAddSingleton(TimeProvider.System);
         services.AddMetrics();
         services.AddLogging();
-        services.AddSingleton(options);
         services.AddSingleton<RepeatedWarnings>();
         services.CountWarnings<Mesh>();
         services.CountWarnings<RaftTransport>();
@@ -85,13 +77,15 @@ public static class ChirpsServiceCollectionExtensions
         services.AddSingleton<INodeContext>(provider => provider.GetRequiredService<MeshNode>());
         services.AddSingleton<GrainMeter>();
         services.TryAddSingleton<IMeshSerializer>(new JsonMeshSerializer());
-        services.AddSingleton(provider => new TypeWarnings(options.Mesh.StrictTypes, provider.GetRequiredService<MeshNode>().Counters, provider.GetRequiredService<ILogger<Mesh>>()));
+        services.AddSingleton(provider => new TypeWarnings(Options(provider).Mesh.StrictTypes, provider.GetRequiredService<MeshNode>().Counters, provider.GetRequiredService<ILogger<Mesh>>()));
         services.AddSingleton(provider => new MessageValues(provider.GetRequiredService<IMeshSerializer>(), SerializersByTopic(services, provider), provider.GetRequiredService<TypeWarnings>()));
         services.AddSingleton<HandlerLifeCycle>();
         services.AddSingleton<Mesh>();
         services.AddSingleton<IMesh>(static provider => provider.GetRequiredService<Mesh>());
         services.AddSingleton<IRaftTransport>(
-            provider => new RaftTransport(provider.GetRequiredService<IMeshNode>(), options.Raft, options.Limits, provider.GetRequiredService<ILogger<RaftTransport>>()));
+            provider => new RaftTransport(provider.GetRequiredService<IMeshNode>(), Options(provider).Raft, Options(provider).Limits, provider.GetRequiredService<ILogger<RaftTransport>>()));
+
+        static MeshOptions Options(IServiceProvider provider) => provider.GetRequiredService<MeshOptions>();
     }
 
     /// <summary>Makes repeated warnings of a service that uses an <see cref="ILogger{T}"/> appear only once in the log.</summary>

@@ -94,6 +94,7 @@ internal static class LogEvent
     public const int ImplicitClassDoesNotFit = 4113;
     public const int SiloWithoutNode = 4127;
     public const int ClusterNameInUse = 4133;
+    public const int ClusteringProviderReplaced = 4152;
     public const int MembershipTableNotStored = 4161;
     public const int SiloRemovedFromTable = 4162;
     public const int SiloStatusNotStored = 4163;
