@@ -1,0 +1,22 @@
+using Chirps.Hosting;
+using Chirps.Node;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.Testing;
+
+/// <summary>Isolates the node of an application that a <c>WebApplicationFactory</c> starts.</summary>
+public static class TestNodeExtensions
+{
+    /// <summary>
+    /// Makes the application's node a mesh of one, on a free port and in a temporary directory that is deleted with the host. The node ignores the application's seeds, voters,
+    /// certificates and Iggy server, and keeps its other options.
+    /// </summary>
+    /// <param name="builder">The builder of <c>WithWebHostBuilder</c> or <c>ConfigureWebHost</c>.</param>
+    /// <param name="configure">Changes the options afterwards.</param>
+    public static IWebHostBuilder UseChirpsTestNode(this IWebHostBuilder builder, Action<MeshOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder.ConfigureServices(services => services.AddSingleton<INodeIsolation>(_ => new NodeIsolation(configure)));
+    }
+}
