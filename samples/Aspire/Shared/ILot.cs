@@ -1,0 +1,6 @@
+namespace Auction;
+
+public interface ILot : IGrainWithStringKey
+{
+    Task<int> HighestBid();
+}
