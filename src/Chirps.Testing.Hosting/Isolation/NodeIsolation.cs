@@ -13,7 +13,9 @@ internal sealed class NodeIsolation(Action<MeshOptions>? configure) : INodeIsola
     {
         options.Mesh.ListenAddress = "127.0.0.1:0";
         options.Mesh.AdvertiseAddress = "";
+        options.Mesh.ManagementAddress = "";
         options.Mesh.DataDirectory = _directory;
+        options.Mesh.Disk = DiskKind.Lasting; // it lasts as long as the test, also in a container
         options.Mesh.Seeds = new SeedOptions();
         options.Tls = new TlsOptions();
         options.Udp = new UdpOptions();
