@@ -18,6 +18,24 @@ public sealed class DuplicateNameWatchTests
         await ConnectAsync(node, node);
 
         Assert.Empty(_reporters);
+        Assert.False(node.Yields);
+    }
+
+    [Fact]
+    public async Task The_process_that_dials_yields_or_the_newer_one_if_both_do_until_the_contact_ends()
+    {
+        var older = Watch("older");
+        _time.Advance(TimeSpan.FromSeconds(1));
+        var newer = Watch("newer");
+
+        await ConnectAsync(older, newer);
+        Assert.Equal((true, false), (older.Yields, newer.Yields));
+
+        await ConnectAsync(newer, older);
+        Assert.Equal((false, true), (older.Yields, newer.Yields));
+
+        _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.False(newer.Yields);
     }
 
     [Fact]

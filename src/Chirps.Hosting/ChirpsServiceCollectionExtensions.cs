@@ -6,7 +6,9 @@ using Chirps.Node.Raft;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting;
 
@@ -67,7 +69,10 @@ public static class ChirpsServiceCollectionExtensions
         services.AddSingleton<RepeatedWarnings>();
         services.CountWarnings<Mesh>();
         services.CountWarnings<RaftTransport>();
-        services.AddSingleton(provider => new IggyBackendFactory(provider.GetRequiredService<RepeatedWarnings>(), provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton(provider => new IggyBackendFactory(provider.GetRequiredService<RepeatedWarnings>(), provider.GetRequiredService<TimeProvider>())
+        {
+            Hosting = new StoreHostSettings { ShutdownTimeout = provider.GetRequiredService<IOptions<HostOptions>>().Value.ShutdownTimeout },
+        });
         services.AddSingleton<IBackendFactory>(provider => provider.GetRequiredService<IggyBackendFactory>());
         services.AddSingleton(provider => provider.GetRequiredService<IggyBackendFactory>().Channels);
         services.AddSingleton<ManagementServer>();

@@ -31,6 +31,9 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     /// <summary>The channels that are not created by the configuration of the node, by name.</summary>
     internal ConcurrentDictionary<string, ChannelLayout> Layouts { get; } = new(StringComparer.Ordinal);
 
+    /// <inheritdoc cref="StoreHostSettings" />
+    internal StoreHostSettings Hosting { get; init; } = new();
+
     /// <summary>The names of the readers on this node.</summary>
     internal ReaderNames ReaderNames { get; } = new();
 
@@ -45,7 +48,7 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     {
         ArgumentNullException.ThrowIfNull(node);
         Link = new IggyLink(node, time, loggers.Guarded()) { Layouts = Layouts };
-        var backend = new IggyBackend(node, Link, _feeds, Reading, ReaderNames, time, loggers.Guarded());
+        var backend = new IggyBackend(node, Link, _feeds, Reading, ReaderNames, Hosting, time, loggers.Guarded());
         _backend = backend;
         return backend;
     }

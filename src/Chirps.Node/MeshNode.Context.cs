@@ -38,7 +38,9 @@ public sealed partial class MeshNode : INodeContext
     bool INodeContext.IsSuperseded
         => _loop.Exclusion?.Held.Generation > Membership.Self.Generation || (_connections.YieldsToDuplicate && Membership.Members.Count(static member => member.IsPresent) <= 1);
 
-    MemberId INodeContext.Signer => _signer?.Id ?? default;
+    MemberId INodeContext.Signer => _bootstrap.Signer?.Id ?? default;
+
+    bool INodeContext.AwaitsSigner => _bootstrap.AwaitsSigner;
 
     IDurableSubscribers INodeContext.Subscribers => _subscribers;
 

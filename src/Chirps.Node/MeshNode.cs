@@ -41,7 +41,6 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
 
     private readonly NodeClaim _claim;
     private readonly DiskKind _disk;
-    private readonly SignerContact? _signer;
     private readonly Bootstrap _bootstrap;
     private readonly AddressDiagnostics _addressDiagnostics;
     private readonly MissedEmits _missedEmits;
@@ -69,8 +68,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _options = options;
         _claim = credentials.Claim;
         _disk = MemberDisk.Detect(options.Mesh.Disk, options.Mesh.DataDirectory);
-        _signer = credentials.Issued?.Provider.Signer;
-        _bootstrap = new Bootstrap(options, self, loggers) { Signer = _signer?.Address };
+        _bootstrap = new Bootstrap(options, self, loggers) { Signer = credentials.Issued?.Provider.Signer };
         Certificates = new NodeCertificates(this, options, credentials, wallClock, loggers);
         _logger = loggers.CreateLogger<MeshNode>();
         _metrics = new MeshMetrics(meters, options.Mesh.Cluster, self.ToString());
@@ -353,7 +351,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private void Tick()
     {
         _connections.Tick();
-        _bootstrap.Tick(_loop);
+        _bootstrap.Tick(_loop, ClusterState);
         _addressDiagnostics.Tick(Membership);
         _missedEmits.Tick();
         _staleSenders.Tick();

@@ -1,3 +1,4 @@
+using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
@@ -19,6 +20,9 @@ internal sealed class DurableMesh(bool onTestServer = false) : IAsyncDisposable
     /// <summary>The warnings of the backends of all nodes.</summary>
     public WarningLog Warnings { get; } = new();
 
+    /// <summary>The settings of the nodes that start from now on.</summary>
+    public StoreHostSettings Hosting { get; set; } = new() { ShutdownTimeout = MeshFixture.WaitTimeout };
+
     public MeshOptions Options(string name, params MeshNode[] seeds)
     {
         var options = _mesh.Options(name, [.. seeds.Select(seed => seed.Membership.Self.Address.ToString())]);
@@ -31,7 +35,7 @@ internal sealed class DurableMesh(bool onTestServer = false) : IAsyncDisposable
     {
         // A node that has an outbox looks for a server when it starts, not with its first message.
         System.IO.Directory.CreateDirectory(Path.Combine(options.Mesh.DataDirectory, "outbox", options.Mesh.NodeId));
-        var factory = new IggyBackendFactory(_mesh.Warnings.CreateLoggers(Warnings), TimeProvider.System);
+        var factory = new IggyBackendFactory(_mesh.Warnings.CreateLoggers(Warnings), TimeProvider.System) { Hosting = Hosting };
         var node = await _mesh.StartAsync(options, factory);
         _backends[node] = factory;
         return node;
@@ -67,6 +71,32 @@ internal sealed class DurableMesh(bool onTestServer = false) : IAsyncDisposable
     public Task ReachesServer(MeshNode node)
         => MeshFixture.Eventually("the node reaches the server", () => Link(node).IsConnected && Link(node).TryGetPartitions(DurableChannels.Broadcast, out _));
 
+    public Task AllUseAsync(string host, params MeshNode[] nodes)
+        => MeshFixture.Eventually($"all use the server of {host}", () => nodes.All(node => Link(node).Host == MemberId.Parse(host) && Link(node).IsConnected));
+
+    /// <summary>Publishes a number. A send that the stopping server has not answered is repeated with its id.</summary>
+    public async Task<ChannelReceipt> PublishAsync(MeshNode node, int number)
+    {
+        var (payload, settings) = (Encoding.UTF8.GetBytes($"{number}"), new PublishSettings { MessageId = Guid.NewGuid() });
+        ChannelReceipt receipt;
+        do
+        {
+            receipt = await Channels(node).PublishAsync("orders", payload, settings, CancellationToken.None);
+        }
+        while (receipt.Outcome == Outcome.Unknown);
+
+        return receipt;
+    }
+
+    /// <summary>Returns the first messages of the channel, and waits until there are enough.</summary>
+    public async Task<List<string>> ReadAsync(MeshNode node, int count)
+    {
+        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
+        await Link(node).PartitionsAsync("orders", timeout.Token);
+        var items = await Channels(node).ReplayAsync("orders", new ReplaySettings { Follow = true, Limit = count }, timeout.Token);
+        return await items.Select(static item => Encoding.UTF8.GetString(item.Payload)).ToListAsync(timeout.Token);
+    }
+
     /// <summary>Returns the texts of the next messages.</summary>
     public static async Task<string[]> TakeAsync(MeshSubscription subscription, int count)
     {
@@ -75,7 +105,7 @@ internal sealed class DurableMesh(bool onTestServer = false) : IAsyncDisposable
         for (var index = 0; index < count; index++)
         {
             using var message = await subscription.Messages.ReadAsync(timeout.Token);
-            texts[index] = System.Text.Encoding.UTF8.GetString(message.Payload.Span);
+            texts[index] = Encoding.UTF8.GetString(message.Payload.Span);
         }
 
         return texts;

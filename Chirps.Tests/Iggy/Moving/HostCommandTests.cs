@@ -1,4 +1,3 @@
-using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Backup;
@@ -29,7 +28,7 @@ public sealed class HostCommandTests : IAsyncLifetime
     public async Task A_move_keeps_offsets_and_progress_while_messages_are_sent_and_can_be_reversed()
     {
         var nodes = await _mesh.StartAsync("a", "b", "c");
-        var partition = (uint)(await PublishAsync(nodes[1], 0)).Partition!.Value;
+        var partition = (uint)(await _mesh.PublishAsync(nodes[1], 0)).Partition!.Value;
         await _mesh.Link(nodes[1]).Client!.StoreOffsetAsync(_billing, "chirps", "orders", partition, 0);
         Assert.Contains("a hosts", (await Assert.ThrowsAsync<ChannelException>(() => MoveAsync(nodes[1], "c"))).Message, StringComparison.Ordinal);
         var sent = 1;
@@ -39,13 +38,13 @@ public sealed class HostCommandTests : IAsyncLifetime
             var moving = MoveAsync(from, to);
             for (var limit = sent + 2000; !moving.IsCompleted && sent < limit; sent++)
             {
-                Assert.NotEqual(Outcome.Rejected, (await PublishAsync(nodes[1], sent)).Outcome);
+                Assert.NotEqual(Outcome.Rejected, (await _mesh.PublishAsync(nodes[1], sent)).Outcome);
             }
 
             Assert.True(StoreFiles.HasStore(await moving));
-            await AllUseAsync(to, nodes);
+            await _mesh.AllUseAsync(to, nodes);
             Assert.False(IggyHost.HasStoreOf(from));
-            Assert.Equal(Enumerable.Range(0, sent).Select(number => $"{number}"), await ReadAsync(nodes[1], sent));
+            Assert.Equal(Enumerable.Range(0, sent).Select(number => $"{number}"), await _mesh.ReadAsync(nodes[1], sent));
             Assert.Equal(0ul, (await _mesh.Link(nodes[1]).Client!.GetOffsetAsync(_billing, "chirps", "orders", partition))?.StoredOffset);
         }
     }
@@ -60,7 +59,7 @@ public sealed class HostCommandTests : IAsyncLifetime
         using var unfinished = await subscription.Messages.ReadAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout);
 
         await MoveAsync(nodes[0], "b");
-        await AllUseAsync("b", nodes);
+        await _mesh.AllUseAsync("b", nodes);
         await nodes[0].SendAsync(MemberId.Parse("b"), "second"u8.ToArray(), Profile.Durable, "t");
 
         Assert.Equal(["second"], await DurableMesh.TakeAsync(subscription, 1));
@@ -72,14 +71,14 @@ public sealed class HostCommandTests : IAsyncLifetime
     {
         var nodes = await _mesh.StartAsync("a", "b");
         await MoveAsync(nodes[0], "b");
-        await AllUseAsync("b", nodes);
+        await _mesh.AllUseAsync("b", nodes);
         await nodes[1].DisposeAsync();
         await nodes[0].DisposeAsync();
 
         var again = await _mesh.StartAsync(_mesh.Options("a"));
 
         await MeshFixture.Eventually("a waits for b", () => _mesh.Channels(again).Status.Problem?.Contains("waiting for b", StringComparison.Ordinal) == true);
-        await AllUseAsync("b", again, await _mesh.StartAsync(_mesh.Options("b", again)));
+        await _mesh.AllUseAsync("b", again, await _mesh.StartAsync(_mesh.Options("b", again)));
         Assert.False(IggyHost.HasStoreOf(again));
     }
 
@@ -88,15 +87,15 @@ public sealed class HostCommandTests : IAsyncLifetime
     public async Task The_host_continues_if_the_target_cannot_store_the_messages()
     {
         var nodes = await _mesh.StartAsync("a", "b");
-        await PublishAsync(nodes[1], 0);
+        await _mesh.PublishAsync(nodes[1], 0);
         await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(IggyHost.DirectoryOf(nodes[1])).FullName, "incoming"), "a file where a folder is needed");
 
         var failure = await Assert.ThrowsAsync<ChannelException>(() => MoveAsync(nodes[0], "b"));
 
         Assert.Contains("remains the host", failure.Message, StringComparison.Ordinal);
-        await PublishAsync(nodes[1], 1);
-        await AllUseAsync("a", nodes);
-        Assert.Equal(["0", "1"], await ReadAsync(nodes[1], 2));
+        await _mesh.PublishAsync(nodes[1], 1);
+        await _mesh.AllUseAsync("a", nodes);
+        Assert.Equal(["0", "1"], await _mesh.ReadAsync(nodes[1], 2));
     }
 
     [Theory]
@@ -106,13 +105,13 @@ public sealed class HostCommandTests : IAsyncLifetime
     public async Task A_node_takes_over_from_a_lost_host_with_an_empty_or_a_restored_store(bool restores)
     {
         var nodes = await _mesh.StartAsync("a", "b", "c");
-        await PublishAsync(nodes[1], 0);
+        await _mesh.PublishAsync(nodes[1], 0);
         using var backup = new MemoryStream();
         await _mesh.Host(nodes[0]).PrepareBackup()(backup, CancellationToken.None);
         Assert.Contains("a is alive", (await Assert.ThrowsAsync<ChannelException>(() => _mesh.Host(nodes[2]).TakeOverAsync(CancellationToken.None))).Message, StringComparison.Ordinal);
         await nodes[0].DisposeAsync();
         await MeshFixture.Eventually("the host is gone", () => nodes[1..].All(node => AnnouncedServer.In(node).Count == 0));
-        Assert.Equal(Outcome.Queued, (await PublishAsync(nodes[1], 1)).Outcome);
+        Assert.Equal(Outcome.Queued, (await _mesh.PublishAsync(nodes[1], 1)).Outcome);
         if (restores)
         {
             backup.Position = 0;
@@ -121,9 +120,9 @@ public sealed class HostCommandTests : IAsyncLifetime
 
         await _mesh.Host(nodes[2]).TakeOverAsync(CancellationToken.None);
 
-        await AllUseAsync("c", nodes[1..]);
+        await _mesh.AllUseAsync("c", nodes[1..]);
         string[] expected = restores ? ["0", "1"] : ["1"];
-        Assert.Equal(expected, await ReadAsync(nodes[1], expected.Length));
+        Assert.Equal(expected, await _mesh.ReadAsync(nodes[1], expected.Length));
     }
 
     [Fact]
@@ -133,9 +132,9 @@ public sealed class HostCommandTests : IAsyncLifetime
         await using var server = await ServerKit.StartAsync();
         var node = (await _mesh.StartAsync("a"))[0];
         var directory = IggyHost.DirectoryOf(node);
-        var partition = (uint)(await PublishAsync(node, 0)).Partition!.Value;
-        await PublishAsync(node, 1);
-        await PublishAsync(node, 2);
+        var partition = (uint)(await _mesh.PublishAsync(node, 0)).Partition!.Value;
+        await _mesh.PublishAsync(node, 1);
+        await _mesh.PublishAsync(node, 2);
         await _mesh.Link(node).Client!.StoreOffsetAsync(_billing, "chirps", "orders", partition, 0);
         await node.DisposeAsync();
         var options = _mesh.Options("a");
@@ -147,37 +146,11 @@ public sealed class HostCommandTests : IAsyncLifetime
         Assert.True(UnusedStore.IsOn(node, MemberId.Parse("a")));
         await MeshFixture.Eventually("the store is free", () => Record.Exception(() => Chirps.Iggy.Embedded.Storage.Lock(directory).Dispose()) is null);
         Assert.Equal(ExitCode.Ok, (await RunningSilo.TypeAsync(CancellationToken.None, "channels", "copy", "--from", directory, "--to", server.Url, "--unread")).Code);
-        Assert.Equal(["1", "2"], await ReadAsync(node, 2));
+        Assert.Equal(["1", "2"], await _mesh.ReadAsync(node, 2));
         using var log = new WarningLog();
         await UnusedStore.ReportAsync(node, "chirps", TimeProvider.System, log, CancellationToken.None);
         Assert.Empty(log.Texts);
     }
 
     private Task<string> MoveAsync(MeshNode host, string target) => _mesh.Host(host).MoveAsync(MemberId.Parse(target), CancellationToken.None).WaitAsync(MeshFixture.WaitTimeout);
-
-    private Task AllUseAsync(string host, params MeshNode[] nodes)
-        => MeshFixture.Eventually($"all use the server of {host}", () => nodes.All(node => _mesh.Link(node).Host == MemberId.Parse(host) && _mesh.Link(node).IsConnected));
-
-    /// <summary>Publishes a number. A send that the stopping server has not answered is repeated with its id.</summary>
-    private async Task<ChannelReceipt> PublishAsync(MeshNode node, int number)
-    {
-        var (payload, settings) = (Encoding.UTF8.GetBytes($"{number}"), new PublishSettings { MessageId = Guid.NewGuid() });
-        ChannelReceipt receipt;
-        do
-        {
-            receipt = await _mesh.Channels(node).PublishAsync("orders", payload, settings, CancellationToken.None);
-        }
-        while (receipt.Outcome == Outcome.Unknown);
-
-        return receipt;
-    }
-
-    /// <summary>Returns the first messages of the channel, and waits until there are enough.</summary>
-    private async Task<List<string>> ReadAsync(MeshNode node, int count)
-    {
-        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
-        await _mesh.Link(node).PartitionsAsync("orders", timeout.Token);
-        var items = await _mesh.Channels(node).ReplayAsync("orders", new ReplaySettings { Follow = true, Limit = count }, timeout.Token);
-        return await items.Select(static item => Encoding.UTF8.GetString(item.Payload)).ToListAsync(timeout.Token);
-    }
 }

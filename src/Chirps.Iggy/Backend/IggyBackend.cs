@@ -7,11 +7,13 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>The durable messages of one node: publishes them to an Iggy server, and reads them. The mesh hosts the server unless one is configured.</summary>
-internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds feeds, ReadServices reading, ReaderNames names, TimeProvider time, ILoggerFactory loggers) : IStoringBackend
+internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds feeds, ReadServices reading, ReaderNames names, StoreHostSettings hosting, TimeProvider time, ILoggerFactory loggers)
+    : IStoringBackend
 {
     private readonly MessageClock _clock = new(time);
     private readonly Lock _opening = new();
     private readonly CancellationTokenSource _stopping = new();
+    private readonly TemporaryStore _temporary = new(node, hosting.ShutdownTimeout, time, loggers.CreateLogger<IggyHost>());
     private volatile DurablePublisher? _publisher;
     private DurableMetrics? _metrics;
     private Lazy<HostMetrics>? _hostMetrics;
@@ -19,7 +21,9 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     private Task _unusedStore = Task.CompletedTask;
     private long _startedAt;
     private bool _isEnded;
+    private OwnCandidacy? _candidacy;
     private IggyHost? _host;
+    private volatile DurableStop? _stop;
     private Outbox? _outbox;
     private RefusedMessages? _refused;
     private OutboxSender? _sender;
@@ -38,7 +42,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             var status = Status;
 
             // All nodes share the partitions. If one damaged partition made them not ready, it would take all of them out of service.
-            return new HealthCheck(Name, status.IsReady, status.Problem ?? "ok") { IsDegraded = status.Problem is not null };
+            return new HealthCheck(Name, status.IsReady, status.Problem ?? _temporary.RiskOf(status.Host) ?? "ok") { IsDegraded = status.Problem is not null };
         }
     }
 
@@ -93,7 +97,8 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             }
 
             var problems = string.Join("; ", new[] { ExplainSending(outbox), reading.Health.Text }.OfType<string>());
-            return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox) { Problem = problems.Length > 0 ? problems : null, Caveat = link.Caveat };
+            var caveat = link.Caveat ?? _temporary.RiskOf(link.Host);
+            return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox) { Problem = problems.Length > 0 ? problems : null, Caveat = caveat };
         }
     }
 
@@ -124,6 +129,8 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             _ = _hostMetrics.Value;
         }
 
+        _candidacy = IggyHost.IsAllowed(node.Options) ? new OwnCandidacy(node) : null;
+        node.OnLeaving(HandOverAsync);
         _names = new ReaderNameWatch(names, node, time, loggers.CreateLogger<ReaderNameWatch>());
         Lags = new ReaderLagWatch(new MeshChannels(() => this, feeds), node, time, loggers.CreateLogger<ReaderLagWatch>());
         _startedAt = time.GetTimestamp();
@@ -209,9 +216,15 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
         // The order matters: readers and sender store their progress, so the server must still be running. The end of the link fails the messages that wait for
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
-        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, Releaser, _reader, _outboxWatch, _sender, _notifications, link, _publisher, _outbox, _host };
+        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, Releaser, _reader, _outboxWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
         await Cleanup.RunAsync(loggers.CreateLogger<IggyBackend>(), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
         feeds.Close();
+    }
+
+    private Task HandOverAsync(CancellationToken cancellationToken)
+    {
+        _candidacy?.SetStopping();
+        return _stop?.WaitAsync(cancellationToken) ?? Task.CompletedTask;
     }
 
     private string? ExplainSending(OutboxReport outbox)
@@ -263,7 +276,8 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
             // A node that has been a member for some time knows that no other member hosts.
             var isVacant = isLate && node.Joined.IsCompleted && time.GetElapsedTime(_startedAt) >= 2 * HostElection.Timeout;
-            _host = IggyHost.IsAllowed(options) ? new IggyHost(node, link, _hostMetrics!, isVacant, time, loggers) : null;
+            _host = _candidacy is null ? null : new IggyHost(node, link, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
+            _stop = new DurableStop(node, link, _outbox, _host, hosting.ShutdownTimeout, time, loggers.CreateLogger<Outbox>());
             link.Start(isLate);
             _notifications = new StoreNotifications(node, time);
             var held = new HeldPartitions();

@@ -118,7 +118,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     /// <summary>Why a crash of the server may lose confirmed messages; <see langword="null"/> if no such reason is known.</summary>
     internal string? Caveat => _server is { } server && (server.Caveat ?? WeaknessOf(server.Client)) is { } why ? $"a crash of the server may lose messages whose receipt says Persisted: {why}" : null;
 
-    /// <summary>Whether this node is the first seed, which starts a server if no other member does.</summary>
+    /// <summary>Whether this node is the first seed or acts in its place, and so starts a server if no other member does.</summary>
     internal bool IsFirstSeed { get; set; }
 
     /// <summary>Whether this node has only just started to use durable messages. The server may have to start first, so messages wait for it instead of going to the outbox.</summary>
@@ -576,9 +576,21 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
             return $"waiting for {_awaited}, which hosts the messages";
         }
 
-        if (MeshHosting.Of(_node).Users.FirstOrDefault(static user => !user.Host.IsDefault) is { Host: { IsDefault: false } host })
+        if (_node.AwaitsSigner)
+        {
+            return $"waiting for {_node.Signer}, which has signed the certificate of this node, to answer whether a store exists. If that node is lost, use: chirps iggy take-over";
+        }
+
+        // Members still name this node after it has returned without its store.
+        var others = MeshHosting.Of(_node);
+        if (others.Users.FirstOrDefault(user => !user.Host.IsDefault && user.Host != _node.Self) is { Host: { IsDefault: false } host })
         {
             return $"{host} hosts it and is down. Start that node again";
+        }
+
+        if (!IsFirstSeed && HostCandidate.Read(_node.ClusterState.Of(_node.Self)) is { IsFirst: true })
+        {
+            return "this node has a temporary disk, and waits for a member with a lasting one to start a server";
         }
 
         var seeds = _node.Options.Mesh.Seeds.Nodes;

@@ -30,6 +30,9 @@ internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Sin
     /// <summary>Whether the host decides with <see cref="HostElection"/>. Earlier versions use <see cref="Choose"/>.</summary>
     public bool IsOffered { get; init; }
 
+    /// <summary>The disk of the store; <see langword="null"/> for version 0.4 and older.</summary>
+    public DiskKind? Disk { get; init; }
+
     /// <summary>Returns the servers that live members announce.</summary>
     public static IReadOnlyList<AnnouncedServer> In(INodeContext node) => [.. MeshHosting.StatesOf(node).Select(Read).OfType<AnnouncedServer>().Where(static server => server.IsAnnounced)];
 
@@ -51,7 +54,7 @@ internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Sin
             && TryParse(begun, out var store)
             && (offered.Length == 0 || IPEndPoint.TryParse(offered, out _)))
         {
-            return new AnnouncedServer(state.Owner, offered, since) { Store = store, IsAnnounced = announced is not null, IsOffered = true };
+            return new AnnouncedServer(state.Owner, offered, since) { Store = store, IsAnnounced = announced is not null, IsOffered = true, Disk = HostCandidate.Read(state)?.Disk };
         }
 
         ulong? age = TextOf(state, ReservedKeys.IggyStore) is { } text && TryParse(text, out var created) ? created : null;

@@ -1,5 +1,6 @@
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
+using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
 
@@ -8,7 +9,8 @@ namespace Chirps.Iggy.Backend;
 /// reach the same result. Does no I/O.
 /// </summary>
 /// <remarks>
-/// The server that other members use wins. Among equals, the one with the lowest rank wins, which is the older store. The result is announced only when it is known whether the other members use
+/// A store on a temporary disk never wins against one on a lasting disk.
+/// Otherwise, the server that others use wins. Among equals, the one with the lowest rank wins, which is the older store. The result is announced only when it is known whether the other members use
 /// a server, because nodes of version 0.2.0 follow the oldest announced server, even if no other member uses it.
 /// </remarks>
 internal sealed class HostElection
@@ -68,6 +70,13 @@ internal sealed class HostElection
             return own.Since!.Value;
         }
 
+        if (own.Disk == DiskKind.Lasting && best.Disk == DiskKind.Temporary)
+        {
+            // A host of an earlier version takes part. This store wins as soon as that one has handed over.
+            (Role, Winner) = (own.IsAnnounced ? HostRole.ServesMesh : HostRole.ServesItself, null);
+            return own.Since!.Value;
+        }
+
         Winner = best == own ? null : best;
         var isUnrivaled = others.Users.Count > 0 && unclear.Count == 0 && !others.Users.Any(user => IsBound(user, own, others, statusOf));
         var serving = own.IsAnnounced || others.Users.Any(user => user.Uses(own)) || isUnrivaled ? HostRole.ServesMesh : HostRole.ServesItself;
@@ -89,7 +98,12 @@ internal sealed class HostElection
         }
 
         var oldest = AnnouncedServer.Choose(announced);
-        return rivals.Append(own).OrderBy(server => IsUsed(server) ? 0 : 1).ThenBy(static server => server.Since).ThenBy(static server => server.Host).First();
+
+        // Hosts of earlier versions ignore disks. While one takes part, all must use its order, or two hosts could yield to each other.
+        AnnouncedServer[] all = [.. rivals, own];
+        var comparesDisks = all.All(static server => server.Disk is not null);
+        return all.OrderBy(server => comparesDisks && server.Disk == DiskKind.Temporary)
+            .ThenBy(server => IsUsed(server) ? 0 : 1).ThenBy(static server => server.Since).ThenBy(static server => server.Host).First();
 
         bool IsUsed(AnnouncedServer server)
             => others.Users.Any(user => user.Uses(server))

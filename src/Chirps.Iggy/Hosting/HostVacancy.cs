@@ -15,13 +15,14 @@ internal sealed class HostVacancy(HostingRecord former, TimeSpan timeout)
     /// <param name="now">The current instant.</param>
     /// <param name="others">The servers and users among the other members.</param>
     /// <param name="statusOf">Returns the status of a member; <see langword="null"/> if it was forgotten.</param>
+    /// <param name="mayHost">Whether this node is the one that would host. The timeout runs only while it is.</param>
     /// <returns>Whether this node should host.</returns>
-    public bool ShouldHost(MeshInstant now, MeshHosting others, Func<MemberId, MemberStatus?> statusOf)
+    public bool ShouldHost(MeshInstant now, MeshHosting others, Func<MemberId, MemberStatus?> statusOf, bool mayHost = true)
     {
         // The host that received this node's messages has lost its disk, so only this node still has them.
         if (others.Servers.Any(server => server.Host == former.Host && server.Address.Length > 0 && server.Store != former.Store))
         {
-            return true;
+            return mayHost;
         }
 
         if (AnnouncedServer.Choose(others.Servers) is { } present)
@@ -32,7 +33,10 @@ internal sealed class HostVacancy(HostingRecord former, TimeSpan timeout)
 
         // A host that is away returns with its stored messages. No other store may replace it until the mesh has forgotten the host.
         var isAwaited = others.Users.Select(static user => user.Host).Append(_host).Any(host => !host.IsDefault && statusOf(host) is { } status and not MemberStatus.Alive);
-        _since = isAwaited ? null : _since ?? now;
-        return now - _since >= timeout;
+        _since = isAwaited || !mayHost ? null : _since ?? now;
+
+        // When a store moves, the withdrawal of one host can arrive before the offer of the next.
+        var hasHadHost = !_host.IsDefault || others.Users.Any(static user => !user.Host.IsDefault);
+        return now - _since >= timeout && (!hasHadHost || now - _since >= HostElection.Timeout);
     }
 }

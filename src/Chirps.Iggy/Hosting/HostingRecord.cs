@@ -1,5 +1,6 @@
 using System.Globalization;
 using Chirps.Engine.Membership;
+using Chirps.Iggy.Backup;
 
 namespace Chirps.Iggy.Backend;
 
@@ -11,34 +12,55 @@ internal sealed record HostingRecord(ulong? Rank = null, MemberId Host = default
 {
     private const string Name = "hosting";
 
-    /// <summary>Reads the file. A missing or invalid file gives the default values.</summary>
+    /// <summary>Why the file is unusable; <see langword="null"/> if it is intact or missing.</summary>
+    public string? Damage { get; private init; }
+
+    /// <summary>Reads the file, and changes nothing. A missing or damaged file gives the default values.</summary>
     /// <param name="directory">The directory of the store.</param>
     /// <exception cref="IOException">The file exists but cannot be read.</exception>
-    public static HostingRecord Read(string directory)
-    {
-        var path = Path.Combine(directory, Name);
-        var parts = File.Exists(path) ? File.ReadAllText(path).Split(' ') : [];
-        if (parts.Length == 0 || !TryParse(parts[0], out var rank))
-        {
-            return new HostingRecord();
-        }
+    public static HostingRecord Read(string directory) => From(CheckedFile.Read(PathIn(directory), IsValid));
 
-        return parts is [_, var name, var begun] && MemberId.TryParse(name, out var host) && TryParse(begun, out var store) ? new HostingRecord(rank, host, store) : new HostingRecord(rank);
+    /// <summary>As <see cref="Read"/>, and adds the checksum to the file of a released version.</summary>
+    public static HostingRecord Load(string directory) => From(CheckedFile.Load(PathIn(directory), IsValid));
+
+    /// <summary>Verifies the file, if there is one.</summary>
+    public static IEnumerable<FileFinding> Check(string directory)
+    {
+        var content = CheckedFile.Read(PathIn(directory), IsValid);
+        return content.State == FileState.Missing ? [] : [content.ToFinding(PathIn(directory), FileVerdict.Repairable, AfterDamage(directory))];
     }
 
+    /// <summary>Says what a node does without knowing whether it has given its messages to another host.</summary>
+    public static string AfterDamage(string directory) => StoreFiles.HasStore(directory)
+        ? "The node serves its store. If the mesh uses another one, it hands over its messages, and readers may get them again"
+        : "The node uses the server of another member. If none has the store, use: chirps iggy take-over";
+
+    public static string PathIn(string directory) => Path.Combine(directory, Name);
+
     /// <summary>Writes the file.</summary>
-    /// <exception cref="IOException">The disk is full or has failed. The previous content is unchanged.</exception>
-    public void Write(string directory)
-        => AtomicFile.Write(Path.Combine(directory, Name), string.Create(CultureInfo.InvariantCulture, $"{Rank}{(Host.IsDefault ? "" : $" {Host} {Store}")}"), AtomicFile.OwnerOnly);
+    /// <exception cref="IOException">The disk is full or has failed. The file has its old or its new content.</exception>
+    public void Write(string directory) => CheckedFile.Write(PathIn(directory), string.Create(CultureInfo.InvariantCulture, $"{Rank}{(Host.IsDefault ? "" : $" {Host} {Store}")}"));
 
     /// <summary>Deletes the file, for a store that replaces the one that it describes.</summary>
     public static void Delete(string directory)
     {
-        if (Directory.Exists(directory))
+        if (File.Exists(PathIn(directory)))
         {
-            File.Delete(Path.Combine(directory, Name));
+            FileSystem.Delete(PathIn(directory));
+            DiskSync.Directory(directory);
         }
     }
+
+    private static HostingRecord From(FileContent content) => Parse(content.Text) ?? new HostingRecord { Damage = content.IsDamaged ? content.Problem : null };
+
+    private static bool IsValid(string text) => Parse(text) is not null;
+
+    private static HostingRecord? Parse(string text) => text.Split(' ') switch
+    {
+        [var first] when TryParse(first, out var rank) => new HostingRecord(rank),
+        [var first, var name, var begun] when TryParse(first, out var rank) && MemberId.TryParse(name, out var host) && TryParse(begun, out var store) => new HostingRecord(rank, host, store),
+        _ => null,
+    };
 
     private static bool TryParse(string text, out ulong number) => ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
 }

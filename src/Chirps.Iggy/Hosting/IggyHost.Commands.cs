@@ -17,6 +17,7 @@ internal sealed partial class IggyHost
     private volatile bool _isAnnounced; // whether the other members use it
     private volatile MoveRequest? _move;
     private volatile bool _isDesignated; // whether an operator has chosen this node as the host
+    private volatile bool _isReceiving;
     private string? _lastMoveRequest;
 
     /// <summary>Returns a function that writes a backup of the store.</summary>
@@ -44,7 +45,7 @@ internal sealed partial class IggyHost
             throw Refused($"{target} is not another live member");
         }
 
-        var move = new MoveRequest(target);
+        var move = new MoveRequest(target, IsAutomatic: false);
         lock (_commands)
         {
             if (!_isAnnounced)
@@ -100,7 +101,7 @@ internal sealed partial class IggyHost
     {
         lock (_commands)
         {
-            _move?.Result.TrySetException(Refused("the move was interrupted, because this node has stopped serving. 'chirps channels' shows the host"));
+            _move?.Fail("the move was interrupted, because this node has stopped serving. 'chirps channels' shows the host");
             (_served, _isAnnounced, _move) = (null, false, null);
         }
     }
@@ -113,7 +114,7 @@ internal sealed partial class IggyHost
         var (isStopped, consequence) = (false, "This node remains the host");
         try
         {
-            var move = await StoreMove.RequestAsync(_node, request.Target, directory, stopping).ConfigureAwait(false);
+            var move = await StoreMove.RequestAsync(_node, request.Target, request.IsAutomatic, directory, stopping).ConfigureAwait(false);
             await using var closed = move.ConfigureAwait(false);
             await move.SendMessagesAsync(server.Storage, stopping).ConfigureAwait(false);
 
@@ -124,12 +125,8 @@ internal sealed partial class IggyHost
                 await move.SendRestAsync(store, stopping).ConfigureAwait(false);
             }
 
-            // From here on, this node serves the store again only if the target is alive and does not.
-            new HostingRecord(own.Since!.Value + 1, request.Target, own.Store).Write(directory);
             consequence = "The messages are on both nodes, and 'chirps channels' shows which one serves them";
-            await WithdrawAsync().ConfigureAwait(false);
-            await move.CommitAsync(stopping).ConfigureAwait(false);
-            var former = StoreFiles.Retire(directory)!;
+            var former = await move.CommitAsync(new HostingRecord(own.Since!.Value + 1, request.Target, own.Store), WithdrawAsync, stopping).ConfigureAwait(false);
             LogStoreMoved(_log, _node.Self.ToString(), request.Target.ToString());
             _move = null;
             request.Result.TrySetResult(former);
@@ -138,7 +135,7 @@ internal sealed partial class IggyHost
         {
             LogMoveFailed(_log, request.Target.ToString(), exception.Message);
             _move = null;
-            request.Result.TrySetException(Refused($"the move to {request.Target} failed: {exception.Message.TrimEnd('.')}. {consequence}"));
+            request.Fail($"the move to {request.Target} failed: {exception.Message.TrimEnd('.')}. {consequence}");
         }
 
         return isStopped;
@@ -153,19 +150,35 @@ internal sealed partial class IggyHost
             return;
         }
 
-        _lastMoveRequest = request;
+        // Set before the check, so that a stop either prevents the transfer or waits for it.
+        (_lastMoveRequest, _isReceiving, _holdsStore) = (request, true, true);
         try
         {
-            await StoreMove.ReceiveAsync(_node, host, _options.DataDirectory, _stopping.Token).ConfigureAwait(false);
+            if (_candidacy.Current.IsStopping)
+            {
+                _holdsStore = false;
+                return;
+            }
+
+            // The offer keeps other members from creating a store between the withdrawal of the host and the start of this server.
+            await OfferAsync(new AnnouncedServer(_node.Self, "", 0)).ConfigureAwait(false);
+            var stream = await _node.OpenStreamAsync(host, StoreMove.Service, isAnswer: false, _stopping.Token).ConfigureAwait(false);
+            await StoreMove.ReceiveAsync(stream, _options.DataDirectory, _stopping.Token).ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             LogMoveFailed(_log, _node.Self.ToString(), exception.Message);
+            _holdsStore = false;
+            await WithdrawAsync().ConfigureAwait(false);
             return;
+        }
+        finally
+        {
+            _isReceiving = false;
         }
 
         LogStoreMoved(_log, host.ToString(), _node.Self.ToString());
-        _isDesignated = true;
+        (_isDesignated, _isPinned) = (true, !StoreMove.IsAutomatic(request));
 
         // Until the withdrawal of the former host arrives, the election would hand the store back to it.
         for (var changed = _link.Announced.Next; MeshHosting.Of(_node).Servers.Any(server => server.Host == host); changed = _link.Announced.Next)
@@ -183,8 +196,17 @@ internal sealed partial class IggyHost
     [LoggerMessage(3219, LogLevel.Warning, "An operator has given up the former host of durable messages. This node hosts them from now on")]
     private static partial void LogTakesOver(ILogger logger);
 
-    private sealed record MoveRequest(MemberId Target)
+    private sealed record MoveRequest(MemberId Target, bool IsAutomatic)
     {
         public TaskCompletionSource<string> Result { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public void Fail(string why)
+        {
+            // No caller would observe the exception of an automatic move.
+            if (!IsAutomatic)
+            {
+                Result.TrySetException(Refused(why));
+            }
+        }
     }
 }

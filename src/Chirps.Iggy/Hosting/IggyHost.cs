@@ -29,6 +29,9 @@ internal sealed partial class IggyHost : IAsyncDisposable
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _log;
     private readonly Lazy<HostMetrics> _metrics;
+    private readonly OwnCandidacy _candidacy;
+    private readonly TemporaryStore _temporary;
+    private readonly NameResolver _resolver;
     private readonly bool _isVacant;
     private readonly CancellationTokenSource _stopping = new();
     private readonly HashSet<MemberId> _rivals = []; // rivals that were already logged
@@ -43,12 +46,16 @@ internal sealed partial class IggyHost : IAsyncDisposable
     /// <param name="node">The node.</param>
     /// <param name="link">The node's connection, which is told which server to use.</param>
     /// <param name="metrics">The metrics of the server.</param>
+    /// <param name="candidacy">What this node publishes about itself as a host.</param>
+    /// <param name="temporary">Reports the risks of a temporary disk.</param>
+    /// <param name="resolver">Resolves the name of the first seed.</param>
     /// <param name="isVacant">Whether it is already known that no other member hosts.</param>
     /// <param name="time">The clock.</param>
     /// <param name="loggers">Creates the loggers.</param>
-    public IggyHost(INodeContext node, IggyLink link, Lazy<HostMetrics> metrics, bool isVacant, TimeProvider time, ILoggerFactory loggers)
+    public IggyHost(
+        INodeContext node, IggyLink link, Lazy<HostMetrics> metrics, OwnCandidacy candidacy, TemporaryStore temporary, NameResolver resolver, bool isVacant, TimeProvider time, ILoggerFactory loggers)
     {
-        (_metrics, _isVacant) = (metrics, isVacant);
+        (_metrics, _candidacy, _temporary, _resolver, _isVacant) = (metrics, candidacy, temporary, resolver, isVacant);
         _node = node;
         _link = link;
         _time = time;
@@ -71,6 +78,9 @@ internal sealed partial class IggyHost : IAsyncDisposable
 
     private bool HasStore => HasStoreOf(_node);
 
+    /// <summary>Whether this node creates a store without regard to other members. Not beside one on a temporary disk, which moves here with the progress of its readers.</summary>
+    private bool BeginsMesh => IsFirst && !IsTemporary && _node.Signer.IsDefault && !MeshHosting.Of(_node).Servers.Any(static server => server.Disk == DiskKind.Temporary);
+
     /// <summary>Whether a node starts a new mesh, and so hosts its messages.</summary>
     public static bool IsFirstOf(MeshOptions options) => options.Mesh.Seeds.Nodes.Count == 0;
 
@@ -85,6 +95,10 @@ internal sealed partial class IggyHost : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
         _stopping.Dispose();
+        if (IsTemporary && HasStore)
+        {
+            await _temporary.ReportLossAsync(_link.Stream).ConfigureAwait(false);
+        }
     }
 
     private async Task RunAsync()
@@ -96,13 +110,19 @@ internal sealed partial class IggyHost : IAsyncDisposable
             try
             {
                 // One iteration: wait until this node should host, host, and hand over to another host.
-                var hosting = HostingRecord.Read(_options.DataDirectory);
-                if (!hosting.Host.IsDefault || (!HasStore && !IsFirst))
+                var hosting = HostingRecord.Load(_options.DataDirectory);
+                if (hosting.Damage is { } damage)
+                {
+                    LogRecordDamaged(_log, HostingRecord.PathIn(_options.DataDirectory), damage, HostingRecord.AfterDamage(_options.DataDirectory));
+                }
+
+                if (!hosting.Host.IsDefault || (!HasStore && (hosting.Damage is not null || !BeginsMesh)))
                 {
                     await StandByAsync(hosting, timeout).ConfigureAwait(false);
                     hosting = ResumeHosting();
                 }
 
+                await WaitWhileSupersededAsync().ConfigureAwait(false);
                 await ServeAsync(hosting).ConfigureAwait(false);
                 timeout = HostElection.Timeout;
             }
@@ -115,6 +135,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
                 // The node must be able to use another server while this one cannot start.
                 _link.Release();
                 _link.HostingProblem = $"this node cannot start its server. {exception.Message}";
+                _holdsStore = false;
                 LogNotHosting(_log, _options.DataDirectory, exception);
                 await Task.Delay(_retryPause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -128,26 +149,46 @@ internal sealed partial class IggyHost : IAsyncDisposable
     {
         _link.Release(awaited: hosting.Host);
         var hasStore = HasStore;
-        var firstStoreTimeout = _isVacant ? TimeSpan.Zero : HostElection.Timeout;
+        var firstStoreTimeout = _isVacant || (IsFirst && _node.Signer.IsDefault) ? TimeSpan.Zero : HostElection.Timeout;
         var vacancy = new HostVacancy(hosting, hasStore ? timeout : firstStoreTimeout);
-
-        // A node whose store was moved away never starts an empty one by itself.
-        var isCandidate = hasStore || !hosting.Host.IsDefault ? Task.FromResult(hasStore) : FirstSeed.IsSelfAsync(_node, _time, _stopping.Token);
+        var firstSeed = new FirstSeed(_node, _resolver, _time);
         while (true)
         {
             var changed = _link.Announced.Next;
+            _holdsStore = false;
             await ReceiveStoreAsync().ConfigureAwait(false);
-            var isKnown = isCandidate.IsCompleted;
-            var mayHost = isKnown && await isCandidate.ConfigureAwait(false);
-            _link.IsFirstSeed = mayHost && !hasStore;
-            if (_isDesignated || (mayHost && vacancy.ShouldHost(Now, MeshHosting.Of(_node), HostStatusOf)))
+            var others = MeshHosting.Of(_node);
+
+            // A node whose store was moved away never starts an empty one by itself.
+            var mayCreate = !hasStore && hosting.Host.IsDefault && hosting.Damage is null && others.Servers.Count == 0 && !_node.AwaitsSigner;
+            _candidacy.SetFirst(mayCreate && (IsFirst || firstSeed.IsSelf(_stopping.Token)));
+            _link.IsFirstSeed = mayCreate && HostPlacement.Creates(_candidacy.Current, others);
+            var isVacant = vacancy.ShouldHost(Now, others, HostStatusOf, mayHost: hasStore || _link.IsFirstSeed);
+            if (_isDesignated || isVacant)
             {
                 return;
             }
 
-            var pause = mayHost ? _retryPause : _servingPause;
-            await Waits.ForAnyAsync(isKnown ? [changed] : [changed, isCandidate], pause, _time, _stopping.Token).ConfigureAwait(false);
+            var pause = others.Servers.Count == 0 ? _retryPause : _servingPause;
+            await Waits.ForAnyAsync(mayCreate && firstSeed.Pending is { } answer ? [changed, answer] : [changed], pause, _time, _stopping.Token).ConfigureAwait(false);
             _stopping.Token.ThrowIfCancellationRequested();
+        }
+    }
+
+    /// <summary>Keeps the store closed while another process has this node's name. That one may have a copy of it, and both would confirm different messages at the same offsets.</summary>
+    private async Task WaitWhileSupersededAsync()
+    {
+        if (!_node.IsSuperseded)
+        {
+            return;
+        }
+
+        _holdsStore = false;
+        _link.Release();
+        LogSuperseded(_log, _node.Self.ToString());
+        while (_node.IsSuperseded)
+        {
+            await Task.Delay(_retryPause, _time, _stopping.Token).ConfigureAwait(false);
         }
     }
 
@@ -175,6 +216,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
     private async Task ServeAsync(HostingRecord hosting)
     {
         var self = _node.Membership.Self;
+        _holdsStore = true;
         try
         {
             // Opening a large store takes time. The offer keeps other nodes from taking over in the meantime.
@@ -184,12 +226,24 @@ internal sealed partial class IggyHost : IAsyncDisposable
             (_server, _served) = (server, server.Storage);
             _link.HostingProblem = null;
             var store = server.Storage.State.SinceMicroseconds;
-            var own = new AnnouncedServer(self.Id, AddressOf(server), hosting.Rank ?? store) { Store = store, IsAnnounced = false };
+            if (hosting.Damage is not null)
+            {
+                // If the store was moved, the copy at its target has the rank of the store, and must win.
+                hosting = new HostingRecord(store + 1);
+                hosting.Write(_options.DataDirectory);
+            }
+
+            var own = new AnnouncedServer(self.Id, AddressOf(server), hosting.Rank ?? store) { Store = store, IsAnnounced = false, Disk = _candidacy.Current.Disk };
             _link.Use(own);
             await OfferAsync(own).ConfigureAwait(false);
             for (var election = new HostElection(); ;)
             {
                 own = await DecideAsync(election, own).ConfigureAwait(false);
+                if (election.Role != HostRole.Yields && _move is null)
+                {
+                    break; // superseded
+                }
+
                 var hasStopped = election.Role == HostRole.Yields ? HandOverAsync(server, own, election) : SendStoreAsync(server, own, _move!);
                 if (await hasStopped.ConfigureAwait(false))
                 {
@@ -219,7 +273,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         return (isSameSocket ? self : new IPEndPoint(self.Address, server.LocalEndPoint.Port)).ToString();
     }
 
-    /// <summary>Serves, and announces the server as soon as the election is decided. Returns when another host wins, or an operator moves the store.</summary>
+    /// <summary>Serves, and announces the server as soon as the election is decided. Returns when another host wins, the store must move, or this process is superseded.</summary>
     /// <returns>The server as it is currently announced.</returns>
     private async Task<AnnouncedServer> DecideAsync(HostElection election, AnnouncedServer own)
     {
@@ -227,9 +281,9 @@ internal sealed partial class IggyHost : IAsyncDisposable
         {
             var changed = _link.Announced.Next;
             var others = MeshHosting.Of(_node);
-            var rank = election.Decide(Now, own, others, IsTaken, StatusOf);
+            var rank = election.Decide(Now, own, others, IsTaken, AwaitedStatusOf);
             var isDesignated = _isDesignated;
-            if (election.Role == HostRole.Yields || _move is not null)
+            if (election.Role == HostRole.Yields || _move is not null || _node.IsSuperseded)
             {
                 _isDesignated = false;
                 return own;
@@ -248,7 +302,15 @@ internal sealed partial class IggyHost : IAsyncDisposable
                 LogRival(_log, rival.Host.ToString(), Explain(rival));
             }
 
-            await PauseAsync(changed, own.IsAnnounced ? _servingPause : _retryPause).ConfigureAwait(false);
+            if (IsTemporary)
+            {
+                PlaceStore(others);
+            }
+
+            if (_move is null)
+            {
+                await PauseAsync(changed, _retryPause).ConfigureAwait(false);
+            }
         }
     }
 
@@ -256,7 +318,15 @@ internal sealed partial class IggyHost : IAsyncDisposable
     {
         { Since: null } => "that node runs version 0.1, which chooses the lowest node name. Until it is upgraded, its stored messages can be read only there",
         _ when !IsTaken(rival) => "that server does not answer",
+        { Disk: DiskKind.Temporary } when !IsTemporary => "that node has a temporary disk, and hands over its stored messages",
         _ => "the mesh uses it, or its store is older. The other host hands over its stored messages",
+    };
+
+    private string ExplainWinner(AnnouncedServer winner) => winner switch
+    {
+        { Since: null } => "its version goes by the lower name",
+        { Disk: DiskKind.Lasting } when IsTemporary => "its disk lasts",
+        _ => "the mesh uses it, or its store is older",
     };
 
     /// <summary>Hands over to the winning host. This node continues to serve until almost everything is moved. Messages sent after that wait in outboxes, and follow.</summary>
@@ -271,7 +341,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         try
         {
             await target.Client!.WithTimeout(HostElection.Timeout).ConnectAsync(_stopping.Token).ConfigureAwait(false);
-            LogYielded(_log, winner.Host.ToString(), winner.Since is null ? "its version goes by the lower name" : "the mesh uses it, or its store is older");
+            LogYielded(_log, winner.Host.ToString(), ExplainWinner(winner));
             await handover.MoveChannelsAsync(server.Storage, _stopping.Token).ConfigureAwait(false);
         }
         catch (IggyException exception)
@@ -384,7 +454,14 @@ internal sealed partial class IggyHost : IAsyncDisposable
     private MemberStatus? StatusOf(MemberId id) => _node.Membership.TryGet(id, out var member) ? member.Status : null;
 
     /// <summary>A former host that uses a configured server counts as away, so that no other node starts an empty store.</summary>
-    private MemberStatus? HostStatusOf(MemberId id) => UnusedStore.IsOn(_node, id) ? MemberStatus.Left : StatusOf(id);
+    private MemberStatus? HostStatusOf(MemberId id) => UnusedStore.IsOn(_node, id) ? MemberStatus.Left : AwaitedStatusOf(id);
+
+    /// <summary>A host that has left with a temporary disk does not return, so it counts as forgotten. One that is dead may only be cut off.</summary>
+    private MemberStatus? AwaitedStatusOf(MemberId id)
+    {
+        var status = StatusOf(id);
+        return status == MemberStatus.Left && HostCandidate.Read(_node.ClusterState.Of(id))?.Disk == DiskKind.Temporary ? null : status;
+    }
 
     /// <summary>Returns the directory of a node's store.</summary>
     public static string DirectoryOf(INodeContext node)
@@ -418,4 +495,10 @@ internal sealed partial class IggyHost : IAsyncDisposable
 
     [LoggerMessage(3213, LogLevel.Warning, "This node hosts durable messages again, because no other server takes precedence")]
     private static partial void LogServesAgain(ILogger logger);
+
+    [LoggerMessage(3294, LogLevel.Warning, "Another process runs under the name {Node}. This one does not serve its durable messages until that one has stopped")]
+    private static partial void LogSuperseded(ILogger logger, string node);
+
+    [LoggerMessage(3295, LogLevel.Warning, "{Path}, which says whether this node has given its store to another one, is damaged: {Problem}. {Consequence}")]
+    private static partial void LogRecordDamaged(ILogger logger, string path, string problem, string consequence);
 }

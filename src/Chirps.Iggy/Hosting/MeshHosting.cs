@@ -11,6 +11,9 @@ namespace Chirps.Iggy.Backend;
 /// <param name="Users">All members except this node.</param>
 internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IReadOnlyList<ServerUser> Users)
 {
+    /// <summary>The other members that may host, as far as they publish that.</summary>
+    public IReadOnlyList<HostCandidate> Candidates { get; init; } = [];
+
     /// <summary>Returns what a node currently knows about the other members.</summary>
     public static MeshHosting Of(INodeContext node)
     {
@@ -19,7 +22,8 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
         var users = view.Members
             .Where(member => member.Id != view.Self.Id && member.IsPresent)
             .ToDictionary(static member => member.Id, static member => new ServerUser(member.Id, HasPublished: false));
-        foreach (var state in StatesOf(node).Where(state => state.Owner != view.Self.Id))
+        var states = StatesOf(node).Where(state => state.Owner != view.Self.Id).ToArray();
+        foreach (var state in states)
         {
             var server = AnnouncedServer.Read(state);
             if (server is not null)
@@ -32,7 +36,7 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
                 : new ServerUser(state.Owner, HasPublished: server is not null);
         }
 
-        return new MeshHosting(servers, [.. users.Values]);
+        return new MeshHosting(servers, [.. users.Values]) { Candidates = [.. states.Select(HostCandidate.Read).OfType<HostCandidate>()] };
     }
 
     /// <summary>Whether this node does the tasks that one node does for the whole mesh: it is the live member with the lowest name.</summary>

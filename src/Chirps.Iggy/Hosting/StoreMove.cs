@@ -14,32 +14,46 @@ namespace Chirps.Iggy.Backend;
 /// </remarks>
 internal sealed class StoreMove : IAsyncDisposable
 {
+    public const string Service = "chirps.store";
+
     /// <summary>The key with the name of the target, followed by a text that differs for each request.</summary>
     private const string Key = "chirps/iggy/move";
 
-    private const string Service = "chirps.store";
+    private const string AutomaticSuffix = " automatic";
     private const string CommitName = "commit";
 
     private static readonly TimeSpan _answerTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan _checkPause = TimeSpan.FromMilliseconds(100);
 
     private readonly Stream _stream;
     private readonly ArchiveWriter _archive;
+    private readonly string _directory;
 
-    private StoreMove(Stream stream, string directory) => (_stream, _archive) = (stream, new ArchiveWriter(new TarWriter(stream, leaveOpen: true), directory));
+    public StoreMove(Stream stream, string directory) => (_stream, _directory, _archive) = (stream, directory, new ArchiveWriter(new TarWriter(stream, leaveOpen: true), directory));
 
     /// <summary>On the host: asks a node to take the store, and waits for its stream.</summary>
     /// <exception cref="IOException">It did not answer.</exception>
-    public static async Task<StoreMove> RequestAsync(INodeContext node, MemberId target, string directory, CancellationToken cancellationToken)
+    public static async Task<StoreMove> RequestAsync(INodeContext node, MemberId target, bool isAutomatic, string directory, CancellationToken cancellationToken)
     {
         var opened = new TaskCompletionSource<Stream>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var listener = node.Listen(Service, stream => stream.Peer == target && opened.TrySetResult(stream));
-        await node.SetReservedAsync(Key, Encoding.UTF8.GetBytes($"{target} {Guid.NewGuid():N}"), cancellationToken).ConfigureAwait(false);
-        await ((Task)opened.Task).WaitAsync(_answerTimeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var suffix = isAutomatic ? AutomaticSuffix : "";
+        await node.SetReservedAsync(Key, Encoding.UTF8.GetBytes($"{target} {Guid.NewGuid():N}{suffix}"), cancellationToken).ConfigureAwait(false);
+        for (var waited = TimeSpan.Zero; waited < _answerTimeout && !opened.Task.IsCompleted && Stays(node, target); waited += _checkPause)
+        {
+            await ((Task)opened.Task).WaitAsync(_checkPause, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         var isLate = opened.TrySetCanceled(CancellationToken.None);
         await node.DeleteReservedAsync(Key, cancellationToken).ConfigureAwait(false);
-        return isLate
-            ? throw new IOException($"it did not answer within {_answerTimeout.TotalSeconds} s. It needs version 0.4 or later, no Backends:Iggy:Url, and Backends:Iggy:Host = true")
-            : new StoreMove(await opened.Task.ConfigureAwait(false), directory);
+        if (!isLate)
+        {
+            return new StoreMove(await opened.Task.ConfigureAwait(false), directory);
+        }
+
+        throw new IOException(Stays(node, target)
+            ? $"it did not answer within {_answerTimeout.TotalSeconds} s. It needs version 0.4 or later, no Backends:Iggy:Url, and Backends:Iggy:Host = true"
+            : "it is stopping, or has stopped");
     }
 
     /// <summary>Returns the request of a host to this node; <see langword="null"/> if there is none.</summary>
@@ -50,12 +64,14 @@ internal sealed class StoreMove : IAsyncDisposable
         return request.StartsWith($"{node.Self} ", StringComparison.Ordinal) ? request : null;
     }
 
+    /// <summary>Returns whether the host has made a request by itself, and not for an operator.</summary>
+    public static bool IsAutomatic(string request) => request.EndsWith(AutomaticSuffix, StringComparison.Ordinal);
+
     /// <summary>On the target: receives the store and installs it.</summary>
     /// <exception cref="IOException">The transfer failed, or the host has kept its store.</exception>
     /// <exception cref="InvalidDataException">The store is incomplete, or of a newer version.</exception>
-    public static async Task ReceiveAsync(INodeContext node, MemberId host, string directory, CancellationToken cancellationToken)
+    public static async Task ReceiveAsync(Stream stream, string directory, CancellationToken cancellationToken)
     {
-        var stream = await node.OpenStreamAsync(host, Service, isAnswer: false, cancellationToken).ConfigureAwait(false);
         await using var closed = stream.ConfigureAwait(false);
         using var tar = new TarReader(stream, leaveOpen: true);
         try
@@ -101,14 +117,24 @@ internal sealed class StoreMove : IAsyncDisposable
         await ConfirmedAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Tells the target to serve the store, and waits until it has installed it.</summary>
-    public async Task CommitAsync(CancellationToken cancellationToken)
+    /// <summary>Gives the store up, tells the target to serve it, and waits until that has installed it.</summary>
+    /// <param name="moved">The record that names the target. Once it is written, this node serves the store again only if the target is alive and does not.</param>
+    /// <param name="withdraw">Withdraws the announcement of this node's server.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <returns>The folder in which this node keeps its copy.</returns>
+    public async Task<string> CommitAsync(HostingRecord moved, Func<Task> withdraw, CancellationToken cancellationToken)
     {
+        moved.Write(_directory);
+        await withdraw().ConfigureAwait(false);
         await _archive.WriteAsync(CommitName, [], cancellationToken).ConfigureAwait(false);
         await ConfirmedAsync(cancellationToken).ConfigureAwait(false);
+        return StoreFiles.Retire(_directory)!;
     }
 
     public ValueTask DisposeAsync() => _stream.DisposeAsync();
+
+    private static bool Stays(INodeContext node, MemberId member)
+        => node.Membership.TryGet(member, out var known) && known.IsPresent && HostCandidate.Read(node.ClusterState.Of(member))?.IsStopping != true;
 
     private async Task ConfirmedAsync(CancellationToken cancellationToken)
     {

@@ -23,15 +23,8 @@ internal static partial class UnusedStore
         try
         {
             await node.SetReservedAsync(Key, [(byte)'1'], cancellationToken).ConfigureAwait(false);
-            // Opening a store of version 0.2 would convert it, and that version could no longer read it.
-            if (!HostingRecord.Read(directory).Host.IsDefault || !Directory.Exists(Path.Combine(directory, CatalogLog.Folder)))
-            {
-                return;
-            }
-
-            var store = await Storage.OpenAsync(new EmbeddedIggyOptions { DataDirectory = directory, Password = "" }, new ServerDisk(directory), null, time, log).ConfigureAwait(false);
-            await using var closed = store.ConfigureAwait(false);
-            if (CountUnread(store, stream) is > 0 and var unread)
+            var (_, unread) = await CountAsync(directory, stream, time, log).ConfigureAwait(false);
+            if (unread > 0)
             {
                 LogUnread(log, unread, directory);
             }
@@ -46,10 +39,19 @@ internal static partial class UnusedStore
         }
     }
 
-    private static ulong CountUnread(Storage store, string stream)
+    /// <summary>Counts the messages of a store that no server uses, unless they were handed over.</summary>
+    public static async Task<(ulong Stored, ulong Unread)> CountAsync(string directory, string stream, TimeProvider time, ILogger log)
     {
+        // Opening a store of version 0.2 would convert it, and that version could no longer read it.
+        if (!HostingRecord.Read(directory).Host.IsDefault || !Directory.Exists(Path.Combine(directory, CatalogLog.Folder)))
+        {
+            return default;
+        }
+
+        var store = await Storage.OpenAsync(new EmbeddedIggyOptions { DataDirectory = directory, Password = "" }, new ServerDisk(directory), null, time, log).ConfigureAwait(false);
+        await using var closed = store.ConfigureAwait(false);
         var offsets = store.Offsets.All().ToLookup(static offset => offset.Key.TopicKey);
-        var unread = 0ul;
+        var (stored, unread) = (0ul, 0ul);
         foreach (var topic in store.State.Find(stream)?.Topics.Values.Where(static topic => ChannelCopy.IsCopied(topic.Name)) ?? [])
         {
             var consumers = offsets[topic.Key].Select(static offset => offset.Key.Consumer).Distinct().ToArray();
@@ -59,11 +61,12 @@ internal static partial class UnusedStore
                 var processed = consumers.Where(ChannelProgress.ReadsAll).SelectMany(consumer => done[consumer]).DefaultIfEmpty().Min();
                 var copied = consumers.Where(ChannelProgress.IsCopyMark).SelectMany(consumer => done[consumer]).DefaultIfEmpty().Max();
                 var extent = partition.Extent;
+                stored += partition.Messages;
                 unread += extent.NextOffset - Math.Clamp(Math.Max(processed, copied), extent.StartOffset, extent.NextOffset);
             }
         }
 
-        return unread;
+        return (stored, unread);
     }
 
     [LoggerMessage(3208, LogLevel.Warning, "This node uses Backends:Iggy:Url, but {Count} unread durable messages remain in its former store, {Directory}. Copy them with: chirps channels copy")]

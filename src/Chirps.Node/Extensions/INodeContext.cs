@@ -38,6 +38,9 @@ internal interface INodeContext : IMeshNode
     /// <remarks>It proves that a mesh exists, whatever the seeds say. The node joins it, and an extension founds nothing before it knows what that member has.</remarks>
     MemberId Signer { get; }
 
+    /// <summary>Whether there is a <see cref="Signer"/> whose key-values have never arrived.</summary>
+    bool AwaitsSigner { get; }
+
     /// <summary>Raised with the name of a node whose certificate was revoked.</summary>
     event Action<string> NodeRevoked;
 

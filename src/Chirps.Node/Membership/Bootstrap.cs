@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Net;
 using Chirps.Engine.Membership;
+using Chirps.Engine.State;
+using Chirps.Node.Credentials;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node;
@@ -15,9 +17,13 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     private readonly long _started = Stopwatch.GetTimestamp();
     private IReadOnlyList<MemberAddress> _former = [];
     private SeedWatch? _seeds;
+    private volatile bool _hasSignerAnswered;
 
-    /// <summary>The address of the member that has just signed this node's certificate. The seeds may lead only to other new nodes, which would form a second mesh.</summary>
-    public MemberAddress? Signer { get; init; }
+    /// <summary>The member that has just signed this node's certificate. The seeds may lead only to other new nodes, which would form a second mesh.</summary>
+    public SignerContact? Signer { get; init; }
+
+    /// <inheritdoc cref="INodeContext.AwaitsSigner" />
+    public bool AwaitsSigner => Signer is not null && !_hasSignerAnswered;
 
     /// <summary>Whether the node has neither seeds nor former members, and therefore begins a mesh. Valid between <see cref="Load"/> and <see cref="Start"/>.</summary>
     public bool IsFirstNode => options.Mesh.Seeds.Nodes.Count == 0 && _former.Count == 0;
@@ -33,7 +39,7 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     {
         if (Signer is { } signer)
         {
-            loop.TryJoin([signer]);
+            loop.TryJoin([signer.Address]);
         }
 
         var seeds = options.Mesh.Seeds;
@@ -49,8 +55,13 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     }
 
     /// <summary>Stores changed addresses, and contacts the former members when the seeds are overdue. Called periodically.</summary>
-    public void Tick(MeshLoop loop)
+    public void Tick(MeshLoop loop, IReadOnlyList<NodeStateView> states)
     {
+        if (AwaitsSigner && states.Of(Signer!.Id)?.Find(Signers.Key) is not null)
+        {
+            _hasSignerAnswered = true;
+        }
+
         _known.SaveIfDue(loop.View);
         if (_former.Count == 0 || Stopwatch.GetElapsedTime(_started) <= _seedsTimeout)
         {

@@ -1,27 +1,39 @@
-using System.Net;
-
 namespace Chirps.Node;
 
-/// <summary>Selects one node among those that start together with the same seeds, before any of them knows another.</summary>
-internal static class FirstSeed
+/// <summary>Selects one node among those that start together with the same seeds, before any of them knows another. Not thread-safe.</summary>
+/// <remarks>No answer is final: after a restart, a name server can give the former address of a node for a while.</remarks>
+internal sealed class FirstSeed(INodeContext node, NameResolver resolver, TimeProvider time)
 {
-    private static readonly TimeSpan _retryPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _answerAge = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns whether this node is the first seed. If the seed's name stands for many nodes, that is the one with the lowest address. Waits until the name can be resolved.</summary>
-    public static async Task<bool> IsSelfAsync(INodeContext node, TimeProvider time, CancellationToken cancellationToken)
+    private readonly SeedNames _names = new([.. node.Options.Mesh.Seeds.Nodes.Take(1)], resolver, time);
+    private long? _askedAt;
+    private bool _isSelf;
+
+    /// <summary>The running look-up; <see langword="null"/> if there is none.</summary>
+    public Task<bool>? Pending { get; private set; }
+
+    /// <summary>Returns whether the last answer made this node the first seed, and asks again if it is old. If the name stands for many nodes, the lowest address is first.</summary>
+    public bool IsSelf(CancellationToken cancellationToken)
     {
-        var mesh = node.Options.Mesh;
-        var names = new SeedNames([mesh.Seeds.Nodes[0]], Dns.GetHostAddressesAsync, time);
-        while (true)
+        if (Pending is null && (_askedAt is not { } asked || time.GetElapsedTime(asked) >= _answerAge))
         {
-            var (found, _) = await names.ResolveAsync(cancellationToken).ConfigureAwait(false);
-            if (found.Count > 0)
-            {
-                var listening = node.Membership.Self.Address.ToIPEndPoint();
-                return found.Where(address => Endpoints.IsOwn(address.ToIPEndPoint(), listening, mesh.AdvertiseAddress)).Contains(found.Min());
-            }
-
-            await Task.Delay(_retryPause, time, cancellationToken).ConfigureAwait(false);
+            _askedAt = time.GetTimestamp();
+            Pending = AskAsync(cancellationToken);
         }
+
+        if (Pending is { IsCompleted: true } answer)
+        {
+            Pending = null;
+            _isSelf = answer.GetAwaiter().GetResult();
+        }
+
+        return _isSelf;
+    }
+
+    private async Task<bool> AskAsync(CancellationToken cancellationToken)
+    {
+        var (found, _) = await _names.ResolveAsync(cancellationToken).ConfigureAwait(false);
+        return found.Count > 0 && Endpoints.IsOwn(found.Min().ToIPEndPoint(), node.Membership.Self.Address.ToIPEndPoint(), node.Options.Mesh.AdvertiseAddress);
     }
 }

@@ -86,6 +86,12 @@ internal static class LogEvent
     public const int DeadLetterNotStored = 3272;
     public const int IdleConsumers = 3273;
     public const int DurableHeldUp = 3276;
+    public const int StoreOnTemporaryDisk = 3290;
+    public const int StoreTooLargeToMove = 3291;
+    public const int StoreLostAtStop = 3292;
+    public const int OutboxLostAtStop = 3293;
+    public const int HostSuperseded = 3294;
+    public const int HostingRecordDamaged = 3295;
     public const int StreamSubscriberTooSlow = 4010;
     public const int StreamMessageGivenUp = 4011;
     public const int StreamsNotDrained = 4012;

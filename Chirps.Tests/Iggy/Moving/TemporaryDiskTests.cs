@@ -1,0 +1,124 @@
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Protocol;
+using Chirps.Node;
+using Chirps.Tests.Iggy.Backend;
+using Chirps.Tests.Node;
+using static Chirps.Tests.Credentials.Invitations.InvitedMesh;
+
+namespace Chirps.Tests.Iggy.Moving;
+
+/// <summary>Durable messages leave a temporary disk in time, or the node says what is lost.</summary>
+public sealed class TemporaryDiskTests : IAsyncLifetime
+{
+    private static readonly IggyConsumer _billing = IggyConsumer.Of("chirps.group/billing");
+
+    private readonly DurableMesh _mesh = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
+
+    [Fact]
+    [Expects(LogEvent.StoreOnTemporaryDisk, LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.StoreLostAtStop)]
+    public async Task A_rollout_without_a_lasting_disk_keeps_messages_and_progress()
+    {
+        var host = await StartAsync("a", DiskKind.Temporary);
+        await _mesh.AllUseAsync("a", host);
+        var partition = (uint)(await _mesh.PublishAsync(host, 0)).Partition!.Value;
+        await _mesh.Link(host).Client!.StoreOffsetAsync(_billing, "chirps", "orders", partition, 0);
+
+        foreach (var name in new[] { "b", "c" })
+        {
+            var next = await StartAsync(name, DiskKind.Temporary, host);
+            await MeshFixture.Eventually("the host knows the new member", () => MeshHosting.Of(host).Candidates.Any(one => one.Member == next.Membership.Self.Id));
+            await StopAsync(host);
+            await _mesh.AllUseAsync(name, next);
+            host = next;
+        }
+
+        Assert.Equal(0, _mesh.Warnings.Count(LogEvent.StoreLostAtStop)); // only the last host logs it, after the test
+        Assert.Equal(["0"], await _mesh.ReadAsync(host, 1));
+        Assert.Equal(0ul, (await _mesh.Link(host).Client!.GetOffsetAsync(_billing, "chirps", "orders", partition))?.StoredOffset);
+        Assert.Contains(host.Health().Checks, static check => check.IsGood && check.Text.StartsWith("c hosts the channels on a temporary disk", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [Expects(LogEvent.StoreOnTemporaryDisk, LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
+    public async Task The_store_moves_to_a_lasting_member_unless_an_operator_has_placed_it()
+    {
+        var pod = await StartAsync("pod", DiskKind.Temporary);
+        await _mesh.PublishAsync(pod, 0);
+
+        var server = await StartAsync("server", DiskKind.Lasting, pod);
+
+        await _mesh.AllUseAsync("server", pod, server);
+        Assert.Equal(DiskKind.Lasting, MemberDisk.Of(server.Membership.Self, pod));
+        Assert.Null(_mesh.Channels(pod).Status.Caveat);
+        await _mesh.Host(server).MoveAsync(pod.Membership.Self.Id, CancellationToken.None);
+        await _mesh.AllUseAsync("pod", pod, server);
+        Assert.False(_mesh.Host(pod).HasPendingMove);
+        await StopAsync(pod);
+        await _mesh.AllUseAsync("server", server);
+        Assert.Equal(["0"], await _mesh.ReadAsync(server, 1));
+    }
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.NoDurableServer)]
+    public async Task A_temporary_node_empties_its_outbox_before_it_leaves()
+    {
+        var pod = await StartWithQueuedMessageAsync();
+
+        var stopping = StopAsync(pod);
+        var server = await StartAsync("server", DiskKind.Lasting);
+        await server.JoinAsync([pod.Membership.Self.Address.ToString()]);
+        await stopping;
+
+        Assert.Equal(["0"], await _mesh.ReadAsync(server, 1));
+    }
+
+    [Fact]
+    [Expects(LogEvent.OutboxLostAtStop, LogEvent.NoDurableServer)]
+    public async Task A_node_that_runs_out_of_time_says_how_many_queued_messages_are_lost()
+    {
+        _mesh.Hosting = new StoreHostSettings { ShutdownTimeout = TimeSpan.FromMilliseconds(50) };
+
+        await StopAsync(await StartWithQueuedMessageAsync());
+
+        Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("1 durable messages are lost", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [Expects(LogEvent.StoreOnTemporaryDisk, LogEvent.StoreLostAtStop, LogEvent.StoreTooLargeToMove)]
+    public async Task A_host_warns_of_a_store_that_cannot_move_in_time_and_counts_its_loss()
+    {
+        _mesh.Hosting = new StoreHostSettings { ShutdownTimeout = TimeSpan.Zero };
+        var host = await StartAsync("a", DiskKind.Lasting);
+        await _mesh.AllUseAsync("a", host);
+        await _mesh.PublishAsync(host, 0);
+        await _mesh.PublishAsync(host, 1);
+        await StopAsync(host);
+
+        host = await StartAsync("a", DiskKind.Temporary);
+        await MeshFixture.Eventually("the status warns", () => _mesh.Channels(host).Status.Caveat?.Contains("too large", StringComparison.Ordinal) == true);
+        await StopAsync(host);
+
+        Assert.Equal((1, 1), (_mesh.Warnings.Count(LogEvent.StoreOnTemporaryDisk), _mesh.Warnings.Count(LogEvent.StoreTooLargeToMove)));
+        Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("2 durable messages, 2 of them unread, are lost", StringComparison.Ordinal));
+    }
+
+    private async Task<MeshNode> StartWithQueuedMessageAsync()
+    {
+        var options = _mesh.Options("pod");
+        (options.Mesh.Disk, options.Backends.Iggy.Host) = (DiskKind.Temporary, false);
+        var pod = await _mesh.StartAsync(options);
+        Assert.Equal(Outcome.Queued, (await _mesh.PublishAsync(pod, 0)).Outcome);
+        return pod;
+    }
+
+    private Task<MeshNode> StartAsync(string name, DiskKind disk, params MeshNode[] seeds)
+    {
+        var options = _mesh.Options(name, seeds);
+        options.Mesh.Disk = disk;
+        return _mesh.StartAsync(options);
+    }
+}

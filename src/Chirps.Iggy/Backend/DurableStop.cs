@@ -1,0 +1,55 @@
+using Chirps.Node;
+using Microsoft.Extensions.Logging;
+
+namespace Chirps.Iggy.Backend;
+
+/// <summary>Delays the leave of a node until no durable message is only on its temporary disk.</summary>
+internal sealed partial class DurableStop(INodeContext node, IggyLink link, Outbox outbox, IggyHost? host, TimeSpan shutdownTimeout, TimeProvider time, ILogger log) : IAsyncDisposable
+{
+    /// <summary>The share of the shutdown time after which the wait ends. In the rest, the node leaves and reports its loss, before its process is killed.</summary>
+    private const double TimeShare = 0.9;
+
+    private static readonly TimeSpan _pollPause = TimeSpan.FromMilliseconds(20);
+
+    private TimeSpan _waited; // a node can be told to leave twice: by an operator, and then by its host
+    private volatile bool _isEnded;
+
+    private long AtRisk => node.Disk == DiskKind.Temporary ? outbox.Count : 0;
+
+    /// <summary>Waits until the store has moved and the outbox is empty, or the time is up. Does not throw, because the node must still leave.</summary>
+    public async Task WaitAsync(CancellationToken cancellationToken)
+    {
+        var hasMoved = false;
+        while (!_isEnded && !cancellationToken.IsCancellationRequested && (shutdownTimeout < TimeSpan.Zero || _waited < shutdownTimeout * TimeShare))
+        {
+            var isMoving = host?.HasPendingMove == true;
+            hasMoved |= isMoving;
+
+            // Readers store their last progress at the new host, which this node cannot find after it has left.
+            var awaitsHost = hasMoved && !link.IsConnected && MeshHosting.Of(node).Servers.Count > 0;
+            if (!isMoving && !awaitsHost && AtRisk == 0)
+            {
+                return;
+            }
+
+            var started = time.GetTimestamp();
+            await Task.Delay(_pollPause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _waited += time.GetElapsedTime(started);
+        }
+    }
+
+    /// <summary>Reports the messages that remain in the outbox. The publisher must have stopped.</summary>
+    public ValueTask DisposeAsync()
+    {
+        _isEnded = true;
+        if (AtRisk > 0)
+        {
+            LogLost(log, AtRisk);
+        }
+
+        return ValueTask.CompletedTask;
+    }
+
+    [LoggerMessage(3293, LogLevel.Error, "This node stops before a server has taken the messages in its outbox. {Count} durable messages are lost with its temporary disk")]
+    private static partial void LogLost(ILogger logger, long count);
+}
