@@ -1,4 +1,3 @@
-using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Embedded;
 using Chirps.Node;
@@ -112,10 +111,7 @@ internal static partial class StorePlace
 
     /// <summary>Returns the directories for the stores of the nodes that have run with a data directory.</summary>
     private static string[] StoresIn(string data)
-        => Directory.Exists(data) ? [.. NodesIn(data).Select(node => DataDirectory.FolderOf(data, Kind, node)).Order(StringComparer.Ordinal)] : [];
-
-    private static IEnumerable<MemberId> NodesIn(string data) => Directory.EnumerateFiles(data, "generation-*")
-        .Select(static file => MemberId.TryParse(Path.GetFileName(file)["generation-".Length..], out var node) ? node : default).Where(static node => !node.IsDefault);
+        => Directory.Exists(data) ? [.. NodeFile.Generation.NodesIn(data).Select(node => DataDirectory.FolderOf(data, Kind, node)).Order(StringComparer.Ordinal)] : [];
 
     private static string DataDirectoryOf(string full)
     {
