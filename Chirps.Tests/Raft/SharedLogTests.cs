@@ -63,6 +63,7 @@ public sealed class SharedLogTests : IDisposable
         {
             var torn = length % 3;
             File.WriteAllBytes(Newest(), [.. whole[..length], .. Enumerable.Repeat((byte)0xEE, torn)]);
+            File.Delete(LogMark.PathIn(_directory)); // a power failure can lose it
 
             using var log = Open();
 
@@ -80,7 +81,7 @@ public sealed class SharedLogTests : IDisposable
             log.Post(1, new PersistRequest { Entries = [Entry(1, 1)] });
         }
 
-        var path = Directory.GetFiles(_directory).Single();
+        var path = Directory.GetFiles(_directory, "*.log").Single();
         var whole = File.ReadAllBytes(path);
         for (var position = 0; position < whole.Length; position++)
         {
@@ -130,7 +131,7 @@ public sealed class SharedLogTests : IDisposable
             }
         }
 
-        var first = Directory.GetFiles(_directory).Order().First();
+        var first = Directory.GetFiles(_directory, "*.log").Order().First();
         File.WriteAllBytes(first, File.ReadAllBytes(first)[..^1]);
 
         Assert.Throws<InvalidDataException>(() => Open().Dispose());
@@ -257,7 +258,32 @@ public sealed class SharedLogTests : IDisposable
     }
 
     [Fact]
-    public void A_missing_file_between_others_is_an_error()
+    public void A_log_that_is_cut_anywhere_after_a_kill_is_an_error()
+    {
+        using var mark = new MemoryStream();
+        using (var log = Open())
+        {
+            Store(log, 1, new PersistRequest { Entries = [Entry(1, 1)] });
+            Store(log, 1, new PersistRequest { Entries = [Entry(1, 2)] });
+            using var live = FileSystem.OpenStream(LogMark.PathIn(_directory), FileMode.Open);
+            live.CopyTo(mark);
+        }
+
+        File.WriteAllBytes(LogMark.PathIn(_directory), mark.ToArray());
+        var whole = File.ReadAllBytes(Newest());
+        for (var length = 0; length < whole.Length; length++)
+        {
+            File.WriteAllBytes(Newest(), whole[..length]);
+
+            Assert.Throws<InvalidDataException>(() => Open().Dispose());
+        }
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_missing_file_is_an_error(int position)
     {
         using (var log = Open(segmentBytes: 1024))
         {
@@ -265,7 +291,7 @@ public sealed class SharedLogTests : IDisposable
             Fill(log, 1, ref index, until: () => log.Segments == 4);
         }
 
-        File.Delete(Directory.GetFiles(_directory).Order().ElementAt(1));
+        File.Delete(Directory.GetFiles(_directory, "*.log").Order().ElementAt(position));
 
         Assert.Throws<InvalidDataException>(() => Open().Dispose());
     }
@@ -313,7 +339,7 @@ public sealed class SharedLogTests : IDisposable
         }
     }
 
-    private string Newest() => Directory.GetFiles(_directory).Order().Last();
+    private string Newest() => Directory.GetFiles(_directory, "*.log").Order().Last();
 
     private SharedLog Open(int segmentBytes = 1 << 20, Action? stored = null)
     {

@@ -8,7 +8,7 @@ public sealed partial class RaftNode<TState>
     [LoggerMessage(6011, LogLevel.Critical, "The disk failed, or an unexpected error occurred. This replica stops taking part until the process is restarted")]
     private partial void LogDiskFailed(Exception exception);
 
-    [LoggerMessage(6012, LogLevel.Warning, "Removed {Bytes} bytes of an incomplete write from the end of the log in {Directory}. No confirmed entry is lost")]
+    [LoggerMessage(6012, LogLevel.Warning, "Removed {Bytes} bytes from the end of the log in {Directory}. They follow the last write that is known to be complete")]
     private partial void LogTorn(long bytes, string directory);
 
     [LoggerMessage(6013, LogLevel.Error,

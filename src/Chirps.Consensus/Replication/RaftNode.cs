@@ -66,7 +66,12 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
         _address = new VoterAddress(options.DiskId, options.Origin);
         CommandBytesMax = options.MessageBytes - TransportBytes - EnvelopeBytes();
         var images = new SortedDictionary<ulong, GroupImage>();
-        var directory = Path.Combine(options.DataDirectory, "log");
+        var directory = StoredLog.DirectoryIn(options.DataDirectory);
+        if (RaftFiles.FindLostLog(options.DataDirectory) is { } damage)
+        {
+            throw damage.ToException();
+        }
+
         _log = new SharedLog(directory, images, Stored, Failed, options.LogFileBytes);
         if (_log.TornBytes > 0)
         {
@@ -251,7 +256,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
         {
             var image = images.GetValueOrDefault(group) ?? new GroupImage();
             var log = image.ToLog(initial);
-            var files = new SnapshotFiles<TState>(Path.Combine(_options.DataDirectory, "snapshots", $"{group}"));
+            var files = new SnapshotFiles<TState>(SnapshotFile.DirectoryIn(_options.DataDirectory, group));
             var replica = new Replica<TState>(group, new RaftCore(Self, settings, image.Hard, log, random.Split(group), Now()), new TState(), files)
             {
                 Hook = group == 1 ? hook : null,

@@ -1,15 +1,13 @@
 using System.Buffers.Binary;
-using System.Globalization;
+using Chirps.Consensus.Storage;
 
 namespace Chirps.Consensus.Replication;
 
-/// <summary>The snapshot files of one group. Each has a random id (16 bytes), the state, and a CRC-32C of both.</summary>
+/// <summary>The snapshot files of one group. <see cref="SnapshotFile"/> has their format.</summary>
 internal sealed class SnapshotFiles<TState>
     where TState : class, IReplicatedState<TState>, new()
 {
-    private const int IdBytes = 16;
-    private const int ChecksumBytes = 4;
-    private const string Extension = ".snapshot";
+    private const string Extension = SnapshotFile.Extension;
     private const string Unfinished = ".part";
 
     private readonly string _directory;
@@ -19,9 +17,9 @@ internal sealed class SnapshotFiles<TState>
     {
         _directory = directory;
         DiskSync.MakeDirectory(directory);
-        foreach (var path in Directory.EnumerateFiles(directory, $"*{Extension}{Unfinished}").Where(path => TryIndexOf(Path.GetFileNameWithoutExtension(path), out _)))
+        foreach (var path in Directory.EnumerateFiles(directory, $"*{Extension}{Unfinished}").Where(path => SnapshotFile.IndexOf(Path.GetFileNameWithoutExtension(path)) > 0))
         {
-            File.Delete(path);
+            FileSystem.Delete(path);
         }
     }
 
@@ -30,13 +28,15 @@ internal sealed class SnapshotFiles<TState>
     public void Write(ulong index, TState state)
     {
         var temporary = PathOf(index) + Unfinished;
-        using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
+        using (var stream = FileSystem.OpenStream(temporary, FileMode.Create))
         {
+            var file = new BufferedStream(stream); // not disposed, which would repeat a failed write
             var crc = WriteContent(file, index, state);
-            Span<byte> checksum = stackalloc byte[ChecksumBytes];
+            Span<byte> checksum = stackalloc byte[SnapshotFile.ChecksumBytes];
             BinaryPrimitives.WriteUInt32LittleEndian(checksum, crc);
             file.Write(checksum);
-            DiskSync.File(file);
+            file.Flush();
+            stream.File.Sync();
         }
 
         Publish(temporary, index);
@@ -45,27 +45,27 @@ internal sealed class SnapshotFiles<TState>
     /// <summary>Reads a state.</summary>
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
     /// <exception cref="StateException">The state threw.</exception>
-    public TState Read(ulong index) => ReadFile(PathOf(index), index) ?? throw new InvalidDataException($"{PathOf(index)} is damaged.");
+    public TState Read(ulong index) => ReadFile(PathOf(index), index) ?? throw new InvalidDataException($"{PathOf(index)} is damaged or missing. {FileDamage.Advice}.");
 
     /// <summary>Opens a snapshot for sending. It stays readable even if the file is removed in the meantime.</summary>
     public (Guid Id, FileStream Content) Open(ulong index)
     {
         var content = new FileStream(PathOf(index), FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete);
-        var id = new byte[IdBytes];
+        var id = new byte[SnapshotFile.IdBytes];
         content.ReadExactly(id);
         return (new Guid(id), content);
     }
 
     /// <summary>Opens the file that receives a peer's snapshot. It contains the bytes of an earlier attempt with the same id.</summary>
-    public FileStream Receive(Guid id)
+    public DataFileStream Receive(Guid id)
     {
         var path = PathOf(id);
         foreach (var other in Directory.EnumerateFiles(_directory, $"receiving-*{Unfinished}").Where(other => other != path))
         {
-            File.Delete(other);
+            FileSystem.Delete(other);
         }
 
-        var file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.Write);
+        var file = FileSystem.OpenStream(path, FileMode.OpenOrCreate);
         file.Seek(0, SeekOrigin.End);
         return file;
     }
@@ -79,7 +79,7 @@ internal sealed class SnapshotFiles<TState>
         var state = ReadFile(path, index);
         if (state is null)
         {
-            File.Delete(path);
+            FileSystem.Delete(path);
             return null;
         }
 
@@ -92,18 +92,16 @@ internal sealed class SnapshotFiles<TState>
     {
         foreach (var path in Directory.EnumerateFiles(_directory, $"*{Extension}"))
         {
-            if (TryIndexOf(path, out var found) && found < index)
+            var found = SnapshotFile.IndexOf(path);
+            if (found > 0 && found < index)
             {
-                File.Delete(path);
+                FileSystem.Delete(path);
             }
         }
     }
 
-    private static bool TryIndexOf(string path, out ulong index)
-        => ulong.TryParse(Path.GetFileNameWithoutExtension(path), NumberStyles.None, CultureInfo.InvariantCulture, out index);
-
     /// <returns>The checksum of what was written.</returns>
-    private static uint WriteContent(FileStream file, ulong index, TState state)
+    private static uint WriteContent(BufferedStream file, ulong index, TState state)
     {
         var id = Guid.NewGuid().ToByteArray();
         file.Write(id);
@@ -126,27 +124,20 @@ internal sealed class SnapshotFiles<TState>
         }
     }
 
-    private static TState? ReadFile(string path, ulong index)
-    {
-        var bytes = File.ReadAllBytes(path);
-        return bytes.Length > IdBytes + ChecksumBytes
-            && Crc32C.Of(bytes.AsSpan(0, bytes.Length - ChecksumBytes)) == BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(bytes.Length - ChecksumBytes))
-            ? StateException.Wrap(nameof(TState.Read), index, (ReadOnlyMemory<byte>)bytes.AsMemory(IdBytes, bytes.Length - IdBytes - ChecksumBytes), TState.Read)
-            : null;
-    }
+    private static TState? ReadFile(string path, ulong index) => SnapshotFile.Read(path, out var state) is null ? StateException.Wrap(nameof(TState.Read), index, state, TState.Read) : null;
 
     private void Publish(string path, ulong index)
     {
-        using (var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite))
+        using (var file = FileSystem.Open(path, FileMode.Open))
         {
-            DiskSync.FileOrTruncate(file, 0);
+            file.SyncOrTruncate(0);
         }
 
-        File.Move(path, PathOf(index), overwrite: true);
+        FileSystem.Move(path, PathOf(index), overwrite: true);
         DiskSync.Directory(_directory);
     }
 
-    private string PathOf(ulong index) => Path.Combine(_directory, index.ToString("D20", CultureInfo.InvariantCulture) + Extension);
+    private string PathOf(ulong index) => SnapshotFile.PathOf(_directory, index);
 
     private string PathOf(Guid id) => Path.Combine(_directory, $"receiving-{id:N}{Unfinished}");
 }

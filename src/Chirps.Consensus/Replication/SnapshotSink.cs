@@ -11,7 +11,7 @@ internal sealed class SnapshotSink<TState>(RaftNode<TState> node, Replica<TState
     /// <summary>The received bytes are synced in steps of this size. A single sync at the end would delay the syncs of the log.</summary>
     private const int SyncBytes = 4 * 1024 * 1024;
 
-    private FileStream? _file;
+    private DataFileStream? _file;
     private long _unsynced;
 
     public async ValueTask<long> BeginAsync(MemberId from, RaftSnapshotOffer offer, CancellationToken cancellationToken)
@@ -48,8 +48,7 @@ internal sealed class SnapshotSink<TState>(RaftNode<TState> node, Replica<TState
         _unsynced += bytes.Length;
         if (_unsynced >= SyncBytes)
         {
-            await _file.FlushAsync(cancellationToken).ConfigureAwait(false);
-            DiskSync.FileOrTruncate(_file.SafeFileHandle, 0); // the next attempt continues at the end of the file
+            _file.File.SyncOrTruncate(0); // the next attempt continues at the end of the file
             _unsynced = 0;
         }
     }

@@ -7,14 +7,23 @@ namespace Chirps.Consensus.Storage;
 internal sealed class GroupImage
 {
     private readonly List<LogEntry> _entries = [];
+    private bool _isPinned;
 
     public HardState Hard { get; set; }
 
     public SnapshotPoint Snapshot { get; private set; } = SnapshotPoint.Empty;
 
+    public IReadOnlyList<LogEntry> Entries => _entries;
+
+    /// <summary>Whether entries are missing that no snapshot contains.</summary>
+    public bool HasGap => First != Snapshot.Index + 1;
+
     private ulong First => _entries.Count == 0 ? Snapshot.Index + 1 : _entries[0].Index;
 
     private ulong Next => _entries.Count == 0 ? Snapshot.Index + 1 : _entries[^1].Index + 1;
+
+    /// <summary>Returns an image for a damaged log. It keeps the entries that follow one snapshot without a gap, and ignores other snapshots.</summary>
+    public static GroupImage PinnedTo(ulong snapshot) => new() { _isPinned = true, Snapshot = new SnapshotPoint(snapshot, 0, Configuration.None) };
 
     /// <summary>Adds an entry, which replaces all entries from its index on.</summary>
     public void Take(in LogEntry entry)
@@ -23,6 +32,11 @@ internal sealed class GroupImage
         {
             _entries.Clear();
             return; // the snapshot was stored earlier and contains it
+        }
+
+        if (_isPinned && entry.Index > Next)
+        {
+            return;
         }
 
         if (entry.Index < First || entry.Index > Next)
@@ -44,7 +58,7 @@ internal sealed class GroupImage
     /// </param>
     public void Take(SnapshotPoint point, bool keepsEntries)
     {
-        if (point.Index < Snapshot.Index)
+        if (point.Index < Snapshot.Index || (_isPinned && point.Index > Snapshot.Index))
         {
             return;
         }
@@ -58,7 +72,7 @@ internal sealed class GroupImage
     /// <exception cref="InvalidDataException">Entries are missing that no snapshot contains.</exception>
     public RaftLog ToLog(Configuration initial)
     {
-        if (First != Snapshot.Index + 1)
+        if (HasGap)
         {
             throw new InvalidDataException($"The log starts at entry {First}, but the snapshot ends at {Snapshot.Index}. Entries are missing.");
         }

@@ -51,20 +51,20 @@ internal static class LogBatches
         return number > 0;
     }
 
-    /// <summary>Whether the bytes contain, at any position, a valid batch with a number greater than <paramref name="number"/>.</summary>
-    public static bool HasLater(ReadOnlySpan<byte> bytes, ulong number)
+    /// <summary>Returns the position of the first valid batch with a number greater than <paramref name="number"/>; -1 if there is none.</summary>
+    public static int FindLater(ReadOnlySpan<byte> bytes, ulong number)
     {
-        for (; bytes.Length > HeaderBytes; bytes = bytes[1..])
+        for (var position = 0; bytes.Length > HeaderBytes; bytes = bytes[1..], position++)
         {
             // A file never has this many batches. The check avoids computing a checksum at most positions.
             var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
             if (length > 0 && length <= bytes.Length - HeaderBytes && NumberOf(bytes) > number && NumberOf(bytes) - number <= uint.MaxValue && IsSealed(bytes, length))
             {
-                return true;
+                return position;
             }
         }
 
-        return false;
+        return -1;
     }
 
     private static ulong NumberOf(ReadOnlySpan<byte> header) => BinaryPrimitives.ReadUInt64LittleEndian(header[(2 * sizeof(int))..]);

@@ -28,6 +28,8 @@ internal sealed class LogFiles
     /// <summary>The file that is written to.</summary>
     public LogSegment Newest { get; private set; }
 
+    public LogSegment Oldest => _old.TryPeek(out var oldest) ? oldest : Newest;
+
     public int Count => _old.Count + 1;
 
     /// <summary>The group whose entries prevent the oldest file from being removed; 0 if there is none.</summary>

@@ -14,7 +14,7 @@ internal sealed class LogReplay(SortedDictionary<ulong, GroupImage> images)
     /// <param name="bytes">The content of the file. Data that is kept is copied.</param>
     /// <param name="isNewest">Whether the file was written to last. Only its end can be an incomplete write.</param>
     /// <returns>The number of valid bytes. The rest was being written when the process or the machine stopped.</returns>
-    /// <exception cref="InvalidDataException">Stored data is damaged or missing.</exception>
+    /// <exception cref="InvalidDataException">Stored data is damaged or missing. The message is a <see cref="FileDamage.Problem"/>.</exception>
     public int Read(LogSegment segment, ReadOnlyMemory<byte> bytes, bool isNewest)
     {
         var position = 0;
@@ -22,19 +22,31 @@ internal sealed class LogReplay(SortedDictionary<ulong, GroupImage> images)
         {
             if (!LogRecords.TryApply(records, images, segment.RecordEntry))
             {
-                throw new InvalidDataException($"{segment.Path}: the batch at byte {position} has a record that this version cannot read.");
+                throw new InvalidDataException($"the batch at byte {position} has a record that this version cannot read");
             }
 
             _last = number;
             position += LogBatches.HeaderBytes + records.Length;
         }
 
-        if (position < bytes.Length && (!isNewest || LogBatches.HasLater(bytes.Span[position..], _last == 0 ? 0 : Next)))
-        {
-            throw new InvalidDataException($"{segment.Path} is damaged at byte {position}, and the data after it cannot be trusted. "
-                + "Remove this node from its groups, and let it join under a new name.");
-        }
+        var laterThan = _last == 0 ? 0 : Next;
+        var isDamaged = isNewest ? LogBatches.FindLater(bytes.Span[position..], laterThan) >= 0 : position < bytes.Length || bytes.IsEmpty;
+        return isDamaged ? throw new InvalidDataException($"the log is readable up to byte {position} of this file, and has later writes") : position;
+    }
 
-        return position;
+    /// <summary>Applies every valid batch of a file, and skips the bytes between them.</summary>
+    public void ReadAroundDamage(LogSegment segment, ReadOnlyMemory<byte> bytes)
+    {
+        while (true)
+        {
+            var position = LogBatches.FindLater(bytes.Span, _last);
+            if (position < 0 || !LogBatches.TryRead(bytes[position..], out _last, out var records))
+            {
+                return;
+            }
+
+            _ = LogRecords.TryApply(records, images, segment.RecordEntry);
+            bytes = bytes[(position + LogBatches.HeaderBytes + records.Length)..];
+        }
     }
 }

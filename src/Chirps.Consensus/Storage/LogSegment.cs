@@ -1,5 +1,4 @@
 using System.Globalization;
-using Microsoft.Win32.SafeHandles;
 
 namespace Chirps.Consensus.Storage;
 
@@ -16,13 +15,13 @@ internal sealed record LogSegment(long Number, string Path)
     public static LogSegment At(string directory, long number) => new(number, System.IO.Path.Combine(directory, number.ToString("D12", CultureInfo.InvariantCulture) + Extension));
 
     /// <summary>Returns the files of a log, oldest first. Other files in the directory are ignored.</summary>
-    public static IEnumerable<LogSegment> All(string directory) => Directory.EnumerateFiles(directory, $"*{Extension}")
+    public static IEnumerable<LogSegment> All(string directory) => (Directory.Exists(directory) ? Directory.GetFiles(directory, $"*{Extension}") : [])
         .Select(path => (Path: path, IsOurs: long.TryParse(System.IO.Path.GetFileNameWithoutExtension(path), NumberStyles.None, CultureInfo.InvariantCulture, out var number), Number: number))
         .Where(file => file.IsOurs)
         .Select(file => new LogSegment(file.Number, file.Path))
         .OrderBy(segment => segment.Number);
 
-    public SafeFileHandle Open(FileMode mode) => File.OpenHandle(Path, mode, FileAccess.ReadWrite, FileShare.Read);
+    public IDataFile Open(FileMode mode) => FileSystem.Open(Path, mode, FileShare.Read);
 
     /// <summary>Records that the file contains an entry of a group.</summary>
     public void RecordEntry(ulong group, ulong index) => Last[group] = Math.Max(Last.GetValueOrDefault(group), index);

@@ -1,5 +1,4 @@
 using Chirps.Consensus.Raft;
-using Microsoft.Win32.SafeHandles;
 
 namespace Chirps.Consensus.Storage;
 
@@ -22,9 +21,10 @@ internal sealed class SharedLog : IDisposable
     private readonly AutoResetEvent _wake = new(initialState: false);
     private readonly FieldWriter _writer = new();
     private readonly LogFiles _files;
+    private readonly IDataFile _mark;
     private readonly Thread _thread;
     private List<(ulong Group, PersistRequest Request)> _waiting = [];
-    private SafeFileHandle _file;
+    private IDataFile _file;
     private long _length;
     private ulong _number;
     private int _segments;
@@ -44,22 +44,24 @@ internal sealed class SharedLog : IDisposable
         Action<Exception> failed, int segmentBytes = 64 * 1024 * 1024)
     {
         (_directory, _segmentBytes, _stored, _failed) = (directory, segmentBytes, stored, failed);
-        DiskSync.MakeDirectory(directory);
-        var segments = LogSegment.All(directory).ToList();
-        if (segments.Count == 0)
+        var log = new StoredLog(directory, images);
+        if (log.Damage is { } damage)
         {
-            segments.Add(LogSegment.At(directory, 1));
+            throw damage.ToException();
         }
 
-        _file = segments[^1].Open(FileMode.OpenOrCreate);
+        (_length, _number, TornBytes) = (log.Length, log.NextBatch, log.TornBytes);
+        _files = new LogFiles(log.Segments.Count > 0 ? log.Segments : [LogSegment.At(directory, 1)], images);
+        DiskSync.MakeDirectory(directory);
+        _file = _files.Newest.Open(FileMode.OpenOrCreate);
         try
         {
-            Recover(segments, images);
-            _files = new LogFiles(segments, images);
-            WriteStates();
+            _mark = FileSystem.Open(LogMark.PathIn(directory), FileMode.OpenOrCreate);
+            Continue();
         }
         catch
         {
+            _mark?.Dispose();
             _file.Dispose();
             throw;
         }
@@ -82,7 +84,11 @@ internal sealed class SharedLog : IDisposable
     public ulong BlockingGroup => Volatile.Read(ref _blockingGroup);
 
     /// <summary>The size of the incomplete write that was removed from the end of the newest file. The previous process or the machine stopped while writing it.</summary>
-    public long TornBytes { get; private set; }
+    public long TornBytes { get; }
+
+    /// <summary>Creates a log with the terms, votes and snapshots of some groups, and closes it. An existing log keeps its content.</summary>
+    public static void Create(string directory, SortedDictionary<ulong, GroupImage> images)
+        => new SharedLog(directory, images, static _ => { }, static _ => { }).Dispose(); // only the mark is written after the constructor
 
     /// <summary>Queues a request to be stored.</summary>
     public void Post(ulong group, PersistRequest request)
@@ -102,38 +108,22 @@ internal sealed class SharedLog : IDisposable
         _wake.Set();
         _thread.Join();
         _file.Dispose();
+        _mark.Dispose();
         _wake.Dispose();
     }
 
-    /// <summary>Reads the files and removes an incomplete write from the end. It was never reported as stored.</summary>
-    private void Recover(List<LogSegment> segments, SortedDictionary<ulong, GroupImage> images)
+    /// <summary>Removes an incomplete write from the end, and syncs what was read, which may only have been in the cache of the operating system.</summary>
+    private void Continue()
     {
-        var replay = new LogReplay(images);
-        foreach (var segment in segments)
-        {
-            var isNewest = segment == segments[^1];
-            var bytes = new byte[isNewest ? RandomAccess.GetLength(_file) : new FileInfo(segment.Path).Length];
-            using (var opened = isNewest ? null : segment.Open(FileMode.Open))
-            {
-                Fill(opened ?? _file, bytes);
-            }
-
-            _length = replay.Read(segment, bytes, isNewest);
-            TornBytes = bytes.Length - _length;
-        }
-
-        _number = replay.Next;
-        RandomAccess.SetLength(_file, _length);
+        _file.Truncate(_length);
+        _file.Sync();
+        DiskSync.Name(_directory);
+        WriteStates();
+        _mark.Truncate(LogMark.Bytes);
+        _mark.Sync();
     }
 
-    private static void Fill(SafeFileHandle file, byte[] bytes)
-    {
-        for (var position = 0; position < bytes.Length;)
-        {
-            var read = RandomAccess.Read(file, bytes.AsSpan(position), position);
-            position += read > 0 ? read : throw new EndOfStreamException("A log file became shorter while it was read.");
-        }
-    }
+    private void Mark(bool isClosed = false) => new LogMark(_files.Oldest.Number, _number, isClosed).WriteTo(_mark);
 
     private void Run()
     {
@@ -141,6 +131,7 @@ internal sealed class SharedLog : IDisposable
         {
             while (true)
             {
+                var isStopping = _stopping; // read first, so that the batch has all that was posted before the stop
                 List<(ulong Group, PersistRequest Request)> batch;
                 lock (_gate)
                 {
@@ -151,8 +142,10 @@ internal sealed class SharedLog : IDisposable
                 {
                     Store(batch);
                 }
-                else if (_stopping)
+                else if (isStopping)
                 {
+                    Mark(isClosed: true);
+                    _mark.Sync();
                     return;
                 }
                 else
@@ -183,6 +176,7 @@ internal sealed class SharedLog : IDisposable
         if (LogBatches.TrySeal(_writer))
         {
             Write();
+            Mark();
         }
 
         _stored(batch);
@@ -199,8 +193,8 @@ internal sealed class SharedLog : IDisposable
 
     private void Write()
     {
-        RandomAccess.Write(_file, _writer.Written.Span, _length);
-        DiskSync.FileOrTruncate(_file, _length);
+        _file.Write(_writer.Written.Span, _length);
+        _file.SyncOrTruncate(_length);
         Syncs++;
         _length += _writer.Length;
         _number++;
@@ -215,10 +209,7 @@ internal sealed class SharedLog : IDisposable
         WriteStates();
     }
 
-    /// <summary>
-    /// Writes the state of every group to the newest file, and syncs it. The sync also covers what was read from the
-    /// file, which may only have been in the cache of the operating system.
-    /// </summary>
+    /// <summary>Writes the state of every group to the newest file, and syncs the file and its name.</summary>
     private void WriteStates()
     {
         _writer.Clear();
@@ -228,12 +219,9 @@ internal sealed class SharedLog : IDisposable
         {
             Write();
         }
-        else
-        {
-            DiskSync.File(_file);
-        }
 
         DiskSync.Directory(_directory);
+        Mark();
     }
 
     /// <summary>Removes the oldest files that are covered by stored snapshots. Each removal is on stable storage before the next one, because a gap between files would look like damage.</summary>
@@ -241,7 +229,9 @@ internal sealed class SharedLog : IDisposable
     {
         while (_files.TryTakeCovered(out var segment))
         {
-            File.Delete(segment.Path);
+            Mark();
+            _mark.Sync();
+            FileSystem.Delete(segment.Path);
             DiskSync.Directory(_directory);
         }
 

@@ -1,0 +1,45 @@
+using System.Buffers.Binary;
+using System.Globalization;
+
+namespace Chirps.Consensus.Storage;
+
+/// <summary>The name and format of a snapshot: a random id (16 bytes), the state, and a CRC-32C of both.</summary>
+internal static class SnapshotFile
+{
+    public const int IdBytes = 16;
+    public const int ChecksumBytes = 4;
+    public const string Extension = ".snapshot";
+
+    public static string RootIn(string dataDirectory) => Path.Combine(dataDirectory, "snapshots");
+
+    public static string DirectoryIn(string dataDirectory, ulong group) => Path.Combine(RootIn(dataDirectory), $"{group}");
+
+    public static string PathOf(string directory, ulong index) => Path.Combine(directory, index.ToString("D20", CultureInfo.InvariantCulture) + Extension);
+
+    /// <returns>The index in the name of a file; 0 if it has none.</returns>
+    public static ulong IndexOf(string path) => ulong.TryParse(Path.GetFileNameWithoutExtension(path), NumberStyles.None, CultureInfo.InvariantCulture, out var index) ? index : 0;
+
+    /// <summary>Returns the snapshots in and below a directory, newest first.</summary>
+    public static string[] All(string directory) => Directory.Exists(directory)
+        ? [.. Directory.EnumerateFiles(directory, $"*{Extension}", SearchOption.AllDirectories).Where(static path => IndexOf(path) > 0).OrderByDescending(IndexOf)]
+        : [];
+
+    /// <returns>The damage; <see langword="null"/> if the state was read.</returns>
+    public static FileDamage? Read(string path, out ReadOnlyMemory<byte> state)
+    {
+        state = default;
+        if (!File.Exists(path))
+        {
+            return FileDamage.Missing(path);
+        }
+
+        var bytes = File.ReadAllBytes(path);
+        if (bytes.Length <= IdBytes + ChecksumBytes || Crc32C.Of(bytes.AsSpan(..^ChecksumBytes)) != BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(^ChecksumBytes)))
+        {
+            return new FileDamage(path, "its checksum is wrong");
+        }
+
+        state = bytes.AsMemory(IdBytes..^ChecksumBytes);
+        return null;
+    }
+}
