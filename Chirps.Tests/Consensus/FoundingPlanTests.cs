@@ -27,6 +27,13 @@ public sealed class FoundingPlanTests
     [InlineData($"a#9 b#8 c#7 d#4,knows={Lost}", "founds")]
     [InlineData($"a#9 b#8 c#7 d#4,stores={Lost}", "has a group")] // a former voter can recover it
     [InlineData("b#2,knows=7@0:b#2 a#1", "founds")] // its claim has begun
+    [InlineData("b#2 a#1,damaged c#3", "has a group")]
+    [InlineData("a#1,temp b#2,temp d#4,lasting", "waiting for d to found")]
+    [InlineData("d#4,lasting a#1,temp b#2,temp", "founds")]
+    [InlineData("a#1 b#2 d#4,lasting", "founds")] // the disk of a is unknown
+    [InlineData("a0#7 b#2,awaits=c c#3,awaits=a0", "founds")]
+    [InlineData("a0#7 b#2,awaits=c c#3,awaits=b", "waiting for b to found")]
+    [InlineData("c#3 b#2,awaits=c", "waiting for b to found")]
     public void Without_named_voters_a_majority_of_the_seeds_must_know_of_no_group(string members, string expected)
         => Assert.StartsWith(expected, Decide(members, isNamed: false), StringComparison.Ordinal);
 
@@ -63,6 +70,18 @@ public sealed class FoundingPlanTests
     [InlineData("b#2,knows=9@0:b#2", false)]
     public void A_member_accepts_a_claim_only_if_no_other_group_can_exist(string members, bool accepts)
         => Assert.Equal(accepts, FoundingPlan.Accepts(MeshNotation.Group("8@0:a#1"), MeshNotation.Parse(members)));
+
+    [Theory]
+    [InlineData("a#1 b#2 c#3", "waiting for s")]
+    [InlineData("a#1 b#2 c#3 s,starting", "waiting for s")]
+    [InlineData("a#1 b#2 c#3 s#4", null)]
+    [InlineData("a#1 b#2 c#3 s", null)]
+    public void No_group_is_founded_before_the_signer_has_answered(string members, string? expected)
+    {
+        var electorate = Electors(isNamed: false) with { Signer = new Elector("s", MemberId.Parse("s")) };
+
+        Assert.Equal(expected, FoundingPlan.WaitBeforeClaim(MeshNotation.Parse(members), electorate)?.Split(',')[0]);
+    }
 
     private static Electorate Electors(bool isNamed) => Electorate.OfNamed("a b c".Split(' ').Select(MemberId.Parse)) with { IsNamed = isNamed };
 

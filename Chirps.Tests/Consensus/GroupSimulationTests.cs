@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Chirps.Consensus.Voting;
 using Chirps.Tests.Simulation;
 
 namespace Chirps.Tests.Consensus;
@@ -113,6 +114,112 @@ public sealed class GroupSimulationTests
 
         Assert.True(world.HasGrantedTwice);
         Assert.All(world.Members, static member => Assert.True(member.Disk.Origin is { IsNone: true } or { IsReplacement: true }));
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void One_damaged_voter_of_three_heals_without_an_operator(bool areNamed) => Each(30, areNamed, static world =>
+    {
+        world.Settle();
+
+        world.Shuffle(world.Voters)[0].Damage();
+        world.Settle();
+
+        Assert.Single(world.Groups);
+    });
+
+    [Fact]
+    public void Damage_under_faults_founds_no_group_and_moves_no_needed_files_aside() => Each(60, areNamed: false, static world =>
+    {
+        world.Settle();
+
+        world.RunWithFaults(TimeSpan.FromSeconds(20), damagesDisks: true);
+
+        Assert.Single(world.Groups);
+    });
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_damaged_majority_keeps_its_files_until_an_operator_recovers_the_group(int damaged) => Each(20, areNamed: false, world =>
+    {
+        world.Settle();
+        world.Shuffle(world.Voters).Take(damaged).ToList().ForEach(static voter => voter.Damage());
+        world.StartAll();
+        world.RunFor(TimeSpan.FromSeconds(8));
+        Assert.Equal((1, damaged), (world.Groups.Count, world.Members.Count(static member => member.Disk.IsDamaged)));
+
+        world.TryCommands();
+        world.Settle();
+
+        Assert.Equal((2, false), (world.Groups.Count, world.HasGrantedTwice));
+    });
+
+    [Fact]
+    public void A_voter_whose_disk_has_failed_is_replaced_so_that_the_group_survives_another_crash() => Each(20, areNamed: false, static world =>
+    {
+        world.Settle();
+        var voters = world.Shuffle(world.Voters);
+
+        voters[0].FailDisk();
+        world.RunFor(TimeSpan.FromSeconds(8));
+        voters[1].Crash();
+
+        Assert.True(world.Serves());
+    });
+
+    [Fact]
+    public void The_clone_of_the_only_voter_stops_voting_when_it_hears_of_the_original_and_accepts_no_command() => Each(10, areNamed: false, static world =>
+    {
+        var original = world.KeepLasting(1)[0];
+        world.RunFor(TimeSpan.FromSeconds(8));
+        var clone = original.Clone();
+        world.RunFor(world.Random.NextDuration(TimeSpan.FromSeconds(2)));
+
+        clone.IsSuperseded = true;
+        clone.Recover();
+        clone.Found();
+        world.RunFor(TimeSpan.FromSeconds(3));
+
+        Assert.Null(clone.Raft);
+        Assert.True(world.Serves());
+        Assert.Single(world.Groups);
+    });
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 3)]
+    [InlineData(3, 3)]
+    public void The_lasting_members_continue_when_all_temporary_ones_are_killed_during_a_rollout(int lasting, int voters) => Each(30, areNamed: false, world =>
+    {
+        var temporary = world.Members.Except(world.KeepLasting(lasting)).ToList();
+        world.Settle(voters);
+        foreach (var member in world.Shuffle(temporary))
+        {
+            world.StartAll();
+            member.Stop(work: TimeSpan.Zero);
+            world.RunFor(world.Random.NextDuration(TimeSpan.FromSeconds(1)));
+        }
+
+        temporary.ForEach(static member => member.Crash());
+
+        Assert.True(world.Serves());
+        Assert.Single(world.Groups);
+    });
+
+    [Fact]
+    public void Temporary_voters_hand_over_to_a_lasting_member_which_then_keeps_the_group_under_faults() => Each(30, areNamed: false, static world =>
+    {
+        world.Settle();
+        var lasting = world.KeepLasting(1);
+        world.RunFor(TimeSpan.FromSeconds(10));
+
+        world.RunWithFaults(TimeSpan.FromSeconds(5));
+        world.RunFor(Handover.Timeout); // stops that have begun
+        world.Settle(voters: 1);
+
+        Assert.Equal(lasting, world.Voters);
     });
 
     [Fact]

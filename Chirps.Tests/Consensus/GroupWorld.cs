@@ -1,3 +1,4 @@
+using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.Voting;
@@ -17,18 +18,20 @@ internal sealed class GroupWorld : EventWorld
     /// <summary>For each group that has served, until when a holder relies on it.</summary>
     private readonly Dictionary<Origin, MeshInstant> _grantedUntil = [];
 
+    private (ulong Index, Configuration Voters) _committed = (0, Configuration.None);
+
     public GroupWorld(ulong seed, bool areNamed)
         : base(seed)
     {
         IsFaulty = false;
-        var listsItselfFirst = Random.Next(2) == 0; // then all three try to found the group
+        var order = Random.Next(3); // each seed lists itself first, or the next one, or all have the same list
         Members = [.. Enumerable.Range(0, 5).Select(number => new SimulatedMember(this, number, Electors(number) with { IsNamed = areNamed }))];
         foreach (var member in Members)
         {
             After(Random.NextDuration(LeaseTime), member.Start);
         }
 
-        Electorate Electors(int own) => Electorate.OfNamed(Enumerable.Range(0, 3).OrderByDescending(number => listsItselfFirst && number == own).Select(LeaseWorld.NameOf));
+        Electorate Electors(int own) => Electorate.OfNamed(Enumerable.Range(0, 3).OrderByDescending(number => order < 2 && number == (own + order) % 3).Select(LeaseWorld.NameOf));
     }
 
     public IReadOnlyList<SimulatedMember> Members { get; }
@@ -58,6 +61,30 @@ internal sealed class GroupWorld : EventWorld
         Groups.Add(founder.Disk.Origin);
     }
 
+    public void Committed(RaftCore raft)
+    {
+        if (raft.Commit > _committed.Index)
+        {
+            _committed = (raft.Commit, raft.CommittedConfiguration);
+        }
+    }
+
+    public void Retires(SimulatedGroupDisk disk)
+    {
+        if (Groups.Count == 1 && (!disk.IsDamaged || _committed.Voters.Contains(disk.Id)))
+        {
+            throw new InvariantException($"{disk.Id} moves files aside that the only group may need");
+        }
+    }
+
+    /// <summary>Chooses the members whose disks last, and makes the others temporary.</summary>
+    public SimulatedMember[] KeepLasting(int count)
+    {
+        var members = Shuffle(Members);
+        Array.ForEach(members[count..], static member => member.IsTemporary = true);
+        return members[..count];
+    }
+
     public void Served(SimulatedMember leader, MeshInstant askedAt)
     {
         _grantedUntil[leader.Disk.Origin] = askedAt + LeaseTime;
@@ -69,7 +96,7 @@ internal sealed class GroupWorld : EventWorld
     }
 
     /// <summary>Loses, delays and repeats messages, splits the network, and crashes and stops nodes. Afterwards, the network works again.</summary>
-    public void RunWithFaults(TimeSpan time, bool losesDisks = false)
+    public void RunWithFaults(TimeSpan time, bool losesDisks = false, bool damagesDisks = false)
     {
         IsFaulty = true;
         CutLinks();
@@ -81,6 +108,11 @@ internal sealed class GroupWorld : EventWorld
         if (losesDisks)
         {
             Repeat(4000, () => Random.Pick(Members).LoseDisk());
+        }
+
+        if (damagesDisks)
+        {
+            Repeat(8000, () => Random.Pick(Members).Damage());
         }
 
         RunFor(time);
@@ -98,20 +130,20 @@ internal sealed class GroupWorld : EventWorld
 
     public void StartAll() => Members.ToList().ForEach(static member => member.Start());
 
-    /// <summary>Keeps all nodes running until one group has three voters, and every node remembers them.</summary>
+    /// <summary>Keeps all nodes running until one group has that many voters, and every node remembers them.</summary>
     /// <returns>Whether that has happened in time.</returns>
-    public bool TrySettle() => TryRunUntil(() =>
+    public bool TrySettle(int voters = 3) => TryRunUntil(() =>
     {
         StartAll();
-        return Voters.Length == 3 && Members.All(member
-            => member.Disk.Remembered?.Origin == Leader!.Disk.Origin && member.Disk.Remembered.Voters.SequenceEqual(Leader.Raft!.Configuration.Voters));
+        return Voters.Length == voters && Members.All(member
+            => !member.Disk.IsDamaged && member.Disk.Remembered?.Origin == Leader!.Disk.Origin && member.Disk.Remembered.Voters.SequenceEqual(Leader.Raft!.Configuration.Voters));
     });
 
-    public void Settle()
+    public void Settle(int voters = 3)
     {
-        if (!TrySettle() || !Serves())
+        if (!TrySettle(voters) || !Serves())
         {
-            throw new InvariantException("the nodes have not agreed on one working group of three voters");
+            throw new InvariantException($"the nodes have not agreed on one working group of {voters} voters");
         }
     }
 

@@ -9,6 +9,16 @@ public sealed class RecoveryPlanTests
     private const string Three = "stores=7@5:a#1+b#2+c#3";
 
     [Theory]
+    [InlineData(90, null)]
+    [InlineData(10, "b stores later changes than a. Run the command there")]
+    public void A_damaged_voter_recovers_from_its_snapshot_unless_a_former_voter_has_more(ulong snapshot, string? refusal)
+    {
+        var logs = new Dictionary<MemberId, (ulong, ulong)> { [MemberId.Parse("a")] = (0, snapshot), [MemberId.Parse("b")] = (3, 50) };
+
+        Assert.Equal(refusal, RecoveryPlan.RefuseRecovery(MeshNotation.Parse("a#1,damaged b#2,stores=7@5:a#1"), MeshNotation.Voters("a#1"), hasLeader: false, logs));
+    }
+
+    [Theory]
     [InlineData($"a#1,{Three} b#9 c#8", false, "a=5", null)]
     [InlineData("a#1,stores=7@9:c#3", false, "a=5", null)] // a former voter, after the last one was lost
     [InlineData($"a#1,{Three}", true, "a=5", "a majority of the voters can be reached")]

@@ -111,6 +111,22 @@ public sealed class RecoveryTests : IAsyncLifetime
         await MeshFixture.Eventually("the follower has the write again", () => _mesh.Voter(follower) is { IsVoter: true, Status.Keys: 1 });
     }
 
+    [Fact]
+    public async Task The_only_lasting_node_becomes_the_only_voter_and_says_so_and_needs_no_recovery_when_all_others_are_killed()
+    {
+        _mesh.TemporaryDisks = "abc";
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+        await _mesh.WriteAsync('a', "kept");
+        await _mesh.StartAsync("d");
+        await _mesh.VoteAsync("d");
+        await MeshFixture.Eventually("d advises more nodes", () => _mesh.Health('d') is { IsGood: true } check && check.Text.StartsWith("d is the only voter", StringComparison.Ordinal));
+
+        await _mesh.CrashAsync("abc");
+
+        Assert.Equal("kept", await _mesh.ReadAsync('d'));
+    }
+
     private async Task<long> FenceAsync(char name)
     {
         await using var lease = await _mesh.Get<ILeases>(name).AcquireAsync("job").WaitAsync(MeshFixture.WaitTimeout);

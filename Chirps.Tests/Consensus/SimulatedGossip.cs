@@ -6,7 +6,7 @@ using Chirps.Engine.Time;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>What one process has heard from the members. No member passes anything on, so the views differ more than those of a real mesh.</summary>
-internal sealed class SimulatedGossip(EventWorld world)
+internal sealed class SimulatedGossip(GroupWorld world)
 {
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
@@ -58,7 +58,8 @@ internal sealed class SimulatedGossip(EventWorld world)
     private Participant Member(VoterView view, Generation generation, MemberStatus status, MeshInstant since)
     {
         var (phase, beganAt) = _stops.GetValueOrDefault((view.Self.Node, generation), (StopPhase.None, world.Now));
-        return new Participant(view.Self.Node, status, world.Now - since, view) { Stop = phase, StoppingFor = world.Now - beganAt };
+        var isTemporary = world.Find(view.Self.Node).IsTemporary;
+        return new Participant(view.Self.Node, status, world.Now - since, view) { Stop = phase, StoppingFor = world.Now - beganAt, IsTemporary = isTemporary, IsLasting = !isTemporary };
     }
 
     public sealed record News(long Version, Generation Generation, VoterView View, bool HasLeft);

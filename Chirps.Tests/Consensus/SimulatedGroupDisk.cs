@@ -18,7 +18,17 @@ internal sealed class SimulatedGroupDisk(VoterId id)
 
     public bool IsRecovering { get; set; }
 
+    public bool IsDamaged { get; set; }
+
     public GroupRecord? Remembered { get; set; }
+
+    /// <summary>Returns the disk of a cloned machine.</summary>
+    public SimulatedGroupDisk Copy()
+    {
+        var copy = new SimulatedGroupDisk(id) { Origin = Origin, HasFounded = HasFounded, Remembered = Remembered, Log = { Hard = Log.Hard } };
+        Log.Entries.ToList().ForEach(entry => copy.Log.Take(entry));
+        return copy;
+    }
 
     /// <summary>Returns an empty disk for the same node.</summary>
     public SimulatedGroupDisk Replace() => new(id with { Life = id.Life + 1 });

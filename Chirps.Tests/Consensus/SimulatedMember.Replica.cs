@@ -11,6 +11,8 @@ internal sealed partial class SimulatedMember
     private readonly Dictionary<ulong, (MeshInstant AskedAt, Action<Reply> Answer)> _reads = [];
     private ulong _lastRead;
     private MeshInstant _advanceAt;
+    private VoterFault _fault;
+    private bool _isSuspended;
 
     public RaftCore? Raft { get; private set; }
 
@@ -38,6 +40,12 @@ internal sealed partial class SimulatedMember
             case Effect.Recover:
                 StartReplica().TakeOver(world.Now);
                 Disk.IsRecovering = false;
+                break;
+            case Effect.Suspend:
+                (Raft, _isSuspended) = (null, true);
+                break;
+            case Effect.Resume:
+                OpenStored();
                 break;
             case Effect.Reconfigure reconfigure:
                 Raft!.SetLearners(world.Now, reconfigure.Learners);
@@ -68,13 +76,23 @@ internal sealed partial class SimulatedMember
                 Disk.Origin = join.Origin;
                 break;
             case Effect.Recover recover:
-                (Disk.Origin, Disk.IsRecovering) = (recover.Origin, true);
+                (Disk.Origin, Disk.IsRecovering, Disk.IsDamaged) = (recover.Origin, true, false);
                 world.Began(this);
                 break;
             case Effect.Retire:
+                world.Retires(Disk);
                 world.Record($"{Disk.Id}: {effect}");
                 (Disk, Raft) = (Disk.Replace(), null);
                 break;
+        }
+    }
+
+    private void OpenStored()
+    {
+        (_fault, _isSuspended) = (VoterFault.None, false);
+        if (Disk is { Origin.IsNone: false, IsRecovering: false, IsDamaged: false })
+        {
+            StartReplica();
         }
     }
 
@@ -117,6 +135,7 @@ internal sealed partial class SimulatedMember
             request.MessagesAfterPersist.ToList().ForEach(Send);
         }
 
+        world.Committed(raft);
         raft.Flush(world.Now);
         while (raft.TryTakeMessage(out var outbound))
         {

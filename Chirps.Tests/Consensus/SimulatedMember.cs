@@ -26,6 +26,29 @@ internal sealed partial class SimulatedMember(GroupWorld world, int number, Elec
 
     public bool IsUp { get; private set; }
 
+    /// <summary>Whether the disk ends with the process.</summary>
+    public bool IsTemporary { get; set; }
+
+    /// <summary>Whether this process knows that another one has its name, and must yield.</summary>
+    public bool IsSuperseded { get; set; }
+
+    /// <summary>Starts a process with this name and a copy of the disk. It can send, but messages for the name reach the original.</summary>
+    public SimulatedMember Clone()
+    {
+        var clone = new SimulatedMember(world, number, electorate) { Disk = Disk.Copy() };
+        clone.Start();
+        return clone;
+    }
+
+    public void Damage()
+    {
+        Crash();
+        Disk.IsDamaged = !Disk.Origin.IsNone;
+    }
+
+    /// <summary>A sync fails: the replica ends, and the process continues.</summary>
+    public void FailDisk() => (Raft, _fault) = (null, VoterFault.Failed);
+
     public void Start()
     {
         if (IsUp)
@@ -38,11 +61,7 @@ internal sealed partial class SimulatedMember(GroupWorld world, int number, Elec
         _core = new VoterCore(named, GroupWorld.ReplaceAfter, GroupWorld.SessionTimeout, () => electorate);
         _notice = new LeaveRequest(Name, new Generation(_notice.Generation.Value + 1), StopPhase.None);
         (IsUp, _gossip, _published) = (true, new SimulatedGossip(world), null);
-        if (!Disk.Origin.IsNone && !Disk.IsRecovering)
-        {
-            StartReplica();
-        }
-
+        OpenStored();
         After(world.Random.NextDuration(SimulatedGossip.Interval), Tick);
         Steer();
     }
@@ -51,6 +70,10 @@ internal sealed partial class SimulatedMember(GroupWorld world, int number, Elec
     {
         world.Record($"{Disk.Id} ends");
         (IsUp, Raft) = (false, null);
+        if (IsTemporary)
+        {
+            Disk = Disk.Replace();
+        }
     }
 
     public void LoseDisk()
@@ -128,7 +151,7 @@ internal sealed partial class SimulatedMember(GroupWorld world, int number, Elec
     private void Gossip(bool hasLeft)
     {
         var news = new SimulatedGossip.News(++_version, _notice.Generation, _published!, hasLeft);
-        foreach (var other in world.Members.Where(other => other != this))
+        foreach (var other in world.Members.Where(other => other.Name != Name))
         {
             Send(other, () =>
             {
@@ -202,12 +225,15 @@ internal sealed partial class SimulatedMember(GroupWorld world, int number, Elec
         }
 
         var report = Report();
-        var mesh = _gossip.Observe(VoterView.Of(Disk.Id, Disk.Origin, Disk.Remembered, report?.Committed), _notice.Generation);
+        var own = Disk.IsDamaged ? VoterView.OfDamaged(Name, Disk.Remembered) : VoterView.Of(Disk.Id, Disk.Origin, Disk.Remembered, report?.Committed) with { Fault = _fault };
+        var mesh = _gossip.Observe(own, _notice.Generation);
         var situation = new Situation(world.Now, world.TimeOfDay(), world.Random.NextUInt64(), mesh, _notice)
         {
             IsWanted = true,
             Remembered = Disk.Remembered,
-            IsRecovering = Disk.IsRecovering,
+            IsRecovering = Disk.IsRecovering && !Disk.IsDamaged,
+            IsSuperseded = IsSuperseded,
+            IsSuspended = _isSuspended,
             HasReplica = Raft is not null,
             Replica = report,
         };
@@ -219,9 +245,10 @@ internal sealed partial class SimulatedMember(GroupWorld world, int number, Elec
 
         Disk.Remembered = mesh.ToRemember(Disk.Remembered);
         situation = situation with { Remembered = Disk.Remembered };
-        if (situation.ToPublish != _published)
+        var view = _core.ToPublish(situation);
+        if (view != _published)
         {
-            _published = VoterView.Decode(situation.ToPublish.Encode());
+            _published = VoterView.Decode(view.Encode());
             world.Record($"publishes {_published!.Encode()}");
             Gossip(hasLeft: false);
             Wake();
@@ -266,6 +293,9 @@ internal sealed partial class SimulatedMember(GroupWorld world, int number, Elec
 
         switch (request)
         {
+            case LogEndRequest when Disk.IsDamaged:
+                answer(new LogEndReply(0, 0));
+                break;
             case LogEndRequest:
                 answer(Report() is { } report ? report.LogEnd : DeclinedReply.Refused);
                 break;

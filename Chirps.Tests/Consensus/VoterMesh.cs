@@ -30,6 +30,8 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
 
     public string WithoutService { get; set; } = "";
 
+    public string TemporaryDisks { get; set; } = "";
+
     /// <summary>Long by default, so that only a handover moves a seat.</summary>
     public TimeSpan ReplaceAfter { get; set; } = TimeSpan.FromHours(1);
 
@@ -91,7 +93,7 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
 
     /// <summary>Whether a node has these voters on its disk.</summary>
     public bool Remembers(char name, string voters)
-        => new VoterDisk(DiskOf(name)).Remembered?.Voters.Select(static voter => voter.Node.ToString()[0]).SequenceEqual(voters) == true;
+        => GroupRecord.Parse(VoterFiles.Read(DiskOf(name), VoterFiles.VotersFile).Text)?.Voters.Select(static voter => voter.Node.ToString()[0]).SequenceEqual(voters) == true;
 
     public async Task<long> WriteAsync(char name, string text) => (await Get<IAgreedValues>(name).WriteAsync("key", Encoding.UTF8.GetBytes(text)).WaitAsync(MeshFixture.WaitTimeout)).Version;
 
@@ -132,6 +134,7 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
         var options = new MeshOptions();
         (options.Mesh.NodeId, options.Mesh.ListenAddress, options.Mesh.DataDirectory) = ($"{name}", AddressOf(name), _directory);
         options.Mesh.Seeds.Nodes = [.. Seeds.Select(AddressOf)];
+        options.Mesh.Disk = TemporaryDisks.Contains(name) ? DiskKind.Temporary : DiskKind.Lasting;
         options.Backends.Iggy.Host = false;
         MeshFixture.UseLongTimeouts(options);
         var builder = Host.CreateEmptyApplicationBuilder(null);

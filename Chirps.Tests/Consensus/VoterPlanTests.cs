@@ -39,6 +39,7 @@ public sealed class VoterPlanTests
     [InlineData("a#1 b#2 c#3 d#4", "a#1 b#2,dead=10 c#3 d#4", "-d#4")]
     [InlineData("a#1 b#2 c#3 d#4", "a#1 b#2,dead=10 c#3,dead=10 d#4", null)]
     [InlineData("a#1 b#2 c#3 d#4 e#5", "a#1 b#2 c#3,dead=10 d#4 e#5,dead=10", "-e#5")] // d is needed until e has left
+    [InlineData("a#1 b#2 c#3", "a#1,temp b#2,temp c#3,temp d#4,lasting", null)]
     public void Configured_voters_are_not_replaced_by_other_members(string voters, string members, string? next)
         => Assert.Equal(next, Next(_named, voters, members));
 
@@ -56,17 +57,31 @@ public sealed class VoterPlanTests
     [InlineData("a#1", "a#1,drained b#2", "+b#2 -a#1")]
     [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3,drained d#4,legacy e#5", "+e#5 -c#3")]
     [InlineData("a#1", "a#1,drained b", "")]
-    public void Stopping_voters_hand_over_to_nodes_that_stay(string voters, string members, string changes)
-    {
-        var made = new List<string>();
-        for (var current = voters.Split(' '); made.Count < 10 && Next(_free, string.Join(' ', current), members) is { } next;)
-        {
-            made.Add(next);
-            current = next[0] == '+' ? [.. current, next[1..]] : [.. current.Except([next[1..]])];
-        }
+    public void Stopping_voters_hand_over_to_nodes_that_stay(string voters, string members, string changes) => AssertChanges(voters, members, changes);
 
-        Assert.Equal(changes, string.Join(' ', made));
-    }
+    [Theory]
+    [InlineData("a#1", "a#1,lasting b#2,temp c#3,temp", "")]
+    [InlineData("a#1", "a#1,lasting,drained b#2,temp c#3,temp", "")]
+    [InlineData("a#1", "a#1,temp b#2,temp c#3,temp", "+b#2 +c#3")]
+    [InlineData("a#1", "a#1,temp b#2,lasting", "+b#2 -a#1")]
+    [InlineData("a#1", "a#1,lasting b#2,temp c#3,lasting", "+c#3 +b#2")]
+    [InlineData("a#1 b#2 c#3", "a#1,temp b#2,temp c#3,temp d#4,lasting", "+d#4 -b#2 -c#3 -a#1")]
+    [InlineData("a#1 b#2 c#3", "a#1,lasting b#2,lasting c#3,temp d#4,lasting", "+d#4 -c#3")]
+    [InlineData("a#1 b#2 c#3", "a#1,lasting b#2,lasting c#3,temp,drained d#4,temp", "-c#3 +d#4")]
+    [InlineData("a#1 b#2 c#3", "a#1,lasting,drained b#2,lasting,left c#3,temp d#4,temp", "")]
+    [InlineData("a#1 b#2 c#3", "a#1,lasting b#2,lasting,dead=40 c#3,temp d#4,temp", "-b#2 -c#3")]
+    [InlineData("a#1 b#2 c#3", "a#1,lasting b#2,lasting c#3,lasting,left d#4,temp", "")] // c is restarting
+    [InlineData("a#1 b#2 c#3", "a#1,lasting b#2,lasting c#3,lasting,dead=40 d#4,temp", "-c#3 +d#4")]
+    [InlineData("a#1 b#2 c#3", "a#1 b#2 c#3 d#4,lasting", "")] // nothing moves from an unknown disk
+    [InlineData("a#1 b#2 c#3", "a#1,temp b#2,temp c#3,temp d#4", "")] // or to one
+    public void No_temporary_member_is_needed_for_a_majority_while_a_lasting_one_can_vote(string voters, string members, string changes) => AssertChanges(voters, members, changes);
+
+    [Theory]
+    [InlineData("a#1 b#2 c#3,failed d#4", "-c#3 +d#4")]
+    [InlineData("a#1 b#2 c#3,failed", "")] // it counts again as soon as it has restarted
+    [InlineData("a#1 b#2 c#3,damaged", "-c#3")]
+    [InlineData("a#1 b#2,dead=5 c#3,damaged", "")]
+    public void A_voter_with_a_bad_disk_loses_its_seat(string members, string changes) => AssertChanges("a#1 b#2 c#3", members, changes);
 
     [Theory]
     [InlineData(false, "a#1 b#2 d#4", "a#1 b#2 c#3,drained d#4", true)]
@@ -84,6 +99,7 @@ public sealed class VoterPlanTests
     [InlineData(true, "c#3", "c#3,drained d#4,suspect", true)]
     [InlineData(true, "a#1 b#2 c#3", "a#1 b#2,left c#3,drained d#4", true)]
     [InlineData(true, "a#1 b#2 c#3", "a#1,draining b#2,left c#3,drained", false)]
+    [InlineData(false, "c#3", "c#3,lasting,drained d#4,temp", true)]
     public void The_leader_releases_voter_c_when_the_others_can_do_without_it(bool isNamed, string voters, string members, bool mayStop)
         => Assert.Equal(mayStop, (isNamed ? _named : _free).MayStop(MemberId.Parse("c"), MeshNotation.Voters(voters), MeshNotation.Parse(members)));
 
@@ -124,6 +140,18 @@ public sealed class VoterPlanTests
     [InlineData("a#1 b#2 c#3", "a#1 b#2,dead=10 c#3,drained d#4", null)]
     public void A_member_that_is_still_copying_joins_only_if_the_others_are_a_majority_without_it(string voters, string members, string? next)
         => Assert.Equal(next, Next(_free, voters, members, haveCaughtUp: false));
+
+    private static void AssertChanges(string voters, string members, string changes)
+    {
+        var made = new List<string>();
+        for (var current = voters.Split(' '); made.Count < 10 && Next(_free, string.Join(' ', current), members) is { } next;)
+        {
+            made.Add(next);
+            current = next[0] == '+' ? [.. current, next[1..]] : [.. current.Except([next[1..]])];
+        }
+
+        Assert.Equal(changes, string.Join(' ', made));
+    }
 
     private static string? Next(VoterPlan plan, string voters, string members, bool haveCaughtUp = true)
     {

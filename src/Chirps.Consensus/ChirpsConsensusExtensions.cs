@@ -81,7 +81,7 @@ public static class ChirpsConsensusExtensions
     }
 
     private static string DirectoryOf(ConsensusOptions options, INodeContext mesh)
-        => options.DataDirectory.Length > 0 ? options.DataDirectory : DataDirectory.FolderOf(mesh.Options.Mesh.DataDirectory, "consensus", mesh.Self);
+        => options.DataDirectory.Length > 0 ? options.DataDirectory : DataDirectory.FolderOf(mesh.Options.Mesh.DataDirectory, VoterDisk.Kind, mesh.Self);
 
     private static ConsensusOptions ReadOptions(IServiceProvider provider)
     {

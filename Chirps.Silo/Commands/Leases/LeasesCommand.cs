@@ -106,5 +106,9 @@ internal static class LeasesCommand
         var none = reply.Leases.Count == 0 ? "No lease is held. " : "";
         var leader = reply.Leader is null ? "" : $"; {reply.Leader} leads";
         call.WriteLine($"{none}Voters: {string.Join(", ", reply.Voters)}{leader}.");
+        if (reply.Advice is { } advice)
+        {
+            call.WriteLine($"{DisplayFormat.Line(advice)}.");
+        }
     }
 }

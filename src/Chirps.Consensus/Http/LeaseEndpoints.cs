@@ -38,10 +38,13 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
             return Results.Ok(new LeasesReply([], null, [], node.Health.Problem ?? isolation));
         }
 
-        return await MajorityAnswer.WithinAsync(_timeout, leases.ListAsync, cancellationToken) is { } list
-            ? Results.Ok(new LeasesReply(voters, leader, [.. list.Select(static lease
-                => new LeaseReply(lease.Name, lease.Holder.Node.Value, lease.Holder.Fence, [.. lease.Waiting.Select(static one => one.Value)]))]))
-            : NoMajority(node);
+        if (await MajorityAnswer.WithinAsync(_timeout, leases.ListAsync, cancellationToken) is not { } list)
+        {
+            return NoMajority(node);
+        }
+
+        var held = list.Select(static lease => new LeaseReply(lease.Name, lease.Holder.Node.Value, lease.Holder.Fence, [.. lease.Waiting.Select(static one => one.Value)]));
+        return Results.Ok(new LeasesReply(voters, leader, [.. held]) { Advice = node.Health.Advice });
     }
 
     private static async Task<IResult> RevokeAsync(ILeases leases, VoterNode node, CancellationToken cancellationToken, string? name = null, RevokeRequest? request = null)

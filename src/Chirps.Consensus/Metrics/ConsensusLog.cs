@@ -51,4 +51,27 @@ internal sealed partial class ConsensusLog(ILogger logger)
 
     [LoggerMessage(6028, LogLevel.Information, "{Voter} gets no vote yet, because it did not copy the leases and values in time")]
     public partial void LogStalled(string voter);
+
+    [LoggerMessage(6029, LogLevel.Error,
+        "{Damage} This node does not vote, and keeps its files. It rejoins by itself if a majority of the other voters works. Otherwise run chirps leases recover, which can lose changes")]
+    public partial void LogDamaged(string damage);
+
+    [LoggerMessage(6030, LogLevel.Warning, "The other voters have the leases and values, so this node continues with an empty disk. Its damaged files were moved to {Directory}")]
+    public partial void LogHealed(string directory);
+
+    [LoggerMessage(6031, LogLevel.Warning, "{Path} is damaged. It holds no leases or values, and is written again")]
+    public partial void LogFileReplaced(string path);
+
+    [LoggerMessage(6032, LogLevel.Warning,
+        "Continuing with the {Entries} entries that are readable in the damaged files. Any later changes of leases and values are lost. The files were moved to {Directory}")]
+    public partial void LogSalvaged(ulong entries, string directory);
+
+    [LoggerMessage(6033, LogLevel.Warning, "Another process has the name of this node, so this one does not vote. Stop one of them")]
+    public partial void LogSuperseded();
+
+    [LoggerMessage(6034, LogLevel.Information, "Leases and agreed values depend on one node: {Advice}")]
+    public partial void LogSingleVoter(string advice);
+
+    [LoggerMessage(6035, LogLevel.Error, "The files in {Directory} cannot be read or written. This node uses the other voters, and does not vote until the process is restarted")]
+    public partial void LogNotOpened(string directory, Exception exception);
 }

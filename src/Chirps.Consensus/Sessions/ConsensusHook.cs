@@ -15,6 +15,10 @@ internal sealed class ConsensusHook(SessionExpiry expiry, Admission admission) :
 
     public Admission Admission => admission;
 
+    /// <summary>The revision to which a single voter raises its fences before it grants any; 0 for none.</summary>
+    /// <remarks>After a power failure, damage at the end of the log looks like an interrupted write, and no other voter has the entries.</remarks>
+    public long RevisionFloor { get; set; }
+
     /// <summary>The leader that the replica follows, or is. Thread-safe.</summary>
     public LeaderRoute Leader => _leader;
 
@@ -71,6 +75,11 @@ internal sealed class ConsensusHook(SessionExpiry expiry, Admission admission) :
             var former = _leader;
             _leader = new LeaderRoute(core.Leader.Node);
             former.Replace();
+        }
+
+        if (RevisionFloor > 0 && core.Configuration.Voters.Count == 1 && core.TryPropose(new RaiseCommand(RevisionFloor).Encode(), out _))
+        {
+            RevisionFloor = 0;
         }
 
         return expiry.Advance(now, core, state);

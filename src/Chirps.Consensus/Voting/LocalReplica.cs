@@ -2,6 +2,7 @@ using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
+using Chirps.Consensus.Wire;
 using Chirps.Node;
 using Chirps.Node.Raft;
 
@@ -13,6 +14,7 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
     public static readonly RaftSettings Settings = new() { Heartbeat = TimeSpan.FromMilliseconds(200), Election = TimeSpan.FromMilliseconds(600), InFlight = 8 };
 
     private volatile RunningReplica? _running;
+    private volatile LogEndReply? _readableEnd;
 
     /// <summary>The replica; <see langword="null"/> if none was started.</summary>
     public RunningReplica? Running => _running;
@@ -20,10 +22,26 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
     /// <summary>The id of this node and its disk as a voter.</summary>
     public VoterId Self => new(transport.Self, disk.DiskId);
 
-    public bool HasStartedOnFullDisk { get; private set; }
+    /// <summary>Why the stored replica could not be started, and what to do; <see langword="null"/> if it was, or there is none.</summary>
+    public string? StartFailure { get; private set; }
+
+    /// <inheritdoc cref="VoterDisk.Damage" />
+    public string? Damage => disk.Damage;
+
+    /// <inheritdoc cref="Situation.IsSuspended" />
+    public bool IsSuspended { get; private set; }
 
     /// <summary>Returns what the disk and a report of the replica say about the group.</summary>
-    public VoterView ViewWith(ReplicaReport? report) => VoterView.Of(Self, disk.Origin, disk.Remembered, report?.Committed);
+    public VoterView ViewWith(ReplicaReport? report)
+    {
+        if (disk.Damage is not null)
+        {
+            return VoterView.OfDamaged(Self.Node, disk.Remembered);
+        }
+
+        var hasFailed = StartFailure is not null || _running is { HasFailed: true } or { Status.Failure: not null };
+        return VoterView.Of(Self, disk.Origin, disk.Remembered, report?.Committed) with { Fault = hasFailed ? VoterFault.Failed : VoterFault.None };
+    }
 
     /// <summary>Reads from the replica, without asking the others.</summary>
     /// <returns>The report; <see langword="null"/> if there is no replica, or it has stopped.</returns>
@@ -45,18 +63,48 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
         return result.Task.IsCompleted ? await result.Task.ConfigureAwait(false) : null;
     }
 
-    /// <summary>Starts the replica on the disk, if there is one. If the disk is full, the node starts without it, and uses the other voters.</summary>
+    /// <summary>Returns the last entry that a recovery on this node would keep; <see langword="null"/> if it cannot recover.</summary>
+    public async Task<LogEndReply?> LogEndAsync(CancellationToken cancellationToken)
+        => disk.Damage is null ? (await ReportAsync(cancellationToken).ConfigureAwait(false))?.LogEnd : _readableEnd;
+
+    /// <summary>Starts the replica on the disk, if there is one. If the disk is full, fails or is damaged, the node starts without it, and uses the other voters.</summary>
     public void OpenStored()
     {
+        (IsSuspended, StartFailure) = (false, null);
         try
         {
-            _running = disk.Origin.IsNone || disk.IsRecovering ? null : Start();
+            if (disk.Damage is { } damage)
+            {
+                log.LogDamaged(damage);
+                _readableEnd = Salvage.Read(disk.Directory).End;
+            }
+            else if (!disk.Origin.IsNone && !disk.IsRecovering)
+            {
+                _running = Start();
+            }
         }
         catch (IOException exception) when (DiskSpace.IsFull(exception))
         {
-            HasStartedOnFullDisk = true;
+            StartFailure = "the disk was full at the start. Free space, and restart the process";
             log.LogDiskFull(disk.Directory);
         }
+        catch (Exception exception) when (exception is IOException or InvalidDataException or UnauthorizedAccessException)
+        {
+            StartFailure = "the disk failed at the start. Repair it, and restart the process; see the log";
+            log.LogNotOpened(disk.Directory, exception);
+        }
+    }
+
+    /// <inheritdoc cref="Effect.Suspend" />
+    public Task SuspendAsync()
+    {
+        IsSuspended = true;
+        if (_running is not null)
+        {
+            log.LogSuperseded();
+        }
+
+        return StopAsync();
     }
 
     /// <inheritdoc cref="Effect.Found" />
@@ -90,6 +138,13 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
     /// <remarks>The replica serves no request until then.</remarks>
     public async Task RecoverAsync(Origin origin, CancellationToken stopping)
     {
+        if (disk.Damage is not null)
+        {
+            var readable = Salvage.Read(disk.Directory);
+            var aside = disk.ReplaceDamaged(readable, time.GetUtcNow());
+            log.LogSalvaged(readable.End.Index, aside);
+        }
+
         disk.Join(origin, disk.HasFounded, recovers: true);
         await StopAsync().ConfigureAwait(false);
         var running = Start();
@@ -113,6 +168,7 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
     public async Task<string> RetireAsync()
     {
         await StopAsync().ConfigureAwait(false);
+        StartFailure = null;
         return disk.Retire(time.GetUtcNow());
     }
 
@@ -127,7 +183,10 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
 
     private RunningReplica Start()
     {
-        var hook = new ConsensusHook(new SessionExpiry(options.LeaseTime), new Admission(Usage.Max(options.StoredValueBytes)));
+        var hook = new ConsensusHook(new SessionExpiry(options.LeaseTime), new Admission(Usage.Max(options.StoredValueBytes)))
+        {
+            RevisionFloor = disk.WasInterrupted ? RunningReplica.RevisionAt(time.GetUtcNow()) : 0,
+        };
         var raft = new RaftNode<ConsensusState>(transport, new RaftNodeOptions
         {
             DataDirectory = disk.Directory,

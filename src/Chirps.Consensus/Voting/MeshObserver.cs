@@ -16,6 +16,7 @@ internal sealed class MeshObserver(INodeContext mesh, TimeProvider time)
     private readonly ConcurrentDictionary<MemberId, StopNotice> _stops = [];
     private volatile StopPhase _stop;
     private volatile PublishedViews? _views;
+    private volatile bool _hasHeardSigner;
     private VoterView? _published;
 
     /// <summary>Raised when the node may have something new to decide.</summary>
@@ -25,6 +26,20 @@ internal sealed class MeshObserver(INodeContext mesh, TimeProvider time)
 
     /// <summary>This process, and how far its stop has come.</summary>
     public LeaveRequest OwnNotice => new(mesh.Self, mesh.Membership.Self.Generation, _stop);
+
+    /// <inheritdoc cref="Situation.IsSuperseded" />
+    public bool IsSuperseded => mesh.IsSuperseded;
+
+    /// <inheritdoc cref="Electorate.Signer" />
+    /// <remarks>One that has ended after this node had heard from it is not waited for, because the first lease may be requested months later.</remarks>
+    public Elector? Signer
+    {
+        get
+        {
+            var mayRun = mesh.Membership.TryGet(mesh.Signer, out var signer) && signer.Status <= MemberStatus.Suspect;
+            return mesh.Signer.IsDefault || (_hasHeardSigner && !mayRun) ? null : new Elector(mesh.Signer.ToString(), mesh.Signer);
+        }
+    }
 
     /// <summary>Raises <see cref="Changed"/> for each view that a member publishes, until the result is disposed.</summary>
     public IDisposable Watch(CancellationToken cancellationToken)
@@ -59,7 +74,13 @@ internal sealed class MeshObserver(INodeContext mesh, TimeProvider time)
                     IsStarting = hasPublished && view is null,
                     HasKeyValues = state?.Generation == member.Generation,
                 };
-            return WithStop(participant with { Zone = MemberLabels.Of(member, state).Zone }, member);
+            if (member.Id == mesh.Signer && participant is { HasKeyValues: true, IsStarting: false })
+            {
+                _hasHeardSigner = true;
+            }
+
+            var disk = member.Id == own.Self.Node ? mesh.Disk : MemberDisk.Of(member, state);
+            return WithStop(participant with { Zone = MemberLabels.Of(member, state).Zone, IsLasting = disk == DiskKind.Lasting, IsTemporary = disk == DiskKind.Temporary }, member);
         }));
     }
 

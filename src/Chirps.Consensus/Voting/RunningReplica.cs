@@ -26,7 +26,8 @@ internal sealed class RunningReplica(RaftNode<ConsensusState> raft, ConsensusHoo
     /// <summary>Whether its disk has failed, or an unexpected error has ended its thread.</summary>
     public bool HasFailed => raft.Failure.IsCompleted;
 
-    private long UnixMicroseconds => (time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+    /// <summary>Returns a revision that no group has reached by a time of day.</summary>
+    public static long RevisionAt(DateTimeOffset now) => (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
     /// <summary>Raises the fences of a new group above those of earlier ones.</summary>
     /// <returns><see langword="null"/> if they are; otherwise why not.</returns>
@@ -42,7 +43,7 @@ internal sealed class RunningReplica(RaftNode<ConsensusState> raft, ConsensusHoo
         if (answer.Kind == AnswerKind.Value && !isRaised)
         {
             // The only use of the time of day: earlier groups had lower fences, unless the clock was set back since then.
-            answer = await raft.ProposeAsync(Group, new RaiseCommand(UnixMicroseconds).Encode()).ConfigureAwait(false);
+            answer = await raft.ProposeAsync(Group, new RaiseCommand(RevisionAt(time.GetUtcNow())).Encode()).ConfigureAwait(false);
             isRaised = answer.Kind == AnswerKind.Applied;
         }
 
@@ -67,7 +68,7 @@ internal sealed class RunningReplica(RaftNode<ConsensusState> raft, ConsensusHoo
         }
 
         // Revisions begin at the time of the founding in microseconds, and grow more slowly than that. The second bound holds if the clock is behind.
-        await CommitAsync(new RaiseCommand(Math.Max(UnixMicroseconds, revision + RecoveryPlan.RevisionGap))).ConfigureAwait(false);
+        await CommitAsync(new RaiseCommand(Math.Max(RevisionAt(time.GetUtcNow()), revision + RecoveryPlan.RevisionGap))).ConfigureAwait(false);
 
         // A value may have had a later version on the lost voters, and watches ignore lower ones.
         foreach (var batch in rewrites.Chunk(RewriteBatch))

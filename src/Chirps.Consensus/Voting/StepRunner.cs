@@ -9,7 +9,7 @@ namespace Chirps.Consensus.Voting;
 
 /// <summary>Runs the procedures of <see cref="VoterCore"/> with the real clock, network, disk and replica, one step at a time. Thread-safe.</summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "Requests can outlive the host, and a semaphore without a wait handle has nothing to release.")]
-internal sealed class StepRunner(ConsensusNode node, LocalReplica replica, MeshObserver observer, TimeProvider time, CancellationToken stopping)
+internal sealed class StepRunner(ConsensusNode node, VoterCore voter, LocalReplica replica, MeshObserver observer, TimeProvider time, CancellationToken stopping)
 {
     /// <summary>Held from the observation to the end of the effect, and never while waiting for another node.</summary>
     private readonly SemaphoreSlim _turn = new(1);
@@ -76,6 +76,8 @@ internal sealed class StepRunner(ConsensusNode node, LocalReplica replica, MeshO
             IsWanted = node.Group.IsWanted,
             Remembered = node.Disk.Remembered,
             IsRecovering = node.Disk.IsRecovering,
+            IsSuperseded = observer.IsSuperseded,
+            IsSuspended = replica.IsSuspended,
             HasReplica = replica.Running is not null,
             Replica = report,
         };
@@ -95,7 +97,7 @@ internal sealed class StepRunner(ConsensusNode node, LocalReplica replica, MeshO
         }
 
         situation = situation with { Remembered = node.Disk.Remembered };
-        await observer.PublishAsync(situation.ToPublish, stopping).ConfigureAwait(false);
+        await observer.PublishAsync(voter.ToPublish(situation), stopping).ConfigureAwait(false);
         return situation;
     }
 
@@ -116,7 +118,16 @@ internal sealed class StepRunner(ConsensusNode node, LocalReplica replica, MeshO
             case Effect.Recover recover:
                 await replica.RecoverAsync(recover.Origin, stopping).ConfigureAwait(false);
                 break;
-            case Effect.Retire { IsSetBack: true }:
+            case Effect.Suspend:
+                await replica.SuspendAsync().ConfigureAwait(false);
+                break;
+            case Effect.Resume:
+                replica.OpenStored();
+                break;
+            case Effect.Retire { Reason: RetireReason.Damaged }:
+                node.Log.LogHealed(await replica.RetireAsync().ConfigureAwait(false));
+                break;
+            case Effect.Retire { Reason: RetireReason.SetBack }:
                 node.Log.LogDiskSetBack(await replica.RetireAsync().ConfigureAwait(false));
                 break;
             case Effect.Retire:
@@ -155,7 +166,7 @@ internal sealed class StepRunner(ConsensusNode node, LocalReplica replica, MeshO
         VoterRequest request = new ChangeRequest(new RaiseCommand(revision + (long)node.Options.LeaseTime.TotalMicroseconds));
         while (!stopping.IsCancellationRequested)
         {
-            var replies = await node.Channel.SendAllAsync(node.Group.Voters.Select(voter => (voter.Node, request)), Step.RequestTimeout, CancellationToken.None).ConfigureAwait(false);
+            var replies = await node.Channel.SendAllAsync(node.Group.Voters.Select(one => (one.Node, request)), Step.RequestTimeout, CancellationToken.None).ConfigureAwait(false);
             if (replies.OfType<CommandReply>().Any())
             {
                 return;

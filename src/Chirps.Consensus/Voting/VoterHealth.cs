@@ -4,7 +4,7 @@ using Chirps.Node;
 namespace Chirps.Consensus.Voting;
 
 /// <summary>Reports why leases and values are not available: in the health check, the log and the HTTP API.</summary>
-internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Founding founding, bool isNamed, TimeProvider time, ConsensusLog log)
+internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Founding founding, bool isNamed, string dataDirectory, TimeProvider time, ConsensusLog log)
 {
     private const string CheckName = "voter";
 
@@ -16,6 +16,7 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
 
     private bool _hasWorked;
     private bool _hasWarned;
+    private bool _hasAdvised;
     private (Origin Group, long Timestamp)? _problemSince;
     private volatile string? _reported;
 
@@ -33,10 +34,18 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
             }
 
             var (voters, mesh) = (group.Voters, group.Mesh);
+            if (replica.Damage is { } damage && !mesh.HasMajority(voters))
+            {
+                return $"{damage} No majority of the other voters runs. Start them, or run chirps leases recover, which keeps what is readable and loses later changes";
+            }
+
             var works = group.IsVoter ? group.HasLeader : voters.Count == 0 || mesh.HasMajority(voters);
-            return works ? null : RecoveryPlan.Explain(voters, mesh);
+            return works ? null : RecoveryPlan.Explain(voters, mesh) + SharedFolderHint.For(dataDirectory, voters, mesh);
         }
     }
+
+    /// <inheritdoc cref="DiskRules.Advise" />
+    public string? Advice => isNamed ? null : DiskRules.Advise(group.Voters, group.Mesh);
 
     /// <summary>Explains why a request was not answered in time.</summary>
     public string ExplainTimeout()
@@ -55,9 +64,19 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
             return new(CheckName, false, "the disk failed, or an unexpected error occurred. This node does not vote until the process is restarted; see the log");
         }
 
-        if (replica.HasStartedOnFullDisk && replica.Running is null && group.Voters.Contains(group.Self))
+        if (replica.StartFailure is { } startFailure && group.Voters.Contains(group.Self))
         {
-            return new(CheckName, false, "the disk was full at the start. Free space, and restart the process");
+            return new(CheckName, false, startFailure);
+        }
+
+        if (replica.Damage is { } damage)
+        {
+            return new(CheckName, false, Problem ?? $"{damage} Waiting until the leader has removed this voter");
+        }
+
+        if (replica.IsSuspended && group.Voters.Contains(group.Self))
+        {
+            return new(CheckName, false, "another process has the name of this node, so this one does not vote. Stop one of them");
         }
 
         var isVoter = group.IsVoter;
@@ -70,13 +89,19 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
             return new(CheckName, !isAffected, problem);
         }
 
-        return lacksReplica ? new(CheckName, false, "waiting to be added to the voters again") : new(CheckName, true, "ok");
+        return lacksReplica ? new(CheckName, false, "waiting to be added to the voters again") : new(CheckName, true, Advice ?? "ok");
     }
 
     /// <summary>Logs a problem that lasts, and its end. Called by the steering loop.</summary>
     public void Report(bool isStopping)
     {
         _isRestarting &= !group.HasLeader;
+        if (!_hasAdvised && group.IsVoter && Advice is { } advice)
+        {
+            _hasAdvised = true;
+            log.LogSingleVoter(advice);
+        }
+
         if (Problem is not { } problem)
         {
             if (_reported is not null)

@@ -22,18 +22,22 @@ internal sealed class VoterNode : IAsyncDisposable
     private readonly Task _steering;
     private int _isDisposed;
 
-    /// <exception cref="IOException">The directory cannot be written.</exception>
-    /// <exception cref="InvalidDataException">The log is damaged.</exception>
     public VoterNode(INodeContext mesh, ConsensusNode node, LocalReplica replica, MeshObserver observer, TimeProvider time)
     {
         (_node, _replica, _observer) = (node, replica, observer);
         var named = node.Options.Voters.Select(MemberId.Parse).ToArray();
         var seeds = new SeedElectors(mesh.Options.Mesh, Dns.GetHostAddressesAsync, time);
-        _core = new VoterCore(named, node.Options.ReplaceAfter, SessionExpiry.TimeoutFor(node.Options.LeaseTime), () => seeds.Find(mesh.Membership, _stopping.Token));
-        _steps = new StepRunner(node, replica, observer, time, _stopping.Token);
+        Electorate FindElectors() => seeds.Find(mesh.Membership, _stopping.Token) with { Signer = observer.Signer };
+        _core = new VoterCore(named, node.Options.ReplaceAfter, SessionExpiry.TimeoutFor(node.Options.LeaseTime), FindElectors);
+        _steps = new StepRunner(node, _core, replica, observer, time, _stopping.Token);
         _server = new LeaseServer(node, time, _stopping.Token);
+        foreach (var path in node.Disk.Replaced)
+        {
+            node.Log.LogFileReplaced(path);
+        }
+
         replica.OpenStored();
-        Health = new VoterHealth(node.Group, replica, _core.Founding, isNamed: named.Contains(replica.Self.Node), time, node.Log);
+        Health = new VoterHealth(node.Group, replica, _core.Founding, isNamed: named.Contains(replica.Self.Node), mesh.Options.Mesh.DataDirectory, time, node.Log);
 
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
         node.Channel.Open(AnswerAsync);
@@ -140,8 +144,8 @@ internal sealed class VoterNode : IAsyncDisposable
     /// <summary>Starts on the transport's thread, so it must not block.</summary>
     private async Task<Reply> AnswerAsync(VoterRequest? request) => request switch
     {
-        IsBlankRequest => _node.Disk.Origin.IsNone && FoundingPlan.HasNoGroup(_node.Group.Mesh) ? new AcceptedReply() : DeclinedReply.Refused,
-        LogEndRequest => await _replica.ReportAsync(_stopping.Token).ConfigureAwait(false) is { } report ? report.LogEnd : DeclinedReply.Refused,
+        IsBlankRequest => _node.Disk is { Origin.IsNone: true, Damage: null } && FoundingPlan.HasNoGroup(_node.Group.Mesh) ? new AcceptedReply() : DeclinedReply.Refused,
+        LogEndRequest => await _replica.LogEndAsync(_stopping.Token).ConfigureAwait(false) is { } end ? end : DeclinedReply.Refused,
         LeaveRequest notice => await AnswerLeaveAsync(notice).ConfigureAwait(false),
         GroupRequest aboutGroup => await DecideAsync(aboutGroup).ConfigureAwait(false),
         _ => _replica.Running is { } running ? await _server.AnswerAsync(running, request).ConfigureAwait(false) : new NotLeaderReply(),

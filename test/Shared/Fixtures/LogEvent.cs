@@ -114,10 +114,17 @@ internal static class LogEvent
     public const int VoterRecovered = 6003;
     public const int VoterWorkFailed = 6004;
     public const int ReplicaFailed = 6011;
+    public const int IncompleteLogWriteRemoved = 6012;
     public const int LeasesUnavailable = 6020;
     public const int VotersFoundedByOperator = 6022;
     public const int VoterDiskBehind = 6025;
     public const int VoterDiskFull = 6026;
+    public const int VoterDamaged = 6029;
+    public const int VoterHealed = 6030;
+    public const int VoterFileReplaced = 6031;
+    public const int VoterSalvaged = 6032;
+    public const int VoterSuperseded = 6033;
+    public const int VoterNotOpened = 6035;
     public const int ScheduledRunFailed = 6101;
     public const int ScheduleInFuture = 6103;
     public const int ScheduledRunCrashed = 6104;

@@ -3,6 +3,19 @@ using Chirps.Consensus.Replication;
 
 namespace Chirps.Consensus.Voting;
 
+/// <summary>Why a node moves its files aside.</summary>
+internal enum RetireReason
+{
+    /// <summary>The mesh uses another group.</summary>
+    OtherGroup,
+
+    /// <summary>The disk lacks confirmed entries.</summary>
+    SetBack,
+
+    /// <summary>The files are damaged, and the group works without them.</summary>
+    Damaged,
+}
+
 /// <summary>A change of this node's disk or replica.</summary>
 internal abstract record Effect
 {
@@ -16,11 +29,17 @@ internal abstract record Effect
     public sealed record Join(Origin Origin) : Effect;
 
     /// <summary>Marks the disk as recovering, restarts the replica as the only voter of this group, raises fences and versions, and removes the mark.</summary>
+    /// <remarks>Damaged files are first moved aside, and replaced by their readable part.</remarks>
     public sealed record Recover(Origin Origin) : Effect;
 
     /// <summary>Stops the replica, moves its files aside, and continues with an empty disk.</summary>
-    /// <param name="IsSetBack">Whether the disk lacks confirmed entries. Otherwise, the mesh uses another group.</param>
-    public sealed record Retire(bool IsSetBack) : Effect;
+    public sealed record Retire(RetireReason Reason) : Effect;
+
+    /// <summary>Stops the replica and keeps its files, because another process has the name of this node.</summary>
+    public sealed record Suspend : Effect;
+
+    /// <summary>Starts the stored replica again after <see cref="Suspend"/>.</summary>
+    public sealed record Resume : Effect;
 
     /// <summary>Sets the learners of the leader, and proposes a change of the voters. Does not wait for the commit.</summary>
     /// <param name="Learners">The members that get the log besides the voters.</param>

@@ -12,6 +12,9 @@ internal readonly record struct Elector(string Name, MemberId Node);
 /// <param name="IsNamed">Whether they are the named voters. Otherwise, they are the seeds.</param>
 internal sealed record Electorate(IReadOnlyList<Elector> Electors, bool IsNamed)
 {
+    /// <summary>The node that has signed the certificate of this process, and must confirm too; <see langword="null"/> if there is none.</summary>
+    public Elector? Signer { get; init; }
+
     /// <summary>How many must confirm. A single named voter can be the last one with the data, so all of them are needed.</summary>
     public int Needed => IsNamed ? Electors.Count : (Electors.Count / 2) + 1;
 

@@ -1,4 +1,5 @@
 using Chirps.Consensus.Wire;
+using Chirps.Engine.Membership;
 
 namespace Chirps.Consensus.Voting;
 
@@ -9,6 +10,9 @@ internal sealed class Founding(TimeSpan sessionTimeout, Func<Electorate> findEle
 
     /// <summary>What this node waits for until a group is founded; <see langword="null"/> if it does not wait for other nodes. Thread-safe.</summary>
     public string? Waiting => _waiting;
+
+    /// <inheritdoc cref="VoterView.Founder" />
+    public MemberId Awaited { get; private set; }
 
     /// <summary>Answers the claim of another node.</summary>
     public static Step AnswerClaim(Situation situation, GroupRecord claim)
@@ -27,10 +31,11 @@ internal sealed class Founding(TimeSpan sessionTimeout, Func<Electorate> findEle
     public Step? TryBegin(Situation situation)
     {
         var mesh = situation.Mesh;
+        Awaited = default;
 
         // Other members that have stored the claim of this node wait for it.
         var isWanted = situation.IsWanted || mesh.Group?.IsClaimOf(mesh.Own.Self) == true || mesh.Members.Any(static member => member is { IsAlive: true, View.IsWanted: true });
-        if (!isWanted || situation.HasReplica || situation.IsStopping || !FoundingPlan.HasNoGroup(mesh))
+        if (!isWanted || situation.HasReplica || situation.IsStopping || !situation.CanVote || !FoundingPlan.HasNoGroup(mesh))
         {
             _waiting = null;
             return null;
@@ -44,7 +49,7 @@ internal sealed class Founding(TimeSpan sessionTimeout, Func<Electorate> findEle
 
         if (FoundingPlan.WaitBeforeClaim(mesh, electorate) is { } waiting)
         {
-            _waiting = waiting;
+            (_waiting, Awaited) = (waiting, FoundingPlan.Awaited(mesh, electorate));
             return new Step.Done(Step.ShortPause * 2);
         }
 
@@ -68,7 +73,7 @@ internal sealed class Founding(TimeSpan sessionTimeout, Func<Electorate> findEle
             }
 
             // Meanwhile, this node may have accepted a higher claim, or learned of a group.
-            var holds = later.Mesh.Group == claim && FoundingPlan.HasNoGroup(later.Mesh);
+            var holds = later.CanVote && later.Mesh.Group == claim && FoundingPlan.HasNoGroup(later.Mesh);
             return new Step.Done(Step.ShortPause) { Effect = holds ? new Effect.Found(claim.Origin, IsCommanded: false) : null };
         }
     }

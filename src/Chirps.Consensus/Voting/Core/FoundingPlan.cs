@@ -49,8 +49,12 @@ internal static class FoundingPlan
             return "no group of voters exists, and none of the named voters can found it. Call AddChirpsConsensus on them, and upgrade those of version 0.3.0";
         }
 
-        return founder == mesh.Self ? null : $"waiting for {founder.Node} to found the group of voters. Its log says what it waits for. {Override}";
+        return founder == mesh.Self || BreaksCycle(mesh, founder) ? null : $"waiting for {founder.Node} to found the group of voters. Its log says what it waits for. {Override}";
     }
+
+    /// <summary>Returns the founder if this node waits for nothing else; otherwise the default value.</summary>
+    public static MemberId Awaited(MeshSnapshot mesh, Electorate electorate)
+        => WaitForElectors(mesh, electorate, static member => member.View is not null) is null ? Founder(mesh, electorate)?.Node ?? default : default;
 
     /// <summary>Returns what the founder still waits for after it has sent its claim.</summary>
     /// <param name="mesh">The mesh.</param>
@@ -87,7 +91,13 @@ internal static class FoundingPlan
 
     private static string? WaitForElectors(MeshSnapshot mesh, Electorate electorate, Func<Participant, bool> hasAnswered)
     {
-        var missing = electorate.Electors.Where(elector => mesh.Find(elector.Node) is not { IsAlive: true } member || !(hasAnswered(member) || LacksService(member))).ToArray();
+        bool IsMissing(Elector elector) => mesh.Find(elector.Node) is not { IsAlive: true } member || !(hasAnswered(member) || LacksService(member));
+        if (electorate.Signer is { } signer && IsMissing(signer))
+        {
+            return $"waiting for {signer.Name}, which has signed the certificate of this node, to answer whether a group of voters exists. {Override}";
+        }
+
+        var missing = electorate.Electors.Where(IsMissing).ToArray();
         if (electorate.Electors.Count - missing.Length >= electorate.Needed)
         {
             return null;
@@ -99,7 +109,28 @@ internal static class FoundingPlan
 
     private static bool LacksService(Participant member) => member is { View: null, IsStarting: false } && member.StatusFor >= ServiceTimeout;
 
+    /// <summary>Whether nodes leave the founding to each other, as seeds do that list each other first, and this one has the lowest name among them.</summary>
+    private static bool BreaksCycle(MeshSnapshot mesh, Participant founder)
+    {
+        var visited = new HashSet<MemberId>();
+        var next = founder;
+        while (next is { IsAlive: true, View: { } view } && next.Node.CompareTo(mesh.Self.Node) > 0 && visited.Add(next.Node))
+        {
+            next = mesh.Find(view.Founder);
+        }
+
+        return next == mesh.Self;
+    }
+
+    /// <summary>The founder is the first voter, so a temporary member leaves it to a lasting one.</summary>
     private static Participant? Founder(MeshSnapshot mesh, Electorate electorate)
+    {
+        var first = FirstCandidate(mesh, electorate);
+        var lasting = mesh.Members.FirstOrDefault(static member => member is { IsLasting: true, MayRunService: true });
+        return first is { IsTemporary: true } && !electorate.IsNamed ? lasting ?? first : first;
+    }
+
+    private static Participant? FirstCandidate(MeshSnapshot mesh, Electorate electorate)
     {
         var electors = electorate.Electors.Select(elector => mesh.Find(elector.Node)).ToArray();
 

@@ -22,7 +22,7 @@ internal sealed class Handover
     public Step AnswerJoin(Situation situation, Origin origin)
     {
         var stored = situation.Mesh.Own.Stored;
-        if (origin.IsNone || situation.IsStopping || (!stored.IsNone && stored != origin))
+        if (origin.IsNone || situation.IsStopping || !situation.CanVote || (!stored.IsNone && stored != origin))
         {
             return new Step.Done(Reply: DeclinedReply.Refused);
         }
@@ -34,6 +34,11 @@ internal sealed class Handover
     /// <summary>Tells the voters that this node has drained. Ends when it can stop.</summary>
     public Step Leave(Situation situation)
     {
+        if (situation.IsSuperseded)
+        {
+            return new Step.Done(); // the seat belongs to the other process
+        }
+
         var isInGroup = situation.HasReplica && (_hasJoined || situation.Voters.Contains(situation.Mesh.Own.Self));
         return isInGroup ? Notify(situation, AwaitRelease) : Notify(situation, static (_, _) => new Step.Done());
     }

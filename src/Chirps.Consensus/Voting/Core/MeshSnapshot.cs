@@ -29,8 +29,8 @@ internal sealed class MeshSnapshot
     /// <summary>The latest record of the group that this node has to use; <see langword="null"/> if no member knows of a group.</summary>
     public GroupRecord? Group { get; }
 
-    /// <summary>The alive members that store a replica of any group.</summary>
-    public IEnumerable<Participant> Replicas => Members.Where(static member => member.IsAlive && member.View is { Stored.IsNone: false });
+    /// <summary>The alive members that store a replica of any group, even a damaged one.</summary>
+    public IEnumerable<Participant> Replicas => Members.Where(static member => member.IsAlive && (member.IsDamaged || member.View is { Stored.IsNone: false }));
 
     /// <summary>Whether this node has to move its replica aside, because the mesh uses another group.</summary>
     public bool MustRetire

@@ -35,6 +35,14 @@ internal sealed record Participant(MemberId Node, MemberStatus Status, TimeSpan 
     /// <summary>Its zone; empty for none.</summary>
     public string Zone { get; init; } = "";
 
+    /// <summary>Whether its disk is known to outlive its container. The disk of a node before 0.5.0 is neither lasting nor temporary.</summary>
+    public bool IsLasting { get; init; }
+
+    /// <summary>Whether its disk is known to end with its container.</summary>
+    public bool IsTemporary { get; init; }
+
+    public bool IsDamaged => View is { Fault: VoterFault.Damaged };
+
     public StopPhase Stop { get; init; }
 
     /// <summary>How long it has been stopping.</summary>

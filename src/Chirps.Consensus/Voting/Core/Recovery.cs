@@ -1,3 +1,4 @@
+using Chirps.Consensus.Replication;
 using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus.Voting;
@@ -11,11 +12,14 @@ internal sealed class Recovery(TimeSpan sessionTimeout)
     /// <summary>Returns what must happen to the replica before the node decides or publishes anything; <see langword="null"/> if it is in order.</summary>
     public static Effect? Repair(Situation situation) => situation switch
     {
+        // Two processes with one disk id could vote twice in a term.
+        { IsSuperseded: true } => situation.IsSuspended ? null : new Effect.Suspend(),
+        { IsSuspended: true } => new Effect.Resume(),
         { IsRecovering: true } => new Effect.Recover(situation.Mesh.Own.Stored),
-        { Replica.HasLostEntries: true } => new Effect.Retire(IsSetBack: true),
+        { Replica.HasLostEntries: true } => new Effect.Retire(RetireReason.SetBack),
 
         // Two groups could grant the same lease twice. The node can then join the one that remains.
-        { Mesh.MustRetire: true } => new Effect.Retire(IsSetBack: false),
+        { Mesh.MustRetire: true } => new Effect.Retire(RetireReason.OtherGroup),
         _ => null,
     };
 
@@ -45,13 +49,17 @@ internal sealed class Recovery(TimeSpan sessionTimeout)
                 .Where(static one => one.End is not null)
                 .ToDictionary(static one => one.Node, static one => (one.End!.Term, one.End.Index));
             var refusal = RecoveryPlan.RefuseRecovery(later.Mesh, later.Voters, hasLeader: replies.OfType<ValueReply>().Any(), logs);
-            return Replace(later, refusal, new Effect.Recover(stored.Recover(later.Chance)), Recover);
+
+            // Damaged files do not say reliably which group they belong to.
+            var former = stored.IsNone ? later.Mesh.Group?.Origin ?? Origin.Found(later.TimeOfDay, later.Chance) : stored;
+            return Replace(later, refusal, new Effect.Recover(former.Recover(later.Chance)), Recover);
         }
     }
 
     /// <summary>Replaces the group when its leases have expired. After a wait, the command begins again.</summary>
     private Step Replace(Situation situation, string? refusal, Effect effect, Func<Situation, Step> command) => situation.Mesh.TimeUntilLeasesEnd(sessionTimeout) switch
     {
+        _ when situation.IsSuperseded => new Step.Done(Refusal: "another process has the name of this node. Stop one of them first"),
         _ when refusal is not null => new Step.Done(Refusal: refusal),
         { Ticks: <= 0 } => new Step.Done { Effect = effect },
         var wait when wait <= _commandWait => new Step.Wait(wait, command),

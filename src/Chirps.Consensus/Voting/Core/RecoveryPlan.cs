@@ -20,7 +20,9 @@ internal static class RecoveryPlan
 
         var missing = string.Join(", ", voters.Where(voter => !mesh.IsRunning(voter)).Select(static voter => voter.Node));
         var command = mesh.Replicas.Any() ? $"chirps leases recover on {MeshSnapshot.Names(mesh.Replicas)}" : "chirps leases bootstrap, which starts without the stored values";
-        return $"{problem}. Waiting for {missing}. If their disks are lost, run {command}";
+        var damaged = mesh.Replicas.Where(static member => member.IsDamaged).ToArray();
+        var cause = damaged.Length > 0 ? $" The files of {MeshSnapshot.Names(damaged)} are damaged." : "";
+        return $"{problem}.{cause} Waiting for {missing}. If their disks are lost, run {command}";
     }
 
     /// <summary>Returns why this node must not continue the group as its only voter.</summary>
@@ -48,10 +50,15 @@ internal static class RecoveryPlan
             return $"a majority of the voters ({group.Names}) is running with their disks, so there is nothing to recover. If one of them does not work, stop it first";
         }
 
+        // A damaged replica that has only its snapshot knows no term.
+        var knowsTerms = !logs.Values.Any(static log => log is { Term: 0, Index: > 0 });
+        (ulong, ulong) Rank((ulong Term, ulong Index) log) => knowsTerms ? log : (0, log.Index);
+
         // Voters of 0.3.0 do not report their logs.
-        bool IsAhead(Participant member) => logs.TryGetValue(member.Node, out var log) ? log.CompareTo(own) > 0 : member.View!.IsVoter && !mesh.Own.IsVoter;
-        var ahead = mesh.Replicas.Where(member => member.View!.Stored == mesh.Own.Stored && IsAhead(member)).ToArray();
-        return ahead.Length == 0 ? null : $"{ahead.MaxBy(member => logs.GetValueOrDefault(member.Node))!.Node} stores later changes than {mesh.Self.Node}. Run the command there";
+        bool IsAhead(Participant member) => logs.TryGetValue(member.Node, out var log) ? Rank(log).CompareTo(Rank(own)) > 0 : member.View!.IsVoter && !mesh.Own.IsVoter;
+        bool MayShareGroup(Participant member) => member.View!.Stored == mesh.Own.Stored || member.IsDamaged || mesh.Self.IsDamaged;
+        var ahead = mesh.Replicas.Where(member => MayShareGroup(member) && IsAhead(member)).ToArray();
+        return ahead.Length == 0 ? null : $"{ahead.MaxBy(member => Rank(logs.GetValueOrDefault(member.Node)))!.Node} stores later changes than {mesh.Self.Node}. Run the command there";
     }
 
     /// <summary>Returns why this node must not found a group without waiting for the others.</summary>

@@ -27,11 +27,17 @@ internal sealed record Situation(MeshInstant Now, DateTimeOffset TimeOfDay, ulon
     /// <summary>The local replica; <see langword="null"/> if there is none, or it has failed.</summary>
     public required ReplicaReport? Replica { get; init; }
 
+    /// <summary>Whether another process has the name of this node, and this one must yield.</summary>
+    public required bool IsSuperseded { get; init; }
+
+    /// <summary>Whether <see cref="Effect.Suspend"/> is in force.</summary>
+    public required bool IsSuspended { get; init; }
+
+    /// <summary>Whether this process may start a replica.</summary>
+    public bool CanVote => !IsSuperseded && Mesh.Own.Fault == VoterFault.None;
+
     public bool IsStopping => Notice.Phase != StopPhase.None;
 
     /// <summary>The current voters, as far as this node knows.</summary>
     public IReadOnlyList<VoterId> Voters => Mesh.CurrentVoters(Replica?.Voters ?? [], Replica?.Committed.Commit);
-
-    /// <summary>What this node publishes. It names only voters that it has stored.</summary>
-    public VoterView ToPublish => VoterView.Of(Mesh.Own.Self, Mesh.Own.Stored, Remembered) with { IsWanted = IsWanted && FoundingPlan.HasNoGroup(Mesh) };
 }

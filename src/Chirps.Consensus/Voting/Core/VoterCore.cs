@@ -6,7 +6,7 @@ namespace Chirps.Consensus.Voting;
 /// <summary>All decisions of one process about the group and its voters. Pure: each takes a <see cref="Situation"/> and returns a <see cref="Step"/>. Not thread-safe.</summary>
 /// <remarks>
 /// Before each step, and after its effect: apply <see cref="Recovery.Repair"/> until it returns nothing, store <see cref="MeshSnapshot.ToRemember"/>,
-/// and publish <see cref="Situation.ToPublish"/>.
+/// and publish <see cref="ToPublish"/>.
 /// </remarks>
 /// <param name="named">The voters from the configuration; empty to choose them from the members.</param>
 /// <param name="replaceAfter">How long a voter can be unavailable before another member replaces it.</param>
@@ -22,8 +22,16 @@ internal sealed class VoterCore(IReadOnlyList<MemberId> named, TimeSpan replaceA
 
     public Recovery Recovery { get; } = new(sessionTimeout);
 
+    /// <summary>Returns what this node publishes. It names only voters that it has stored.</summary>
+    public VoterView ToPublish(Situation situation) => VoterView.Of(situation.Mesh.Own.Self, situation.Mesh.Own.Stored, situation.Remembered) with
+    {
+        IsWanted = situation.IsWanted && FoundingPlan.HasNoGroup(situation.Mesh),
+        Fault = situation.Mesh.Own.Fault,
+        Founder = Founding.Awaited,
+    };
+
     /// <summary>Begins what the node does by itself, again and again. If a group exists, its leader asks the node to join when it is needed.</summary>
-    public Step Steer(Situation situation) => Founding.TryBegin(situation) ?? situation.Replica switch
+    public Step Steer(Situation situation) => Healing.TryBegin(situation) ?? Founding.TryBegin(situation) ?? situation.Replica switch
     {
         { IsLeader: true } => _seats.Steer(situation),
 

@@ -80,9 +80,16 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
         => named.Count == 0
             && Staying(voters, mesh) <= voters.Count / 2
             && Wanted(voters, mesh) is null
-            && mesh.Members.Any(static member => member.MayRunService && member.Stop == StopPhase.None);
+            && mesh.Members.Any(member => member is { MayRunService: true, Stop: StopPhase.None, View: null or { Fault: VoterFault.None } }
+                && !(member.IsTemporary && AvoidsTemporary(voters, mesh)));
 
-    private static bool IsPresent(VoterId voter, MeshSnapshot mesh) => mesh.Find(voter.Node) is { IsAlive: true } member && member.View?.Self == voter;
+    /// <summary>Whether a lasting member has the data or can get it, so that the majority need not depend on temporary ones.</summary>
+    private static bool AvoidsTemporary(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
+        => DiskRules.AreAnchored(voters, mesh) || mesh.Members.Any(static member => member.IsLasting && IsAvailable(member));
+
+    private static VoterChange? Add(Participant? member) => member is null ? null : new VoterChange(member.View!.Self, Joins: true);
+
+    private static bool IsPresent(VoterId voter, MeshSnapshot mesh) => mesh.Find(voter.Node) is { IsAlive: true, View: { Fault: VoterFault.None } view } && view.Self == voter;
 
     private static bool IsLeaving(VoterId voter, MeshSnapshot mesh) => IsPresent(voter, mesh) && mesh.Find(voter.Node)!.Stop != StopPhase.None;
 
@@ -97,14 +104,15 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
             && StayingIn(zone, voters, mesh) == 0
             && voters.DistinctBy(voter => mesh.Find(voter.Node)!.Zone).Count() < voters.Count;
 
-    private static bool IsAvailable(Participant member) => member is { IsAlive: true, View: not null, Stop: StopPhase.None, HasRefusedToJoin: false };
+    private static bool IsAvailable(Participant member) => member is { IsAlive: true, View.Fault: VoterFault.None, Stop: StopPhase.None, HasRefusedToJoin: false };
 
-    /// <summary>Selects the voter that is missed least: absent ones, then stopping ones, then those that share a zone, and the leader after the others of its kind.</summary>
+    /// <summary>Selects the voter that is missed least: absent ones, stopping ones, temporary ones, those that share a zone, and the leader after others of its kind.</summary>
     private static VoterChange RemoveOne(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
     {
         var ordered = voters
             .OrderBy(voter => IsPresent(voter, mesh))
             .ThenByDescending(voter => IsLeaving(voter, mesh))
+            .ThenByDescending(voter => DiskRules.IsTemporary(voter, mesh) && AvoidsTemporary(voters, mesh))
             .ThenByDescending(voter => StayingIn(mesh.Find(voter.Node)?.Zone, voters, mesh))
             .ThenBy(voter => voter == mesh.Own.Self)
             .ThenByDescending(voter => mesh.Find(voter.Node)?.StoppingFor);
@@ -129,9 +137,56 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
             .OrderBy(static member => member.View!.IsLegacy)
             .ThenBy(member => StayingIn(member.Zone, voters, mesh))
             .ThenBy(static member => member.Zone.Length == 0)
-            .FirstOrDefault();
-        VoterChange? add = free is null ? null : new VoterChange(free.View!.Self, Joins: true);
-        return named.Count > 0 ? WantedOfNamed(voters, add, mesh) : WantedOfMembers(voters, add, mesh);
+            .ToArray();
+        if (named.Count > 0)
+        {
+            return WantedOfNamed(voters, Add(free.FirstOrDefault()), mesh);
+        }
+
+        if (voters.Count > VotersWanted)
+        {
+            return RemoveOne(voters, mesh);
+        }
+
+        if (!AvoidsTemporary(voters, mesh))
+        {
+            return WantedOfMembers(voters, Add(free.FirstOrDefault()), mesh);
+        }
+
+        return voters.Any(voter => DiskRules.IsTemporary(voter, mesh)) ? WantedWithTemporary(voters, free, mesh) : WantedWithoutTemporary(voters, free, mesh);
+    }
+
+    /// <summary>A temporary member gets only the third seat. The other two are a majority without it, and with it the group survives the loss of either.</summary>
+    private VoterChange? WantedWithoutTemporary(IReadOnlyList<VoterId> voters, Participant[] free, MeshSnapshot mesh)
+    {
+        var isThirdSeatFree = Staying(voters, mesh) == VotersWanted - 1 && voters.Count(voter => IsExpected(voter, mesh)) == VotersWanted - 1;
+        var next = Array.Find(free, static member => !member.IsTemporary) ?? (isThirdSeatFree ? free.FirstOrDefault() : null);
+        return WantedOfMembers(voters, Add(next), mesh);
+    }
+
+    /// <summary>Replaces temporary voters by lasting members, and removes those that a majority would need.</summary>
+    private VoterChange? WantedWithTemporary(IReadOnlyList<VoterId> voters, Participant[] free, MeshSnapshot mesh)
+    {
+        var kept = voters.Where(voter => !DiskRules.IsTemporary(voter, mesh) && IsExpected(voter, mesh)).ToArray();
+        var spare = voters.Except(kept).ToArray();
+        if (Array.Find(free, static member => member.IsLasting) is { } lasting)
+        {
+            return Add(lasting);
+        }
+
+        if (kept.Length < VotersWanted - 1)
+        {
+            return kept.Length > 0 ? RemoveOne(spare, mesh) : null;
+        }
+
+        // The third voter leaves before its successor joins, because a majority of four would need one of the two.
+        var isThirdDue = IsLeaving(spare[0], mesh) || IsGone(mesh.Find(spare[0].Node));
+        return Staying(kept, mesh) switch
+        {
+            0 => null,
+            1 => WantedOfMembers(voters, null, mesh),
+            _ => isThirdDue ? RemoveOne(spare, mesh) : null,
+        };
     }
 
     private VoterChange? WantedOfNamed(IReadOnlyList<VoterId> voters, VoterChange? add, MeshSnapshot mesh)
@@ -150,11 +205,6 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
 
     private VoterChange? WantedOfMembers(IReadOnlyList<VoterId> voters, VoterChange? add, MeshSnapshot mesh)
     {
-        if (voters.Count > VotersWanted)
-        {
-            return RemoveOne(voters, mesh);
-        }
-
         var isAnyLeaving = voters.Any(voter => IsLeaving(voter, mesh));
         if (add is null)
         {
@@ -178,5 +228,12 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
         return isAnyLeaving || AddsZone(add.Value.Voter, voters, mesh) ? add : null;
     }
 
-    private bool IsGone(Participant? member) => member is null || member.Status == MemberStatus.Left || (!member.IsAlive && member.StatusFor > replaceAfter);
+    /// <summary>Whether a voter runs or may return soon. A lasting one that has just left is usually restarting.</summary>
+    private bool IsExpected(VoterId voter, MeshSnapshot mesh)
+    {
+        var member = mesh.Find(voter.Node);
+        return !IsGone(member) || (member is { IsLasting: true, Status: MemberStatus.Left } && member.StatusFor <= replaceAfter);
+    }
+
+    private bool IsGone(Participant? member) => member is null or { Status: MemberStatus.Left } or { View.Fault: VoterFault.Failed } || (!member.IsAlive && member.StatusFor > replaceAfter);
 }
