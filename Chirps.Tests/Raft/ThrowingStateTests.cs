@@ -132,7 +132,7 @@ public sealed class ThrowingStateTests : IAsyncLifetime
             await ProposeAsync(2, new string('x', 16 * 1024));
         }
 
-        await MeshFixture.Eventually("old files are removed", () => Directory.GetFiles(Path.Combine(DirectoryOf("a"), "log")).Length <= 4);
+        await MeshFixture.Eventually("old files are removed", () => Directory.GetFiles(Path.Combine(DirectoryOf("a"), "log"), "*.log").Length <= 4);
         FragileState.Bugs.Clear();
         await RestartAsync("a");
         Assert.Equal(3, (await ProposeAsync(1, "good")).Result.Number);

@@ -32,11 +32,11 @@ internal sealed class RaftFiles
     /// <summary>Whether a replica has stored anything.</summary>
     public bool HasData => _damage.Count > 0 || _log?.NextBatch > 1;
 
-    /// <summary>Whether the log has data, and is not known to have been closed.</summary>
-    public bool WasInterrupted => HasData && _log?.Mark is not { IsClosed: true };
+    /// <summary>Whether the log was not closed. One of 0.4.0 has no mark, and shows that only by an incomplete write.</summary>
+    public bool WasInterrupted => _log is { TornBytes: > 0 } || (_log?.Mark is not { IsClosed: true } && File.Exists(MarkIn(_directory)));
 
     /// <summary>Returns whether a directory looks like the data directory of a Raft node.</summary>
-    public static bool IsStore(string directory) => Directory.Exists(SnapshotFile.DirectoryIn(directory, 1)) || File.Exists(LogMark.PathIn(StoredLog.DirectoryIn(directory)));
+    public static bool IsStore(string directory) => Directory.Exists(SnapshotFile.DirectoryIn(directory, 1)) || LogMark.Read(StoredLog.DirectoryIn(directory)) is not null;
 
     /// <summary>Checks the files of an application's own Raft node.</summary>
     public static IEnumerable<FileFinding> Check(string directory) => new RaftFiles(directory).Findings(FileVerdict.Blocked, OfUser);
@@ -62,7 +62,7 @@ internal sealed class RaftFiles
             findings.Add(new FileFinding(_log.Segments[^1].Path, FileVerdict.Repairable, $"it ends with {_log.TornBytes} bytes of an incomplete write", "The node removes them"));
         }
 
-        var mark = LogMark.PathIn(StoredLog.DirectoryIn(_directory));
+        var mark = MarkIn(_directory);
         if (File.Exists(mark))
         {
             findings.Add(_log.Mark is null ? new FileFinding(mark, FileVerdict.Repairable, "its checksum is wrong", "The node writes it again") : FileFinding.Intact(mark));
@@ -78,6 +78,8 @@ internal sealed class RaftFiles
 
         return findings.DistinctBy(static finding => finding.Path);
     }
+
+    private static string MarkIn(string directory) => LogMark.PathIn(StoredLog.DirectoryIn(directory));
 
     private FileDamage? CheckGroup(ulong group, GroupImage image)
     {

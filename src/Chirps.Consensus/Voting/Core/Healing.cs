@@ -21,7 +21,7 @@ internal static class Healing
         return new Step.Ask([.. voters.Select(voter => (voter.Node, question))], Step.RequestTimeout, Decide);
     }
 
-    private static Step Decide(Situation situation, Reply[] replies)
+    private static Step.Done Decide(Situation situation, Reply[] replies)
     {
         var self = situation.Mesh.Self;
         var isRemoved = replies.OfType<ReleasedReply>().Any(reply => reply.Group.Voters.All(voter => voter.Node != self.Node));
