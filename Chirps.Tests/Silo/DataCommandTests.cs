@@ -28,6 +28,7 @@ public sealed class DataCommandTests : IDisposable
         var (code, output, _) = await CheckAsync("");
 
         Assert.True(code == ExitCode.Ok, output);
+        Assert.DoesNotContain("skipped", output, StringComparison.Ordinal);
         Assert.Contains(" intact, 0 damaged. The data can be used as it is.", output, StringComparison.Ordinal);
     }
 
@@ -36,6 +37,8 @@ public sealed class DataCommandTests : IDisposable
     [InlineData("c1", "revoked-c1", "Repairable", "from the members")]
     [InlineData("c1", "invitations-c1", "Blocked", "chirps certs revoke --invitation")]
     [InlineData("c2", "certificates/c2.pem", "Repairable", "chirps certs invite")]
+    [InlineData("s1", "consensus/s1/group", "Blocked", "chirps leases recover")]
+    [InlineData("s1", "iggy/s1/catalog.json", "Repairable", "again")]
     [InlineData("certs", "ca.crt", "Blocked", "chirps certs init --force")]
     public async Task A_damaged_file_is_named_with_what_a_start_would_do(string folder, string file, string verdict, string atStart)
     {
@@ -49,6 +52,29 @@ public sealed class DataCommandTests : IDisposable
         var found = Assert.Single(lines, static line => line["verdict"] is not ("Intact" or "Skipped"));
         Assert.Equal((ExitCode.Negative, path, verdict), (code, found["path"], found["verdict"]));
         Assert.Contains(atStart, found["atStart"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Queued_messages_in_a_missing_segment_are_a_loss()
+    {
+        await UnpackAsync("0.4", "data");
+        File.Delete(Directory.GetFiles(Path.Combine(_directory, "data", "outbox", "n2", "log"), "*.log").Single());
+
+        var (_, output, _) = await CheckAsync("data");
+
+        Assert.StartsWith($"loss        {Path.Combine(_directory, "data", "outbox", "n2")}", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_backup_passes_until_it_is_cut()
+    {
+        await UnpackAsync("0.4", "headers-schedules-and-backup");
+        var whole = await CheckAsync("store.tar");
+
+        SmallFileDamage.Apply(Path.Combine(_directory, "store.tar"), "cut");
+
+        Assert.True(whole.Code == ExitCode.Ok, whole.Output);
+        Assert.StartsWith("blocked ", (await CheckAsync("store.tar")).Output, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,4 +1,9 @@
 using Chirps.Base;
+using Chirps.Consensus.Storage;
+using Chirps.Consensus.Voting;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Backup;
+using Chirps.Iggy.Checking;
 using Chirps.Node;
 
 namespace Chirps.Silo.Commands.Data;
@@ -8,6 +13,8 @@ internal sealed class DataCheck
 {
     /// <summary>Enough for a folder with the data directories of several nodes. Links are followed, because a store may be on another disk; this also ends their cycles.</summary>
     private const int DepthMax = 4;
+
+    private const string StoreLock = "lock";
 
     private readonly List<FileFinding> _findings = [];
     private readonly List<string> _skipped = [];
@@ -29,7 +36,7 @@ internal sealed class DataCheck
             }
             else if (File.Exists(full))
             {
-                await Task.Yield(); //BACKUP
+                await check.CheckFileAsync(full);
             }
         }
         catch (Exception exception) when (FileErrors.Is(exception))
@@ -44,7 +51,26 @@ internal sealed class DataCheck
     }
 
     /// <returns><see langword="null"/> if the folder is not that of one part.</returns>
-    private static IEnumerable<FileFinding>? CheckPart(string folder) => NodeFileCheck.OfFolder(folder); //PARTS
+    private static IEnumerable<FileFinding>? CheckPart(string folder) => KindOf(folder) switch
+    {
+        "outbox" => DurableFiles.CheckOutbox(folder),
+        "consensus" => VoterFiles.Check(folder),
+
+        // Stores and voters can be configured to use any directory.
+        _ when StoreFiles.HasStore(folder) || File.Exists(Path.Combine(folder, StoreLock)) => CheckStore(folder),
+        _ when VoterFiles.Names.Count(name => File.Exists(Path.Combine(folder, name))) > 1 => VoterFiles.Check(folder),
+        _ when RaftFiles.IsStore(folder) => RaftFiles.Check(folder),
+        _ => NodeFileCheck.OfFolder(folder),
+    };
+
+    /// <summary>Returns <c>outbox</c> for <c>outbox/node-1</c>.</summary>
+    private static string? KindOf(string folder) => Path.GetFileName(Path.GetDirectoryName(folder));
+
+    private static IEnumerable<FileFinding> CheckStore(string folder)
+    {
+        RefuseIfHeld([Path.Combine(folder, StoreLock)]);
+        return DurableFiles.CheckStore(folder).Concat(HostingRecord.Check(folder));
+    }
 
     /// <summary>The files of a running node change during the check, and would look damaged.</summary>
     private static void RefuseIfHeld(IEnumerable<string> locks)
@@ -53,6 +79,19 @@ internal sealed class DataCheck
         {
             throw new CommandException(ExitCode.Usage, $"a running process holds {held}. Stop its node first, or ask it with 'chirps status'");
         }
+    }
+
+    private async Task CheckFileAsync(string path)
+    {
+        if (NodeFileCheck.OfFile(path) is { } own)
+        {
+            _findings.Add(own);
+            return;
+        }
+
+        await using var archive = File.OpenRead(path);
+        var findings = await DurableFiles.CheckBackupAsync(archive, _interrupted);
+        _findings.AddRange(findings.Select(finding => finding with { Path = Path.Join(path, finding.Path) }).DefaultIfEmpty(FileFinding.Intact(path)));
     }
 
     private void CheckFolder(string folder, int depth)

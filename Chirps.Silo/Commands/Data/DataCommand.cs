@@ -60,7 +60,7 @@ internal static class DataCommand
         {
             FileVerdict.Intact => "The data can be used as it is.",
             FileVerdict.Repairable => "A start repairs the damage as described above.",
-            FileVerdict.Loss => "A start continues, but data may be lost. Make a copy first.",
+            FileVerdict.Loss => "Some data may be lost; the rest can be used. Make a copy first.",
             _ => "Some of the data cannot be used until you act. Make a copy first.",
         };
         output.WriteLine($"{report.Findings.Count - damaged.Count} intact, {damaged.Count} damaged. {outcome}");
