@@ -1,7 +1,8 @@
 # Three nodes with Prometheus and Grafana on one machine, from the root of a clone:
 #   docker compose -f deploy/compose.yml up -d
-# Then open http://127.0.0.1:8080 (the page of a node) and http://127.0.0.1:3000 (Grafana). To add a node, copy node-3 and change its name and HTTP port.
+# Then open http://127.0.0.1:8080 (the page of a node) and http://127.0.0.1:3000 (Grafana). To add a node, copy node-3 and change its name and its two ports.
 # All containers use the host's network and are reachable from this machine only. Nodes on several machines need certificates, see docs/operations/deployment.md.
+# Each node names its port: after a restart of Docker they start in any order, and another one could take that of node-1.
 # Only node-1 builds the image. The others use it, and never pull one of that name.
 x-node: &node
   image: localhost/chirps:local
@@ -34,6 +35,7 @@ services:
     environment:
       <<: *voters
       Chirps__Mesh__NodeId: node-2
+      Chirps__Mesh__ListenAddress: 127.0.0.1:42001
       Chirps__Mesh__Seeds__Nodes__0: 127.0.0.1:42000
       Chirps__Silo__HttpAddress: 127.0.0.1:8081
       CHIRPS_NODE: http://127.0.0.1:8081
@@ -46,6 +48,7 @@ services:
     environment:
       <<: *voters
       Chirps__Mesh__NodeId: node-3
+      Chirps__Mesh__ListenAddress: 127.0.0.1:42002
       Chirps__Mesh__Seeds__Nodes__0: 127.0.0.1:42000
       Chirps__Silo__HttpAddress: 127.0.0.1:8082
       CHIRPS_NODE: http://127.0.0.1:8082

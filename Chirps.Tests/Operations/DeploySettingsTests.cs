@@ -116,6 +116,7 @@ public sealed partial class DeploySettingsTests : IDisposable
 
         Assert.Equal(["node-1", "node-2", "node-3"], nodes.Select(node => node.Mesh.Mesh.NodeId));
         Assert.Equal(3, nodes.Select(node => node.Silo.HttpAddress).Distinct().Count());
+        Assert.Equal(3, nodes.Select(node => node.Mesh.Mesh.ListenAddress).Distinct().Count());
         var targets = File.ReadAllText(DeployFiles.Configuration);
         Assert.All(nodes, node => Assert.Contains($"\"{node.Silo.HttpAddress}\"", targets, StringComparison.Ordinal));
     }

@@ -44,7 +44,7 @@ build() {
 
 check() {
   create
-  trap 'status=$?; [ $status = 0 ] || tail -n 20 "$S"/log/*.log; down' EXIT
+  trap 'status=$?; [ $status = 0 ] || { tail -n 5 "$S"/log/*.log; compose logs --tail 10; } || true; down' EXIT
   launch DOCKER_DIR="$DIR"
   await docker version
   build "$1"
