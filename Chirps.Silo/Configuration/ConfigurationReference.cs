@@ -9,23 +9,26 @@ namespace Chirps.Silo.Configuration;
 internal static partial class ConfigurationReference
 {
     private static readonly string[] _files = ["Chirps.Node.xml", "Chirps.Engine.xml", "Chirps.Silo.xml", "Chirps.Quic.xml", "Chirps.Consensus.xml"];
+    private static readonly string[] _units = ["", "KiB", "MiB", "GiB"];
     private static readonly Lazy<Dictionary<string, XElement>> _words = new(ReadWords);
 
     /// <summary>Returns the options of one section as a Markdown table.</summary>
     /// <param name="section"><c>Chirps:Limits</c> for example; sections below it are left out.</param>
     public static string Table(string section)
     {
-        var text = new StringBuilder("| key | type | default | limits | what, and the trade-off | reload |\n|---|---|---|---|---|---|\n");
+        var text = new StringBuilder("| key | default | meaning |\n|---|---|---|\n");
         foreach (var option in ConfigurationLayers.Options.Where(option => SectionOf(option) == section))
         {
             var name = option.Key[(option.Key.LastIndexOf(':') + 1)..];
             var value = option switch
             {
-                { Default.Length: > 0 } => $"`{option.Default}`",
+                { Default.Length: > 0 } => $"`{WithUnits(option, option.Default)}`",
                 { IsList: true } => "none",
                 _ => "empty",
             };
-            text.Append($"| `{name}` | {TypeOf(option)} | {value} | {Limits(option)} | {Meaning(option).Replace("|", "\\|", StringComparison.Ordinal)} | {Reload(option)} |\n");
+            var limits = option.Between is null ? "" : $", {WithUnits(option, Limits(option))}";
+            var reload = Reload(option, yes: "; needs no restart", no: "");
+            text.Append($"| `{name}` | {value} | {Meaning(option).Replace("|", "\\|", StringComparison.Ordinal)}<br>*{TypeOf(option)}{limits}{reload}* |\n");
         }
 
         return text.ToString();
@@ -80,8 +83,8 @@ internal static partial class ConfigurationReference
         using var reader = new StreamReader(typeof(ConfigurationReference).Assembly.GetManifestResourceStream("configuration.md")!);
         var table = reader.ReadToEnd().Split($"<!-- options {SectionOf(option)} -->\n")[^1].Split("<!-- end -->")[0];
         var row = table.Split('\n').FirstOrDefault(line => line.StartsWith($"| `{option.Key[(option.Key.LastIndexOf(':') + 1)..]}` |", StringComparison.Ordinal));
-        // After the first bar: key, type, default, limits, meaning.
-        return row is null ? "" : Columns().Split(row)[5].Trim().Replace("\\|", "|", StringComparison.Ordinal);
+        // After the first bar: key, default, meaning.
+        return row is null ? "" : Columns().Split(row)[3].Split("<br>")[0].Trim().Replace("\\|", "|", StringComparison.Ordinal);
     }
 
     private static string SectionOf(OptionEntry option)
@@ -105,16 +108,30 @@ internal static partial class ConfigurationReference
         return option.IsList && !option.Key.Contains(OptionCatalog.Number, StringComparison.Ordinal) ? $"list of {type}" : type;
     }
 
+    /// <summary>Writes the sizes in a text in their largest whole unit, such as <c>64MiB</c>.</summary>
+    private static string WithUnits(OptionEntry option, string text) => TypeOf(option) == "size" ? string.Join(' ', text.Split(' ').Select(WithUnit)) : text;
+
+    private static string WithUnit(string word)
+    {
+        if (!long.TryParse(word, out var bytes) || bytes == 0)
+        {
+            return word;
+        }
+
+        var unit = (int)Math.Min(long.TrailingZeroCount(bytes) / 10, _units.Length - 1);
+        return $"{bytes >> (10 * unit)}{_units[unit]}";
+    }
+
     private static string Limits(OptionEntry option) => option.Between is { } between ? $"{between.Least} to {between.Most}" : "";
 
-    private static string Reload(OptionEntry option)
+    private static string Reload(OptionEntry option, string yes = "yes", string no = "no")
     {
         var reloads = option.Reloads ?? (option.Key.StartsWith($"{MeshOptions.Section}:{nameof(MeshOptions.Routes)}:", StringComparison.Ordinal) ? new ReloadsAttribute() : null);
         return reloads switch
         {
-            null => "no",
-            { Condition.Length: 0 } => "yes",
-            _ => $"yes, {reloads.Condition}",
+            null => no,
+            { Condition.Length: 0 } => yes,
+            _ => $"{yes}, {reloads.Condition}",
         };
     }
 
