@@ -2,7 +2,6 @@ using System.Net;
 using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Chirps.Node.Credentials;
-using Chirps.Tests.Credentials;
 using Chirps.Tests.Credentials.Invitations;
 using Chirps.Tests.Node;
 

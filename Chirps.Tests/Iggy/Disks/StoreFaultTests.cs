@@ -25,7 +25,7 @@ public sealed class StoreFaultTests : IDisposable
         {
             await using var store = await OpenAsync(trial.Root);
             hasTopic = await SucceedsAsync(() => CreateTopicAsync(store)) || await SucceedsAsync(() => CreateTopicAsync(store));
-            foreach (var text in new[] { "a", "b", "c" })
+            foreach (var text in (string[])["a", "b", "c"])
             {
                 confirmed.AddRange(await SucceedsAsync(() => AppendAsync(store, text)) ? [text] : []);
             }

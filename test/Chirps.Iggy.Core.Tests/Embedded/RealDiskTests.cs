@@ -138,7 +138,7 @@ public sealed class RealDiskTests : IDisposable
         Assert.Equal(stored + 1, (ulong)LogTestKit.Read(log, 0).Count);
     }
 
-    private static IDataFile Create(DiskDirectory directory, string name, byte content)
+    private static DiskFile Create(DiskDirectory directory, string name, byte content)
     {
         var file = directory.Create(name);
         file.Write([content], 0);

@@ -168,7 +168,7 @@ internal sealed partial class PartitionLog
         return (index, summary);
     }
 
-    private static void Copy(IDataFile from, long start, long end, IDataFile to)
+    private static void Copy(IDataFile from, long start, long end, DiskFile to)
     {
         var buffer = GC.AllocateUninitializedArray<byte>(CopyBytes);
         for (var position = start; position < end;)
