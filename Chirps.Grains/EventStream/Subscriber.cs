@@ -116,7 +116,16 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
     private async ValueTask<object?> AnswerAsync(Task call, CancellationToken cancellationToken)
     {
         _unansweredSince ??= Services.Time.GetTimestamp();
-        await call.WaitAsync(cancellationToken);
+        try
+        {
+            await call.WaitAsync(cancellationToken);
+        }
+        catch (Exception exception) when (exception is not (OrleansException or TimeoutException or OperationCanceledException))
+        {
+            _unansweredSince = null; // the exception of a handler is an answer too
+            throw;
+        }
+
         _unansweredSince = null;
         return Services.Orleans.AnswerOf(call);
     }
