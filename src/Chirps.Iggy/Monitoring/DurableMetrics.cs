@@ -17,7 +17,7 @@ internal sealed class DurableMetrics
         _publish = table.Histogram("chirps.durable.publish.duration", "Time from sending a durable message to the server's answer.");
         _queued = table.Counter("chirps.outbox.queued", "{message}", "Messages added to the outbox because the server could not be reached.");
         _delivered = table.Counter("chirps.outbox.delivered", "{message}", "Messages from the outbox that the server has stored.");
-        _resent = table.Counter("chirps.outbox.resent", "{message}", "Messages from the outbox that were resent because the answer was lost. The server detects duplicates by their ids.");
+        _resent = table.Counter("chirps.outbox.resent", "{message}", "Messages from the outbox that were resent because the answer was lost. An Iggy server may store them twice.");
         _refused = table.Counter("chirps.outbox.refused", "{message}", "Messages from the outbox that the server rejected. The log has the reason.");
         _foreign = table.Counter("chirps.durable.foreign", "{message}", "Stored messages that were skipped because another program wrote them.");
         table.Gauge("chirps.outbox.depth", "{message}", "Messages in the outbox.", () => outbox()?.Count ?? 0);

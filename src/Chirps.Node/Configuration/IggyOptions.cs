@@ -10,7 +10,7 @@ public sealed class IggyOptions
 
     /// <summary>The URL of the Iggy server: <c>iggy://user:password@host:8090</c>, or <c>iggy+tls://…</c> for TLS. Servers of a cluster are separated by commas.</summary>
     /// <remarks><c>?password-file=…</c> or <c>?password-env=…</c> keeps the password out of the URL. If empty, one node hosts an embedded server for all: the one that was started
-    /// without seeds, or the first seed if all nodes have the same seeds. Its messages are lost if its disk is lost.</remarks>
+    /// without seeds, or the first seed if all nodes have the same seeds. If its disk is temporary, a lasting member hosts instead. The messages are lost with the disk of the host.</remarks>
     /// <value>Empty by default: an embedded server.</value>
     [Secret]
     public string Url { get; set; } = "";
@@ -54,7 +54,7 @@ public sealed class IggyOptions
     public int SegmentBytes { get; set; } = DefaultSegmentBytes;
 
     /// <summary>Whether this node may host the embedded server if there is no <see cref="Url"/>.</summary>
-    /// <remarks>Set <c>false</c> on nodes whose disk is lost when they stop.</remarks>
+    /// <remarks>Set <c>false</c> on nodes whose disk is too small or too slow.</remarks>
     /// <value><c>true</c> by default.</value>
     public bool Host { get; set; } = true;
 

@@ -34,12 +34,12 @@ internal sealed class RaftMetrics
     public RaftMetrics(MetricTable? table)
     {
         string[] classes = [.. Enum.GetNames<RaftMessageClass>().Select(MetricTable.Label)];
-        _sent = table?.Counter("chirps.raft.messages.sent", "{message}", "Messages of consensus groups that were written to a peer, by class.", "class", classes);
-        _received = table?.Counter("chirps.raft.messages.received", "{message}", "Messages of consensus groups received, by class.", "class", classes);
+        _sent = table?.Counter("chirps.raft.messages.sent", "{message}", "Messages of Raft groups that were written to a peer, by class.", "class", classes);
+        _received = table?.Counter("chirps.raft.messages.received", "{message}", "Messages of Raft groups received, by class.", "class", classes);
         _writes = table?.Counter(
             "chirps.raft.writes", "{write}", "Writes that carried these messages, by class. One write carries all messages that wait for a peer, of all groups.", "class", classes);
         _drops = table?.Counter(
-            "chirps.raft.message.drops", "{message}", "Messages of consensus groups lost on this node, by reason.", "reason", [.. Enum.GetNames<RaftDrop>().Select(MetricTable.Label)]);
+            "chirps.raft.message.drops", "{message}", "Messages of Raft groups lost on this node, by reason.", "reason", [.. Enum.GetNames<RaftDrop>().Select(MetricTable.Label)]);
         _snapshots = table?.Counter("chirps.raft.snapshot.sent", "By", "Bytes of snapshots that a receiver has confirmed.");
         _stops = table?.Counter("chirps.raft.replicas.stopped", "{replica}", "Replicas on this node that stopped because their replicated state threw an exception.");
     }
