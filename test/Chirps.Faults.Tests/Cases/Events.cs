@@ -130,6 +130,14 @@ internal static class Events
         await deployment.RemoveAsync(node);
     }
 
+    public static async Task ReplaceAllAsync(this Deployment deployment)
+    {
+        foreach (var node in deployment.Nodes)
+        {
+            await deployment.ReplaceAsync(node);
+        }
+    }
+
     public static async Task RestartAllAsync(this Deployment deployment)
     {
         using var fault = deployment.Begin(FaultKind.Stop, null);

@@ -36,7 +36,7 @@ internal static class NamedCases
         .. OnOneNode.Select(static one => new FaultCase(one.Name, deployment => OnLastThenFirstAsync(deployment, one.RunAsync)) { Missing = one.Missing }),
         new("partition-with-server", static deployment => deployment.PartitionAsync(deployment.Nodes[^1])) { PrepareAsync = Preparations.UseServerAsync, Missing = _namespaces },
         new("rolling", static deployment => deployment.RollAsync()),
-        new("new-names", ReplaceAllAsync) { PrepareAsync = Preparations.UseServerAsync },
+        new("new-names", Events.ReplaceAllAsync) { PrepareAsync = Preparations.UseServerAsync },
         new("upgrade", static deployment => deployment.RollAsync(static node => node.IsReleased = false)) { PrepareAsync = UseReleaseAsync, Missing = _release },
         new("setting", static deployment => deployment.RollAsync(ChangeSettings)),
         new("scale", ScaleAsync) { Nodes = 1 },
@@ -49,6 +49,8 @@ internal static class NamedCases
         .. IggyClusterCases.All,
         .. StoreCases.All,
         .. VoterCases.All,
+        .. DiskCases.All,
+        .. TemporaryDiskCases.All,
     ];
 
     /// <summary>The first node is the first seed. It founds the voters, hosts the durable server and signs certificates. The last one has no special role.</summary>
@@ -57,14 +59,6 @@ internal static class NamedCases
         await happen(deployment, deployment.Nodes[^1]);
         await deployment.ResumedAsync();
         await happen(deployment, deployment.Nodes[0]);
-    }
-
-    private static async Task ReplaceAllAsync(Deployment deployment)
-    {
-        foreach (var node in deployment.Nodes)
-        {
-            await deployment.ReplaceAsync(node);
-        }
     }
 
     private static Task UseReleaseAsync(Deployment deployment)

@@ -71,6 +71,17 @@ public sealed class DeliveryCheckerTests
     public void Only_a_disk_that_had_a_durable_message_may_lose_it(string node, Outcome outcome, double lostAt, int findings)
         => Assert.Equal(findings, _story.Fault(FaultKind.DiskLost, node, lostAt, 152).Fault(FaultKind.Kill, node, 149, 152).Send(150, Flow.Channel, 1, outcome).Rules(new DurableChecker()).Length);
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_removed_node_may_keep_queued_messages_unless_its_disk_is_temporary(bool isTemporary)
+    {
+        _story.History.RemovedNodesEmptyOutboxes = isTemporary;
+        _story.Fault(FaultKind.Stop, "n3", 149, 152).Add("n3.1", 150, new Sent(Flow.Channel, 1, "a", 150, Outcome.Queued));
+
+        Assert.Equal(isTemporary ? ["lost"] : [], _story.Rules(new DurableChecker()));
+    }
+
     [Fact]
     public void Two_handlers_for_one_key_are_rejected()
     {

@@ -37,6 +37,19 @@ public sealed class EmitCheckerTests
         Assert.Equal(isRejected ? ["unreported"] : [], _story.Rules(new EmitChecker()));
     }
 
+    [Theory]
+    [InlineData("n2", 170, false)]
+    [InlineData("n2", 145, true)]
+    [InlineData("n1", 170, true)]
+    public void A_process_may_miss_messages_while_another_one_has_its_name(string cloned, double until, bool isLost)
+    {
+        _story.Fault(Histories.FaultKind.Clone, cloned, 140, until)
+            .Add(Story.B, 130, new Subscribed("t", 129, IsAnnounced: true, ["n1"]))
+            .Add(Story.A, 151, new Emitted(1, "t", 150, ["n2"]));
+
+        Assert.Equal(isLost ? ["lost"] : [], _story.Rules(new EmitChecker()));
+    }
+
     [Fact]
     public void A_message_that_one_node_handled_twice_is_rejected()
         => Assert.Equal(["repeated"], _story.Send(150, Flow.Emit, 1).Handle(150, Flow.Emit, 1).Handle(151, Flow.Emit, 1).Rules(new EmitChecker()));

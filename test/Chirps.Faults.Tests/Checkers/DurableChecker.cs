@@ -12,7 +12,8 @@ internal sealed class DurableChecker() : DeliveryChecker("durable", resumeSecond
     {
         var isQueued = sent.Outcome == Outcome.Queued;
         var lostDisks = history.Faults.Where(fault => fault.Kind == FaultKind.DiskLost && fault.From >= sent.Began);
-        return lostDisks.Any(fault => fault.Node == history.StoreHost || (isQueued && fault.Node == sent.Node)) || (isQueued && !history.Nodes.Contains(sent.Node));
+        var isLeftBehind = isQueued && !history.Nodes.Contains(sent.Node) && !history.RemovedNodesEmptyOutboxes;
+        return lostDisks.Any(fault => fault.Node == history.StoreHost || (isQueued && fault.Node == sent.Node)) || isLeftBehind;
     }
 
     public override IEnumerable<Finding> Unfinished(History history)

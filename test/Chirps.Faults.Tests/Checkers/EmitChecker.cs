@@ -22,6 +22,7 @@ internal sealed class EmitChecker() : DeliveryChecker("emit", resumeSeconds: 10)
                from receiver in history.Processes
                where emitted.Members.Contains(receiver.Node) && !handled.Contains((emitted.Process, emitted.Number, receiver.Name))
                where receiver.Ended > emitted.At + (receiver.Ending == Ending.Stopped ? 0 : QueueSeconds)
+               where !WasCloned(history, receiver.Node, emitted)
                let subscription = subscribed[(receiver.Name, emitted.Topic)].LastOrDefault(one => one.At < emitted.Began)
                where subscription is not null && HasReached(subscription, processes[emitted.Process])
                where !unsubscribed[(receiver.Name, emitted.Topic)].Any(at => at >= subscription.Began && at <= emitted.At)
@@ -60,6 +61,10 @@ internal sealed class EmitChecker() : DeliveryChecker("emit", resumeSeconds: 10)
            select TaskOf(Flow.Emit, sender, node);
 
     protected override IEnumerable<Success> Successes(History history, double since) => Arrived(history, Flow.Emit, since);
+
+    /// <summary>A receipt names nodes, and only one of two processes with the same name gets the message.</summary>
+    private static bool WasCloned(History history, string node, Emitted emitted)
+        => history.FaultsDuring(emitted.Began, emitted.At).Any(fault => fault.Kind == FaultKind.Clone && fault.Node == node);
 
     /// <summary>An announcement does not wait for a sender that the subscriber considers dead.</summary>
     private static bool HasReached(Subscribed subscription, ProcessRecord sender) => subscription.Members.Contains(sender.Node) || sender.Started > subscription.At;

@@ -36,6 +36,12 @@ internal static partial class ExpectedLogs
             return entry.Category.Split('.')[0] is "Orleans" or "Polly";
         }
 
+        if (entry.EventId is LogEvent.StoreLostAtStop or LogEvent.OutboxLostAtStop)
+        {
+            // Only when all nodes stop is there no member to take the messages of a temporary disk.
+            return fault is { Kind: FaultKind.Stop, Node: null };
+        }
+
         return (!fault.IsGraceful && !entry.IsError) || Listed(fault.Kind).Contains(entry.EventId);
     }
 
@@ -52,6 +58,9 @@ internal static partial class ExpectedLogs
         FaultKind.Stop => [LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.NoDurableServer], // the host of the embedded server is away
         FaultKind.Revocation => [LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer],
         FaultKind.DiskFull => [LogEvent.DiskFull, LogEvent.StoreDiskFull, LogEvent.HostingFailed, LogEvent.OutboxWriteFailed, LogEvent.VoterWorkFailed, LogEvent.ReplicaFailed, LogEvent.VoterDiskFull],
+        FaultKind.DiskFailed => [.. Listed(FaultKind.DiskFull), LogEvent.StoreWriteFailed, LogEvent.StoreNotWritten], // the kernel reports a full pool as a full disk, or as an I/O error
+        FaultKind.DiskDamaged => [LogEvent.VoterDamaged],
+        FaultKind.Clone => [LogEvent.TwoProcessesClaimName, LogEvent.RejectedByMembers],
         _ => [],
     };
 }

@@ -15,6 +15,15 @@ public enum FaultKind
     /// <summary>A node loses its data directory, or gets an older copy of it.</summary>
     DiskLost,
     DiskFull,
+
+    /// <summary>The syncs of a disk fail.</summary>
+    DiskFailed,
+
+    /// <summary>Files are damaged whose content has a copy, on the same disk or in the mesh.</summary>
+    DiskDamaged,
+
+    /// <summary>A second process runs with a copy of a node's disk.</summary>
+    Clone,
     Network,
 
     /// <summary>A node is revoked, or tries to return afterwards.</summary>

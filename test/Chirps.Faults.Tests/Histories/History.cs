@@ -17,6 +17,9 @@ internal sealed class History
     /// <summary>The node that hosts the embedded server; <see langword="null"/> if the server runs outside of the mesh.</summary>
     public string? StoreHost { get; set; }
 
+    /// <summary>Whether the nodes that are removed must send their queued messages first, as those with a temporary disk do.</summary>
+    public bool RemovedNodesEmptyOutboxes { get; set; }
+
     /// <summary>Log events that the case expects at any time, because it leaves their cause in place.</summary>
     public HashSet<int> ExpectedEvents { get; } = [];
 

@@ -4,8 +4,12 @@ namespace Chirps.Faults.Lab;
 internal sealed class Disk(string path)
 {
     private bool _isMounted;
+    private Volume? _volume;
 
     public string Path => path;
+
+    /// <summary>The file system of <see cref="UseVolumeAsync"/>.</summary>
+    public Volume Volume => _volume ?? throw new InvalidOperationException($"{path} has no volume.");
 
     private string Copy => $"{path}.copy";
 
@@ -21,6 +25,28 @@ internal sealed class Disk(string path)
     {
         Erase();
         Directory.Move(Copy, path);
+    }
+
+    public async Task CopyToAsync(Disk other)
+    {
+        Directory.CreateDirectory(other.Path);
+        await ChildProcess.RunAsync("cp", "-a", $"{path}/.", other.Path);
+    }
+
+    /// <summary>Changes a bit in the middle of the largest file that matches a pattern, such as <c>log/*.log</c>.</summary>
+    public void FlipBit(string pattern)
+    {
+        var file = new DirectoryInfo(path).GetFiles(pattern).MaxBy(static file => file.Length) ?? throw new InterruptedException($"{path} has no file {pattern}");
+        var bytes = File.ReadAllBytes(file.FullName);
+        bytes[bytes.Length / 2] ^= 1;
+        File.WriteAllBytes(file.FullName, bytes);
+    }
+
+    /// <summary>Gives the disk, which must be empty, a separate file system.</summary>
+    public Task UseVolumeAsync()
+    {
+        _volume = new Volume(path);
+        return _volume.CreateAsync();
     }
 
     /// <summary>Moves the files to a small file system in memory, and fills it. Needs root.</summary>
@@ -44,6 +70,22 @@ internal sealed class Disk(string path)
             await BackUpAsync();
             await ChildProcess.RunAsync("umount", path);
             _isMounted = false;
+            Restore();
+        }
+
+        if (_volume is not null)
+        {
+            try
+            {
+                await BackUpAsync();
+            }
+            finally
+            {
+                await _volume.RemoveAsync();
+            }
+
+            _volume = null;
+            Directory.CreateDirectory(path);
             Restore();
         }
     }
