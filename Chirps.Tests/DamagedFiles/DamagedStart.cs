@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Chirps.Base;
 using Chirps.Consensus.Voting;
 using Chirps.Node;
 using Chirps.Tests.Node;

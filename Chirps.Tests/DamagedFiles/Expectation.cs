@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Chirps.Base;
 
 namespace Chirps.Tests.DamagedFiles;
 
