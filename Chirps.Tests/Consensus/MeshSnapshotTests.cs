@@ -1,6 +1,7 @@
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.Voting;
+using Chirps.Consensus.Wire;
 
 namespace Chirps.Tests.Consensus;
 
@@ -41,6 +42,30 @@ public sealed class MeshSnapshotTests
         var view = MeshNotation.Parse(member).Own;
 
         Assert.Equal((text, view), (view.Encode(), VoterView.Decode(text)));
+    }
+
+    [Theory]
+    [InlineData("9@5:a#1", false)]
+    [InlineData("9@5:c#3", true)] // a was no voter of it
+    [InlineData("7@3:a#1+b#2+c#3", true)]
+    [InlineData("5@5:a#1", true)]
+    public void A_damaged_voter_gives_up_neither_its_files_nor_its_record_for_a_lower_group(string own, bool givesUp)
+    {
+        var (mesh, other) = (MeshNotation.Parse($"a#1,knows={own},damaged b#2,stores=7@5:b#2"), MeshNotation.Group("7@5:b#2"));
+        var situation = new Situation(default, default, 0, mesh, new LeaveRequest(mesh.Self.Node, default, StopPhase.None))
+        {
+            IsWanted = true,
+            Remembered = mesh.Own.Group,
+            IsRecovering = false,
+            HasReplica = false,
+            Replica = null,
+            IsSuperseded = false,
+            IsSuspended = false,
+        };
+
+        var step = Assert.IsType<Step.Ask>(Healing.TryBegin(situation)).Then(situation, [new ReleasedReply(other)]);
+
+        Assert.Equal((givesUp, givesUp), (step.Effect is Effect.Retire, mesh.ToRemember(mesh.Own.Group) == other));
     }
 
     [Fact]

@@ -40,6 +40,19 @@ public sealed class VoterFilesTests : IDisposable
         Assert.Equal(stops ? default : _origin, new VoterDisk(directory).Origin);
     });
 
+    [Theory]
+    [InlineData(Log)]
+    [InlineData(Snapshot)]
+    public void A_file_that_cannot_be_opened_for_now_is_neither_damaged_nor_left_out_of_a_recovery(string file)
+    {
+        var directory = Store(_root);
+
+        using var held = File.Open(Path.Combine(directory, file), FileMode.Open, FileAccess.ReadWrite, FileShare.None);
+
+        Assert.Throws<IOException>(() => new RaftFiles(directory));
+        Assert.Throws<IOException>(() => Salvage.Read(directory));
+    }
+
     [Fact]
     public void The_check_covers_every_file()
     {

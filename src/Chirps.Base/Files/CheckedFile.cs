@@ -40,11 +40,14 @@ internal static class CheckedFile
         {
             return new FileContent(FileState.Missing, "", "it is missing");
         }
-        catch (IOException exception) when (exception.HResult is DeviceError or BadChecksum or BadStructure)
+        catch (IOException exception) when (MeansLoss(exception))
         {
             return FileContent.Damaged("the disk cannot read it");
         }
     }
+
+    /// <summary>Returns whether a failed read shows that a file is missing or damaged. Other errors, such as too many open files, say nothing about it.</summary>
+    public static bool MeansLoss(IOException exception) => exception is FileNotFoundException or DirectoryNotFoundException or { HResult: DeviceError or BadChecksum or BadStructure };
 
     /// <summary>As <see cref="Read"/>, and gives the file of a released version its checksum: now, or as soon as the disk has room.</summary>
     public static FileContent Load(string path, Func<string, bool> isReleased)

@@ -19,7 +19,7 @@ internal sealed class RaftFiles
             var damage = _log.Damage ?? FindLostLog(directory);
             _damage = damage is null ? [.. images.Select(image => CheckGroup(image.Key, image.Value)).OfType<FileDamage>()] : [damage];
         }
-        catch (IOException exception)
+        catch (IOException exception) when (CheckedFile.MeansLoss(exception))
         {
             _damage = [new FileDamage(directory, exception.Message)];
         }

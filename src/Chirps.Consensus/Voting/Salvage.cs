@@ -69,7 +69,7 @@ internal sealed record Salvage(ConsensusState State, LogEndReply End)
         {
             return read(path);
         }
-        catch (IOException)
+        catch (IOException exception) when (CheckedFile.MeansLoss(exception))
         {
             return null; // a bad sector; the file is kept
         }

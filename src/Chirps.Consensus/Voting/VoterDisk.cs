@@ -18,7 +18,7 @@ internal sealed class VoterDisk
     private GroupRecord? _written;
     private bool _isIdUnwritten;
 
-    /// <exception cref="IOException">The directory cannot be written.</exception>
+    /// <exception cref="IOException">The directory cannot be read or written.</exception>
     public VoterDisk(string directory)
     {
         _directory = directory;

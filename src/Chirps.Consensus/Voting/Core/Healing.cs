@@ -24,7 +24,7 @@ internal static class Healing
     private static Step.Done Decide(Situation situation, Reply[] replies)
     {
         var self = situation.Mesh.Self;
-        var isRemoved = replies.OfType<ReleasedReply>().Any(reply => reply.Group.Voters.All(voter => voter.Node != self.Node));
+        var isRemoved = replies.OfType<ReleasedReply>().Any(reply => !situation.Mesh.HasDamagedVoterAbove(reply.Group) && reply.Group.Voters.All(voter => voter.Node != self.Node));
         return new Step.Done(Step.LongPause) { Effect = isRemoved && self.IsDamaged ? new Effect.Retire(RetireReason.Damaged) : null };
     }
 }

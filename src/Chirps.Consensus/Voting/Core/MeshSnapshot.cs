@@ -79,11 +79,15 @@ internal sealed class MeshSnapshot
     public TimeSpan TimeUntilLeasesEnd(TimeSpan sessionTimeout)
         => sessionTimeout - (Group?.Voters ?? []).Select(voter => Find(voter.Node) ?? Self).Append(Self).Min(static member => member.StatusFor);
 
+    /// <summary>Whether this node is a damaged voter of a group that would replace another one. That one has no copy of its data.</summary>
+    public bool HasDamagedVoterAbove(GroupRecord other)
+        => Self.IsDamaged && Own.Group is { } own && own.Origin.CompareTo(other.Origin) > 0 && own.Voters.Any(voter => voter.Node == Self.Node);
+
     /// <summary>Returns the record that this node has to store. It changes only with the group or its voters, not with each commit.</summary>
     /// <param name="stored">The record that it has stored.</param>
     public GroupRecord? ToRemember(GroupRecord? stored)
     {
-        if (Group is not { } group)
+        if (Group is not { } group || HasDamagedVoterAbove(group))
         {
             return stored;
         }
