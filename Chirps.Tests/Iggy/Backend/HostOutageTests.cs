@@ -64,6 +64,6 @@ public sealed class HostOutageTests : IAsyncLifetime
 
         await MeshFixture.Eventually("a has the offer", () => MeshHosting.Of(seed).Servers.Count == 1);
         Assert.Equal("no durable server is available: this node is starting one", _mesh.Link(host).Problem);
-        Assert.Equal("no durable server is available: b is starting one", _mesh.Link(seed).Problem);
+        Assert.Equal("no durable server is available: b is starting one. If this lasts, see its log", _mesh.Link(seed).Problem);
     }
 }

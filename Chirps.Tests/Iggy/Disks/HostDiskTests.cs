@@ -1,3 +1,4 @@
+using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Iggy.Embedded;
@@ -42,7 +43,7 @@ public sealed class HostDiskTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.HostingFailed, LogEvent.NoDurableServer)]
-    public async Task A_node_whose_catalog_is_lost_starts_and_its_status_has_the_command_that_continues()
+    public async Task A_node_whose_catalog_is_lost_keeps_its_offer_and_its_status_has_the_command_that_continues()
     {
         var options = _mesh.Options("a");
         var store = Path.Combine(options.Mesh.DataDirectory, "iggy", "a");
@@ -52,5 +53,21 @@ public sealed class HostDiskTests : IAsyncLifetime
         var node = await _mesh.StartAsync(options);
 
         await MeshFixture.Eventually("the status has the remedy", () => _mesh.Channels(node).Status.Problem?.Contains("chirps iggy restore", StringComparison.Ordinal) == true);
+        Assert.True(MeshHosting.StatesOf(node).Select(AnnouncedServer.Read).Single() is { IsAnnounced: false, Address.Length: 0 });
+        Assert.Equal(1, _mesh.Warnings.Count(LogEvent.HostingFailed));
+    }
+
+    [Fact]
+    [Expects(LogEvent.NoDurableServer)]
+    public async Task A_temporary_seed_that_waits_for_a_lasting_member_names_the_command_that_continues()
+    {
+        var options = _mesh.Options("a");
+        options.Backends.Iggy.Host = false; // so the test decides what the node publishes
+        var node = await _mesh.StartAsync(options);
+        var waiting = new HostCandidate(node.Membership.Self.Id, DiskKind.Temporary) { IsFirst = true };
+
+        await ((INodeContext)node).SetReservedAsync(HostCandidate.Key, waiting.Encode(), CancellationToken.None);
+
+        await MeshFixture.Eventually("the status has the remedy", () => _mesh.Link(node).Problem?.Contains("chirps iggy take-over", StringComparison.Ordinal) == true);
     }
 }

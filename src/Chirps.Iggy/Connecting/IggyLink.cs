@@ -568,7 +568,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     {
         if (StartingHost() is { IsDefault: false } starting)
         {
-            return starting == _node.Membership.Self.Id ? "this node is starting one" : $"{starting} is starting one";
+            return starting == _node.Membership.Self.Id ? "this node is starting one" : $"{starting} is starting one. If this lasts, see its log";
         }
 
         if (!_awaited.IsDefault)
@@ -590,7 +590,7 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
 
         if (!IsFirstSeed && HostCandidate.Read(_node.ClusterState.Of(_node.Self)) is { IsFirst: true })
         {
-            return "this node has a temporary disk, and waits for a member with a lasting one to start a server";
+            return "this node has a temporary disk, and waits for a member with a lasting one to start a server. If none does, and no stopped node has the store, use: chirps iggy take-over";
         }
 
         var seeds = _node.Options.Mesh.Seeds.Nodes;

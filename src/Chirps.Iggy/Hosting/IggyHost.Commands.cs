@@ -66,7 +66,8 @@ internal sealed partial class IggyHost
     {
         if (MeshHosting.Of(_node).Servers.FirstOrDefault(static server => server.IsAnnounced || server.Address.Length == 0) is { } present)
         {
-            throw Refused($"{present.Host} is alive and hosts the durable messages. To move them, use: chirps iggy move");
+            var advice = present.IsAnnounced ? "To move them, use: chirps iggy move" : "If its server cannot start, repair its store or stop that node";
+            throw Refused($"{present.Host} is alive and hosts the durable messages. {advice}");
         }
 
         if (_isAnnounced)

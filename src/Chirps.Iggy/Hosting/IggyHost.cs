@@ -97,7 +97,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         _stopping.Dispose();
         if (IsTemporary && HasStore)
         {
-            await _temporary.ReportLossAsync(_link.Stream).ConfigureAwait(false);
+            await _temporary.ReportLossAsync(_link.Stream, _link.Host).ConfigureAwait(false);
         }
     }
 
@@ -132,13 +132,26 @@ internal sealed partial class IggyHost : IAsyncDisposable
             }
             catch (Exception exception)
             {
-                // The node must be able to use another server while this one cannot start.
-                _link.Release();
-                _link.HostingProblem = $"this node cannot start its server. {exception.Message}";
-                _holdsStore = false;
-                LogNotHosting(_log, _options.DataDirectory, exception);
+                await ReportFailureAsync(exception).ConfigureAwait(false);
                 await Task.Delay(_retryPause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
+        }
+    }
+
+    /// <summary>Tells the mesh and the operator that the server does not run. A node with a store keeps its offer, so that no other one starts an empty store.</summary>
+    private async Task ReportFailureAsync(Exception exception)
+    {
+        // This fails only when the node stops.
+        await (HasStore ? KeepOnlyOfferAsync() : WithdrawAsync()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // The node must be able to use another server while this one cannot start.
+        _link.Release();
+        _holdsStore = false;
+        var problem = $"this node cannot start its server. {exception.Message}";
+        if (_link.HostingProblem != problem)
+        {
+            LogNotHosting(_log, _options.DataDirectory, exception);
+            _link.HostingProblem = problem;
         }
     }
 
@@ -147,6 +160,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
     /// <param name="timeout">How long there must be no host before this node serves its own store again.</param>
     private async Task StandByAsync(HostingRecord hosting, TimeSpan timeout)
     {
+        await WithdrawAfterFailureAsync().ConfigureAwait(false);
         _link.Release(awaited: hosting.Host);
         var hasStore = HasStore;
         var firstStoreTimeout = _isVacant || (IsFirst && _node.Signer.IsDefault) ? TimeSpan.Zero : HostElection.Timeout;
@@ -185,6 +199,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
 
         _holdsStore = false;
         _link.Release();
+        await WithdrawAfterFailureAsync().ConfigureAwait(false);
         LogSuperseded(_log, _node.Self.ToString());
         while (_node.IsSuperseded)
         {
@@ -254,11 +269,10 @@ internal sealed partial class IggyHost : IAsyncDisposable
         finally
         {
             EndCommands();
-            if (!_stopping.IsCancellationRequested)
-            {
-                await WithdrawAsync().ConfigureAwait(false);
-            }
         }
+
+        _stopping.Token.ThrowIfCancellationRequested();
+        await WithdrawAsync().ConfigureAwait(false);
     }
 
     /// <summary>Returns the port of the mesh, unless the configuration sets another one.</summary>
@@ -448,6 +462,14 @@ internal sealed partial class IggyHost : IAsyncDisposable
         await _node.DeleteReservedAsync(ReservedKeys.Iggy, _stopping.Token).ConfigureAwait(false);
         await _node.DeleteReservedAsync(AnnouncedServer.OfferKey, _stopping.Token).ConfigureAwait(false);
     }
+
+    private async Task KeepOnlyOfferAsync()
+    {
+        await _node.DeleteReservedAsync(ReservedKeys.Iggy, _stopping.Token).ConfigureAwait(false);
+        await OfferAsync(new AnnouncedServer(_node.Self, "", 0)).ConfigureAwait(false);
+    }
+
+    private Task WithdrawAfterFailureAsync() => _link.HostingProblem is null ? Task.CompletedTask : WithdrawAsync();
 
     private Task<StateWriteResult> SetAsync(string key, string value) => _node.SetReservedAsync(key, Encoding.UTF8.GetBytes(value), _stopping.Token);
 

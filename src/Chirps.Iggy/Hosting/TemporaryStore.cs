@@ -43,7 +43,7 @@ internal sealed partial class TemporaryStore(INodeContext node, TimeSpan shutdow
         }
 
         _measuredAt = time.GetTimestamp();
-        var bytes = store.Topics.SelectMany(static topic => topic.Value.Partitions).Sum(static partition => (long)partition.Extent.SizeBytes);
+        var bytes = store.Topics.SelectMany(static topic => topic.Value.Partitions).Sum(SizeOf);
         var isTooLarge = shutdownTimeout >= TimeSpan.Zero && bytes > shutdownTimeout.TotalSeconds * BytesPerSecond;
         if (isTooLarge && !_isTooLarge)
         {
@@ -54,14 +54,52 @@ internal sealed partial class TemporaryStore(INodeContext node, TimeSpan shutdow
     }
 
     /// <summary>Logs the messages that remain on this node. Its server must have stopped.</summary>
-    public async Task ReportLossAsync(string stream)
+    /// <param name="stream">The stream of the channels.</param>
+    /// <param name="host">The host whose server this node has used last.</param>
+    public Task ReportLossAsync(string stream, MemberId host) => ReportLossAsync(IggyHost.DirectoryOf(node), stream, host, time, log);
+
+    /// <summary>Logs the messages that remain in a directory.</summary>
+    public static async Task ReportLossAsync(string directory, string stream, MemberId host, TimeProvider clock, ILogger logger)
     {
-        var (stored, unread) = await UnusedStore.CountAsync(IggyHost.DirectoryOf(node), stream, time, log).ConfigureAwait(false);
-        if (stored > 0)
+        try
         {
-            LogLost(log, stored, unread);
+            var target = HostingRecord.Read(directory).Host;
+            if (!target.IsDefault && target == host)
+            {
+                return;
+            }
+
+            var (stored, unread) = await UnusedStore.CountAsync(directory, stream, clock, logger).ConfigureAwait(false);
+            if (stored > 0 && target.IsDefault)
+            {
+                LogLost(logger, stored, unread);
+            }
+            else if (stored > 0)
+            {
+                // The target may serve the store behind a broken network, so no other member can get it.
+                LogMayBeLost(logger, $"{target} has not confirmed that it has taken the {stored} messages, {unread} of them unread");
+            }
+        }
+        catch (Exception exception) when (IsUnreadable(exception))
+        {
+            LogMayBeLost(logger, exception.Message);
         }
     }
+
+    /// <summary>Returns the bytes of a partition; 0 if it is unreadable, because an estimate must not stop the other channels.</summary>
+    public static long SizeOf(ServerPartition partition)
+    {
+        try
+        {
+            return partition.Extent.SizeBytes;
+        }
+        catch (Exception exception) when (IsUnreadable(exception))
+        {
+            return 0;
+        }
+    }
+
+    private static bool IsUnreadable(Exception exception) => exception is IOException or UnauthorizedAccessException or InvalidDataException;
 
     [LoggerMessage(3290, LogLevel.Warning, "This node hosts the durable messages on a temporary disk, in {Directory}. A crash of this node loses all channels")]
     private static partial void LogTemporary(ILogger logger, string directory);
@@ -71,4 +109,7 @@ internal sealed partial class TemporaryStore(INodeContext node, TimeSpan shutdow
 
     [LoggerMessage(3292, LogLevel.Error, "This node stops, and no member has taken its store. {Count} durable messages, {Unread} of them unread, are lost with its temporary disk")]
     private static partial void LogLost(ILogger logger, ulong count, ulong unread);
+
+    [LoggerMessage(3296, LogLevel.Error, "This node stops, and the durable messages on its temporary disk may be lost: {Why}")]
+    private static partial void LogMayBeLost(ILogger logger, string why);
 }

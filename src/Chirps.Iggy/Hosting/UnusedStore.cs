@@ -23,6 +23,11 @@ internal static partial class UnusedStore
         try
         {
             await node.SetReservedAsync(Key, [(byte)'1'], cancellationToken).ConfigureAwait(false);
+            if (!HostingRecord.Read(directory).Host.IsDefault)
+            {
+                return;
+            }
+
             var (_, unread) = await CountAsync(directory, stream, time, log).ConfigureAwait(false);
             if (unread > 0)
             {
@@ -39,17 +44,24 @@ internal static partial class UnusedStore
         }
     }
 
-    /// <summary>Counts the messages of a store that no server uses, unless they were handed over.</summary>
+    /// <summary>Counts the messages of a store that no server uses, unless they were handed over to another store.</summary>
     public static async Task<(ulong Stored, ulong Unread)> CountAsync(string directory, string stream, TimeProvider time, ILogger log)
     {
         // Opening a store of version 0.2 would convert it, and that version could no longer read it.
-        if (!HostingRecord.Read(directory).Host.IsDefault || !Directory.Exists(Path.Combine(directory, CatalogLog.Folder)))
+        if (!Directory.Exists(Path.Combine(directory, CatalogLog.Folder)))
         {
             return default;
         }
 
         var store = await Storage.OpenAsync(new EmbeddedIggyOptions { DataDirectory = directory, Password = "" }, new ServerDisk(directory), null, time, log).ConfigureAwait(false);
         await using var closed = store.ConfigureAwait(false);
+
+        // The record of a move names this store itself, which is retired as soon as the target has confirmed.
+        if (HostingRecord.Read(directory) is { Host.IsDefault: false } record && record.Store != store.State.SinceMicroseconds)
+        {
+            return default;
+        }
+
         var offsets = store.Offsets.All().ToLookup(static offset => offset.Key.TopicKey);
         var (stored, unread) = (0ul, 0ul);
         foreach (var topic in store.State.Find(stream)?.Topics.Values.Where(static topic => ChannelCopy.IsCopied(topic.Name)) ?? [])

@@ -92,6 +92,7 @@ internal static class LogEvent
     public const int OutboxLostAtStop = 3293;
     public const int HostSuperseded = 3294;
     public const int HostingRecordDamaged = 3295;
+    public const int StoreMayBeLostAtStop = 3296;
     public const int StreamSubscriberTooSlow = 4010;
     public const int StreamMessageGivenUp = 4011;
     public const int StreamsNotDrained = 4012;
