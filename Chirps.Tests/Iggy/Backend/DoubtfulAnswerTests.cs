@@ -73,6 +73,19 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    public async Task A_search_by_time_is_not_empty_because_one_poll_left_out_its_message()
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.PublishAsync(3);
+        var anyTime = PollingStrategy.FromTime(DateTimeOffset.UnixEpoch.AddDays(1));
+
+        await _mesh.Cluster.RunAsync("omit orders 0 1");
+
+        using var polled = await _mesh.Client.PollConfirmedAsync(IggyConsumer.Of("reader"), Stream, "orders", 0, anyTime, 1, default);
+        Assert.Equal(1, polled.Count);
+    }
+
+    [IndependentServerFact]
     public async Task A_held_poll_that_ends_in_a_replaced_partition_skips_none_of_its_messages()
     {
         await _mesh.StartAsync("--release 0.10");

@@ -71,19 +71,19 @@ internal static class ConfirmedPolls
                 record = await RecordAsync().ConfigureAwait(false);
             }
 
-            return record is not null && newest >= record.CurrentOffset && (newest > 0 || record.Messages == 0 || await SkipsOnlyMessageAsync().ConfigureAwait(false));
+            return record is not null && newest >= record.CurrentOffset && (record.Messages == 0 || await AsksBeyondAsync(newest).ConfigureAwait(false));
         }
 
-        // A partition with one message reports the same newest offset as a failed read.
-        async Task<bool> SkipsOnlyMessageAsync()
+        // The record has no times, and a partition with one message reports the same newest offset as a failed read.
+        async Task<bool> AsksBeyondAsync(ulong newest)
         {
-            if (strategy.Kind != PollingKind.Timestamp)
+            if (strategy.Kind != PollingKind.Timestamp || (client.IsEmbedded && newest > 0))
             {
-                return strategy is { Kind: PollingKind.Offset, Value: > 0 };
+                return newest > 0 || strategy is { Kind: PollingKind.Offset, Value: > 0 };
             }
 
-            using var first = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false);
-            return first.TryGetFirst(out var only) && only.BrokerMicroseconds < strategy.Value;
+            using var polled = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(newest), 1, false, cancellationToken).ConfigureAwait(false);
+            return polled.TryGetFirst(out var last) ? last.BrokerMicroseconds < strategy.Value : newest > 0 && client.Dialect == IggyDialect.Classic;
         }
     }
 
