@@ -43,6 +43,16 @@ public sealed partial class RepeatedWarningsTests : IDisposable
     }
 
     [Fact]
+    public void Warnings_about_numbered_directories_are_logged_separately()
+    {
+        LogDamaged(_logger, "topics/1/0");
+        LogDamaged(_logger, "topics/1/1");
+        LogDamaged(_logger, "topics/1/1");
+
+        Assert.Equal(["Damage in topics/1/0", "Damage in topics/1/1"], Warnings);
+    }
+
+    [Fact]
     public void A_warning_is_logged_again_after_a_quiet_minute()
     {
         Refuse(40001);
@@ -102,6 +112,9 @@ public sealed partial class RepeatedWarningsTests : IDisposable
 
     [LoggerMessage(3, LogLevel.Warning, "Waited {Milliseconds} ms")]
     private static partial void LogWaited(ILogger logger, long milliseconds);
+
+    [LoggerMessage(4, LogLevel.Warning, "Damage in {Directory}")]
+    private static partial void LogDamaged(ILogger logger, string directory);
 
     private sealed class Recorder(ILogger logger) : ILoggerFactory
     {

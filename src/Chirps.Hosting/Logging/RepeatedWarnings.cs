@@ -107,6 +107,10 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
     [GeneratedRegex(@"(?<![\w.-])\d+(\.\d+)?(?!\.?\w|-)")]
     private static partial Regex Numbers();
 
+    /// <summary>A directory keeps its numbers, because those of partitions differ in nothing else.</summary>
+    private static string? SubjectOf(KeyValuePair<string, object?> field)
+        => field.Key == "Directory" || field.Value is int or uint or long or ulong ? Convert.ToString(field.Value, CultureInfo.InvariantCulture) : Alike(field.Value);
+
     private static string Alike(object? value) => Numbers().Replace(Convert.ToString(value, CultureInfo.InvariantCulture) ?? "", "#");
 
     private sealed class Repetition(Action<int, TimeSpan> report, long since, GuardedTimer timer)
@@ -136,8 +140,7 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
             }
             else if (logLevel is LogLevel.Warning or LogLevel.Error && state is IReadOnlyList<KeyValuePair<string, object?>> fields)
             {
-                var subject = fields.Where(static field => Array.IndexOf(_passing, field.Key) < 0)
-                    .Select(static field => field.Value is int or uint or long or ulong ? Convert.ToString(field.Value, CultureInfo.InvariantCulture) : Alike(field.Value));
+                var subject = fields.Where(static field => Array.IndexOf(_passing, field.Key) < 0).Select(SubjectOf);
                 // Separate the fields with the ASCII unit separator, which none of them contains.
                 var warning = string.Join('\u001f', subject.Prepend($"{eventId.Id} {exception?.GetType()} {Alike(exception?.Message)}"));
                 if (!owner.IsNew((category, warning), Summarize))
