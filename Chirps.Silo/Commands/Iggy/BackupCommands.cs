@@ -36,6 +36,11 @@ internal static class BackupCommands
                 call.WriteLine($"Saved {DisplayFormat.Bytes(bytes)} to {DisplayFormat.Line(path)}.");
             }
 
+            if (await FindProblemAsync(path, cancellationToken) is { } problem)
+            {
+                call.Error.Warn(problem);
+            }
+
             return ExitCode.Ok;
 
             Task DownloadAsync(Stream output) => call.Node.DownloadAsync("/api/store/backup", output, cancellationToken);
@@ -104,6 +109,21 @@ internal static class BackupCommands
         catch (Exception exception) when (FileErrors.Is(exception))
         {
             throw new CommandException(ExitCode.Usage, FileErrors.Explain(path, exception));
+        }
+    }
+
+    private static async Task<string?> FindProblemAsync(string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var archive = File.OpenRead(path);
+            return await ArchiveScan.HasDamageAsync(archive, cancellationToken)
+                ? $"the backup has damaged messages, so a restore needs --accept-damage. 'chirps data check {path}' lists them"
+                : null;
+        }
+        catch (Exception exception) when (FileErrors.Is(exception) || exception is InvalidDataException)
+        {
+            return $"the backup could not be verified: {exception.Message}";
         }
     }
 

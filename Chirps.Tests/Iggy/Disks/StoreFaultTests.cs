@@ -137,6 +137,7 @@ public sealed class StoreFaultTests : IDisposable
             var expected = Path.GetExtension(file) switch
             {
                 ".mark" when how is "missing" or "cut" => FileVerdict.Intact, // as after a crash, and as version 0.2 wrote it
+                ".ends" when how is "missing" => FileVerdict.Intact,
                 ".log" when !file.StartsWith("catalog", StringComparison.Ordinal) => FileVerdict.Loss,
                 _ => FileVerdict.Repairable,
             };

@@ -16,6 +16,7 @@ internal sealed partial class Storage : IAsyncDisposable
     //   catalog.json, catalog/      streams, topics, groups, users: see CatalogLog
     //   catalog-copy/               the same again
     //   topics/<key>/<partition>/   the segments of a partition, by TopicState.Key and PartitionState.Key
+    //   topics.ends                 how far each partition reached: see PartitionEnds
     //   offsets/                    the log of stored offsets
     //   aside/                      messages that are missing from the catalog
     private const string LockName = "lock";
@@ -134,6 +135,7 @@ internal sealed partial class Storage : IAsyncDisposable
             storage._catalog = await CatalogLog.OpenAsync(disk, stored, storage._state, directory => storage.OpenLog(directory, settings), log).ConfigureAwait(false);
             root.Delete(StoreSwap.RestoredName);
             storage.RecoverDirectories();
+            await storage.RecoverLostPartitionsAsync().ConfigureAwait(false);
             foreach (var topic in storage.State.Topics)
             {
                 storage.Use(topic);
@@ -278,6 +280,7 @@ internal sealed partial class Storage : IAsyncDisposable
         await IgnoreFailures(() => Offsets.DisposeAsync().AsTask()).ConfigureAwait(false);
         if (_catalog is not null)
         {
+            await IgnoreFailures(SaveEnds).ConfigureAwait(false);
             await _catalog.DisposeAsync().ConfigureAwait(false);
         }
 
@@ -444,6 +447,23 @@ internal sealed partial class Storage : IAsyncDisposable
 
         var free = _disk.DirectoriesIn(QuarantinePath).Select(FreeKeyAfter).Concat(Offsets.TopicKeys.Select(static key => key + 1)).DefaultIfEmpty().Max();
         _state = State with { NextKey = Math.Max(State.NextKey, free) };
+    }
+
+    /// <summary>Gives partitions without files their end marks back. Their logs then report the loss, and continue after it.</summary>
+    private async Task RecoverLostPartitionsAsync()
+    {
+        foreach (var (path, end) in new PartitionEnds(_disk, State).FindLost())
+        {
+            var directory = _disk.Open(path);
+            CleanShutdownMarker.Write(directory, end, position: 0);
+            await OpenLog(directory, new LogSettings { DeduplicationWindow = 0 }).CloseAsync().ConfigureAwait(false);
+        }
+    }
+
+    private Task SaveEnds()
+    {
+        new PartitionEnds(_disk, State).Save();
+        return Task.CompletedTask;
     }
 
     /// <summary>Moves a directory aside that is missing from the catalog, unless its removal was interrupted.</summary>

@@ -22,7 +22,7 @@ internal static class StoreSwap
     private const string HostingName = "hosting";
 
     private static readonly string[] _catalogParts = [.. CatalogLog.Folders, CatalogFile.Name];
-    private static readonly string[] _parts = [Storage.OffsetsPath, Storage.TopicsPath, .. _catalogParts];
+    private static readonly string[] _parts = [PartitionEnds.Name, Storage.OffsetsPath, Storage.TopicsPath, .. _catalogParts];
 
     /// <summary>Whether a directory has a store, or has one after <see cref="Finish"/>. Any part of the catalog counts, because the others may be lost.</summary>
     public static bool HasStore(string directory) => IsInstalling(directory) || (!Has(directory, RetiringName) && Has(directory, _catalogParts));

@@ -76,17 +76,29 @@ internal static class DurableFiles
         var ofCopies = catalog.Copies.Where(catalog.IsCurrent).SelectMany(static copy => new LogCheck(copy.Path).ToFindings("", static (_, _) => true));
         findings.AddRange(ofCopies.Where(static finding => finding.Verdict != FileVerdict.Intact));
         findings.AddRange(CheckLog(Path.Combine(directory, Storage.OffsetsPath), "Readers continue at older offsets, and repeat messages"));
-        var channels = ChannelsOf(catalog.State ?? new CatalogState());
-        foreach (var partition in PartitionsIn(directory))
+        var state = catalog.State ?? new CatalogState();
+        var channels = ChannelsOf(state);
+        var disk = new ServerDisk(directory);
+        var ends = new PartitionEnds(disk, state);
+        var lost = ends.FindLost();
+        findings.AddRange(ends.Check());
+        foreach (var (partition, end) in lost)
         {
-            var path = Path.GetFullPath(Path.Combine(directory, partition));
+            findings.Add(new FileFinding(disk.At(partition), FileVerdict.Loss, $"its files are missing, with all messages before offset {end}", Skips(channels[partition])));
+        }
+
+        foreach (var partition in PartitionsIn(directory).Except(lost.Keys))
+        {
+            var path = disk.At(partition);
             findings.AddRange(channels.TryGetValue(partition, out var channel)
-                ? CheckLog(path, $"The server skips these messages of the channel {channel}, and serves the others")
+                ? CheckLog(path, Skips(channel))
                 : [new FileFinding(path, FileVerdict.Loss, "the catalog does not know these messages", $"The server moves them to the folder {Storage.QuarantinePath}")]);
         }
 
         return findings;
     }
+
+    private static string Skips(string channel) => $"The server skips these messages of the channel {channel}, and serves the others";
 
     private static List<FileFinding> CheckLog(string path, string loss) => Directory.Exists(path) ? Guard(path, () => new LogCheck(path).ToFindings(loss)) : [];
 

@@ -22,7 +22,14 @@ internal static class CleanShutdownMarker
     public static ulong Read(DiskDirectory directory)
     {
         Span<byte> mark = stackalloc byte[Bytes];
-        return Read(directory, mark) >= OffsetBytes && IsIntact(mark, sizeof(ulong)) ? BinaryPrimitives.ReadUInt64LittleEndian(mark) : 0;
+        return OffsetIn(mark[..Read(directory, mark)]);
+    }
+
+    /// <inheritdoc cref="Read(DiskDirectory)"/>
+    public static ulong Read(Stream content)
+    {
+        Span<byte> mark = stackalloc byte[Bytes];
+        return OffsetIn(mark[..content.ReadAtLeast(mark, Bytes, throwOnEndOfStream: false)]);
     }
 
     /// <summary>Returns the next offset and the length of the last segment at the last clean stop; <see langword="null"/> if unknown.</summary>
@@ -85,6 +92,8 @@ internal static class CleanShutdownMarker
         using var file = directory.Open(Name);
         return file.Read(mark, 0);
     }
+
+    private static ulong OffsetIn(ReadOnlySpan<byte> mark) => mark.Length >= OffsetBytes && IsIntact(mark, sizeof(ulong)) ? BinaryPrimitives.ReadUInt64LittleEndian(mark) : 0;
 
     private static void Seal(Span<byte> mark, int length) => BinaryPrimitives.WriteUInt64LittleEndian(mark[length..], Checksum(mark[..length]));
 

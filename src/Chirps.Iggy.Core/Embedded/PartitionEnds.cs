@@ -1,0 +1,73 @@
+using System.Globalization;
+using Chirps.Iggy.Embedded.Catalog;
+using Chirps.Iggy.Embedded.Log;
+
+namespace Chirps.Iggy.Embedded;
+
+/// <summary>A copy of the end marks of all partitions, outside their folders. Without it, a partition that has lost its folder looks like one that was never used.</summary>
+/// <remarks>An old copy stays true: the keys of partitions are never reused, and a log always keeps a segment.</remarks>
+internal sealed class PartitionEnds
+{
+    /// <summary>The file has a line that identifies the store, and then the folder and the next offset of each used partition.</summary>
+    public const string Name = "topics.ends";
+
+    private readonly ServerDisk _disk;
+    private readonly string _store;
+    private readonly FileContent _content;
+    private readonly Dictionary<string, ulong> _ends = [];
+
+    /// <summary>Reads the file. One that is missing, damaged or of another store proves nothing.</summary>
+    public PartitionEnds(ServerDisk disk, CatalogState catalog)
+    {
+        _disk = disk;
+        _store = catalog.SinceMicroseconds.ToString(CultureInfo.InvariantCulture);
+        _content = CheckedFile.Read(disk.At(Name), static _ => false);
+        foreach (var path in catalog.Topics.SelectMany(static topic => topic.Partitions.Select(partition => Storage.PathOf(topic, partition.Key))))
+        {
+            _ends[path] = 0;
+        }
+
+        var lines = _content.Text.Split('\n');
+        foreach (var line in lines[0] == _store ? lines : [])
+        {
+            if (line.Split(' ') is [var path, var number] && _ends.ContainsKey(path) && ulong.TryParse(number, CultureInfo.InvariantCulture, out var end))
+            {
+                _ends[path] = end;
+            }
+        }
+    }
+
+    /// <summary>The state of the file itself.</summary>
+    public FileFinding[] Check() => _content.State == FileState.Missing ? [] : [_content.ToFinding(_disk.At(Name), FileVerdict.Repairable, "The server writes it again when it stops")];
+
+    /// <summary>Returns the folder and the next offset of each partition that had messages, and has neither a segment nor an end mark.</summary>
+    public Dictionary<string, ulong> FindLost() => _ends.Where(end => end.Value > 0 && IsGone(end.Key)).ToDictionary();
+
+    /// <summary>Updates the file, after the logs were closed.</summary>
+    public void Save()
+    {
+        var ends = _ends.Select(end => (Path: end.Key, Next: Math.Max(end.Value, MarkOf(end.Key)))).Where(static end => end.Next > 0).ToList();
+        var text = string.Join('\n', ends.Select(static end => string.Create(CultureInfo.InvariantCulture, $"{end.Path} {end.Next}")).Prepend(_store));
+        if (text != _content.Text && (ends.Count > 0 || _content.State != FileState.Missing))
+        {
+            CheckedFile.Write(_disk.At(Name), text);
+        }
+    }
+
+    private bool IsGone(string path)
+    {
+        try
+        {
+            return LogSegment.BasesIn(FolderOf(path)).Count == 0 && MarkOf(path) == 0;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // An unreadable partition fails when it is used, and must not stop the others.
+            return false;
+        }
+    }
+
+    private DiskDirectory FolderOf(string path) => DiskDirectory.ForReading(_disk.At(path));
+
+    private ulong MarkOf(string path) => CleanShutdownMarker.Read(FolderOf(path));
+}
