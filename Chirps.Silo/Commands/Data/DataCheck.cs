@@ -90,8 +90,17 @@ internal sealed class DataCheck
         }
 
         await using var archive = File.OpenRead(path);
-        var findings = await DurableFiles.CheckBackupAsync(archive, _interrupted);
-        _findings.AddRange(findings.Select(finding => finding with { Path = Path.Join(path, finding.Path) }).DefaultIfEmpty(FileFinding.Intact(path)));
+        try
+        {
+            var findings = await DurableFiles.CheckBackupAsync(archive, _interrupted);
+            _findings.AddRange(findings.Select(finding => finding with { Path = Path.Join(path, finding.Path) }).DefaultIfEmpty(FileFinding.Intact(path)));
+        }
+        catch (Exception exception) when (FileErrors.Is(exception))
+        {
+            var variable = OperatingSystem.IsWindows() ? "TMP" : "TMPDIR";
+            var advice = $"The check unpacks the backup in {Path.GetTempPath()}. If that is not writable or has no room, set {variable} to another directory";
+            throw new CommandException(ExitCode.Usage, $"{exception.Message.TrimEnd('.')}. {advice}");
+        }
     }
 
     private void CheckFolder(string folder, int depth)

@@ -162,6 +162,6 @@ internal static class MembersCommand
             return "this node is slow, so it accuses others later";
         }
 
-        return "this node gets no answers";
+        return reply.Members.All(static member => member.IsSelf) ? "this node was slow" : "this node is slow or gets no answers";
     }
 }

@@ -84,7 +84,7 @@ public sealed class TemporaryDiskTests : IAsyncLifetime
 
         await StopAsync(await StartWithQueuedMessageAsync());
 
-        Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("1 durable messages are lost", StringComparison.Ordinal));
+        Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("outbox. Durable messages lost with its temporary disk: 1", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public sealed class TemporaryDiskTests : IAsyncLifetime
         await StopAsync(host);
 
         Assert.Equal((1, 1), (_mesh.Warnings.Count(LogEvent.StoreOnTemporaryDisk), _mesh.Warnings.Count(LogEvent.StoreTooLargeToMove)));
-        Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("2 durable messages, 2 of them unread, are lost", StringComparison.Ordinal));
+        Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("disk: 2, of which 2 unread", StringComparison.Ordinal));
     }
 
     private async Task<MeshNode> StartWithQueuedMessageAsync()

@@ -50,6 +50,6 @@ internal sealed partial class DurableStop(INodeContext node, IggyLink link, Outb
         return ValueTask.CompletedTask;
     }
 
-    [LoggerMessage(3293, LogLevel.Error, "This node stops before a server has taken the messages in its outbox. {Count} durable messages are lost with its temporary disk")]
+    [LoggerMessage(3293, LogLevel.Error, "This node stops before a server has taken the messages in its outbox. Durable messages lost with its temporary disk: {Count}")]
     private static partial void LogLost(ILogger logger, long count);
 }

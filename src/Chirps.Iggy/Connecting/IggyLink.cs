@@ -600,7 +600,8 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
         }
 
         return _node.Joined.IsCompleted
-            ? $"no node hosts one. Start a node without seeds, or the first seed, {seeds[0]}, with the same seeds and without Chirps:Backends:Iggy:Host = false"
+            ? $"no node hosts one. Start a node without seeds, or the first seed, {seeds[0]}, with the same seeds and without Chirps:Backends:Iggy:Host = false. "
+                + "If the host is lost, run 'chirps iggy take-over'"
             : "this node has not reached any of its seeds yet";
     }
 

@@ -107,7 +107,7 @@ internal sealed partial class TemporaryStore(INodeContext node, TimeSpan shutdow
     [LoggerMessage(3291, LogLevel.Warning, "The store on this node's temporary disk has {Mebibytes} MiB, which may be too much to move within the shutdown time of {Seconds} s")]
     private static partial void LogTooLarge(ILogger logger, long mebibytes, double seconds);
 
-    [LoggerMessage(3292, LogLevel.Error, "This node stops, and no member has taken its store. {Count} durable messages, {Unread} of them unread, are lost with its temporary disk")]
+    [LoggerMessage(3292, LogLevel.Error, "This node stops, and no member has taken its store. Durable messages lost with its temporary disk: {Count}, of which {Unread} unread")]
     private static partial void LogLost(ILogger logger, ulong count, ulong unread);
 
     [LoggerMessage(3296, LogLevel.Error, "This node stops, and the durable messages on its temporary disk may be lost: {Why}")]
