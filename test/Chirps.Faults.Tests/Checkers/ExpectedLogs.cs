@@ -36,7 +36,7 @@ internal static partial class ExpectedLogs
             return entry.Category.Split('.')[0] is "Orleans" or "Polly";
         }
 
-        if (entry.EventId is LogEvent.StoreLostAtStop or LogEvent.OutboxLostAtStop)
+        if (entry.EventId is LogEvent.StoreLostAtStop or LogEvent.OutboxLostAtStop or LogEvent.StoreMoveFailed)
         {
             // Only when all nodes stop is there no member to take the messages of a temporary disk.
             return fault is { Kind: FaultKind.Stop, Node: null };
