@@ -28,6 +28,9 @@ internal sealed class ConsensusHostedService(IServiceProvider services, IHostApp
             await services.GetRequiredService<SessionHolder>().StopAsync(users.Token).ConfigureAwait(false);
             await node.HandOverAsync(cancellationToken).ConfigureAwait(false);
             await node.DisposeAsync().ConfigureAwait(false);
+
+            // WebApplicationFactory stops a host twice at once. The slower call can arrive when the services are disposed.
+            _node = null;
         }
     }
 }
