@@ -5,7 +5,7 @@ namespace Chirps.Grains.Cluster;
 
 /// <summary>Keeps the calls of <see cref="IClusterService"/> out of the application's traces.</summary>
 /// <remarks>
-/// Orleans traces every interface outside of its own namespaces as the application's, and has no setting to exclude one. An unsampled parent does not help with a sampler that takes
+/// Orleans traces every non-Orleans interface as application code, and has no setting to exclude one. An unsampled parent does not help with a sampler that takes
 /// everything, as Aspire's does. So the spans are marked as not recorded when they start, and exporters skip them.
 /// </remarks>
 internal static class OwnSpans

@@ -4,7 +4,7 @@ namespace Chirps.Consensus.Storage;
 
 /// <summary>How far a log is known to be complete. Without it, a log that was cut would look like one with an interrupted write.</summary>
 /// <remarks>
-/// It is overwritten after each sync of the log, without a sync of its own. So it is exact after a kill, and can be older or unreadable after a power failure.
+/// It is overwritten after each sync of the log, but is not synced then. So it is exact after a kill, and can be older or unreadable after a power failure.
 /// The file has the two numbers (8 bytes each), the flag (1 byte) and a CRC-32C of them.
 /// </remarks>
 /// <param name="OldestFile">The number of the oldest file that is needed.</param>

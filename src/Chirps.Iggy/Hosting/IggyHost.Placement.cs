@@ -40,7 +40,7 @@ internal sealed partial class IggyHost
             _askedAt.Remove(gone);
         }
 
-        // Every target gets an attempt before one gets another. One that has a server of its own takes part in the election instead.
+        // Try the targets in turn. Skip those that already run a server: the election decides between two servers.
         var pause = self.IsStopping ? _retryPause : _movePause;
         var due = targets.Where(member => !_askedAt.TryGetValue(member, out var asked) || Now - asked >= pause).OrderBy(member => _askedAt.GetValueOrDefault(member));
         var target = due.FirstOrDefault(member => StatusOf(member) == MemberStatus.Alive && !others.Servers.Any(server => server.Host == member));

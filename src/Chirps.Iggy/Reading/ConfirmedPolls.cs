@@ -52,7 +52,7 @@ internal static class ConfirmedPolls
         {
             var skipped = strategy.Kind == PollingKind.Offset ? client.DoubtfulSkips(polled, strategy.Value) : 0;
 
-            // Iggy 0.8 goes on counting the messages that it has lost to a full disk.
+            // Iggy 0.8 still counts messages that were lost when its disk was full.
             if (skipped == 0 || (repeats == Repeats && client.Dialect == IggyDialect.Classic))
             {
                 return true;
