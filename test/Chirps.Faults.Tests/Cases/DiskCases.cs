@@ -58,7 +58,7 @@ internal static class DiskCases
         using var absence = deployment.Begin(FaultKind.Kill, absent);
         deployment.Kill(absent);
         using var failure = deployment.Begin(FaultKind.DiskFailed, host);
-        host.Disk.Volume.FailSyncs();
+        await host.Disk.Volume.FailSyncsAsync();
         await ReportedAsync(deployment, failure, LogEvent.StoreWriteFailed);
         await ReportedAsync(deployment, failure, LogEvent.ReplicaFailed);
         await deployment.WaitAsync(BacklogSeconds);

@@ -36,7 +36,7 @@ internal sealed class Volume(string path)
         await ChildProcess.RunAsync("mount", "-t", "tmpfs", "-o", $"size={Size}", "tmpfs", Pool);
         _hasPool = true;
         await ChildProcess.RunAsync("truncate", "--size", Size, Image);
-        await ChildProcess.RunAsync("mkfs.ext4", "-q", "-b", "4096", "-E", "lazy_itable_init=0,lazy_journal_init=0", Image);
+        await ChildProcess.RunAsync("mkfs.ext4", "-q", "-b", "4096", "-J", "size=48", "-E", "lazy_itable_init=0,lazy_journal_init=0", Image);
 
         // The journal and the tables keep their space in the pool. Mounting returns that of the free blocks.
         await ChildProcess.RunAsync("fallocate", "--length", Size, Image);
@@ -44,15 +44,18 @@ internal sealed class Volume(string path)
     }
 
     /// <summary>Fills the pool. Writes still succeed, but the sync of a new block fails, and the kernel then treats that block as written.</summary>
-    public void FailSyncs()
+    public async Task FailSyncsAsync()
     {
+        // A freeze empties the journal. Otherwise it could not write its new directory blocks later, and the volume would become read-only.
+        await ChildProcess.RunAsync("fsfreeze", "--freeze", path);
+        await ChildProcess.RunAsync("fsfreeze", "--unfreeze", path);
         using var ballast = new FileStream(Ballast, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0);
         var block = new byte[1024 * 1024];
         try
         {
             while (true)
             {
-                ballast.Write(block);
+                await ballast.WriteAsync(block);
             }
         }
         catch (IOException)
