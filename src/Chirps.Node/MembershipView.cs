@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using Chirps.Engine.Membership;
 
 namespace Chirps.Node;
@@ -6,14 +5,14 @@ namespace Chirps.Node;
 /// <summary>The members at one moment. Immutable.</summary>
 public sealed class MembershipView
 {
-    private readonly FrozenDictionary<MemberId, Member> _byId;
+    private readonly Dictionary<MemberId, Member> _byId;
 
     internal MembershipView(Member self, IReadOnlyList<Member> members, ulong version, DateTimeOffset at, Engine.Time.MeshInstant instant)
     {
         Self = self;
         Members = members;
         Version = version;
-        _byId = members.ToFrozenDictionary(member => member.Id);
+        _byId = members.ToDictionary(static member => member.Id);
         _at = at;
         _instant = instant;
     }

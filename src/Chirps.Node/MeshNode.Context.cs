@@ -52,6 +52,8 @@ public sealed partial class MeshNode : INodeContext
 
     Task<bool> INodeContext.KnowsOlderMemberAsync(CancellationToken cancellationToken) => _loop.RunAsync((engine, _) => !engine.OlderMember.IsDefault, cancellationToken);
 
+    PeerFeatures? INodeContext.FeaturesOf(Member member) => _connections.TryGetLink(member.Id, out var link) ? link.FeaturesOf(member.Generation.Value) : null;
+
     Task<StateWriteResult> INodeContext.SetReservedAsync(string key, byte[] value, CancellationToken cancellationToken) => SetReservedAsync(key, value, cancellationToken);
 
     Task<StateWriteResult> INodeContext.DeleteReservedAsync(string key, CancellationToken cancellationToken) => _loop.RunAsync((engine, now) => engine.Delete(now, key), cancellationToken);

@@ -8,8 +8,13 @@ namespace Chirps.Engine.Membership;
 public sealed partial class SwimEngine
 {
     private const int TableDatagramsMax = 16;
+    private const int GossipSlowdownMax = 10;
 
     private static readonly TimeSpan _departuresTogether = TimeSpan.FromSeconds(1);
+
+    /// <summary>The time between two rounds that spread facts or key-values.</summary>
+    /// <remarks>It grows while answers are late in a large mesh. There the rounds themselves can cause the overload, and one that overtakes the last one's answers only repeats it.</remarks>
+    private TimeSpan GossipInterval => _settings.GossipInterval * (_members.PresentCount < LargeMesh ? 1 : Math.Min(_ackLatency.Factor, GossipSlowdownMax));
 
     private SwimMessage Head(MessageKind kind, uint sequence, MessageFlags flags = MessageFlags.None) => new()
     {
@@ -82,7 +87,7 @@ public sealed partial class SwimEngine
     {
         if (_deadlines[SwimDeadline.GossipRound] is null)
         {
-            _deadlines.Set(SwimDeadline.GossipRound, MeshInstant.Max(_now, _lastGossip + _settings.GossipInterval));
+            _deadlines.Set(SwimDeadline.GossipRound, MeshInstant.Max(_now, _lastGossip + GossipInterval));
         }
     }
 

@@ -6,6 +6,9 @@ namespace Chirps.Engine.Membership;
 /// <content>Merging facts: the only way a member's status changes, for rumors and for this node's own findings alike.</content>
 public sealed partial class SwimEngine
 {
+    /// <summary>The number of members from which handshakes and gossip are a noticeable load.</summary>
+    private const int LargeMesh = 16;
+
     /// <summary>Applies this node's own finding about a member.</summary>
     private void ApplyOwn(MeshInstant now, MemberRecord subject, FactKey key) => Apply(
         now,
@@ -35,7 +38,7 @@ public sealed partial class SwimEngine
         }
         else if (record is null)
         {
-            ApplyToUnknown(now, fact, source);
+            ApplyToUnknown(now, fact, source, isExchange);
         }
         else if (source.Record == record || TryAcceptReport(now, fact, record, source))
         {
@@ -114,7 +117,7 @@ public sealed partial class SwimEngine
         Emit(now, MembershipChangeKind.Updated, record, record.Status);
     }
 
-    private void ApplyToUnknown(MeshInstant now, scoped in WireFact fact, Peer source)
+    private void ApplyToUnknown(MeshInstant now, scoped in WireFact fact, Peer source, bool isExchange)
     {
         // An accusation or an end does not add a member. An end is remembered, to correct peers that still believe in an earlier process of that name.
         if (fact.Key.Rank != MemberStatus.Alive)
@@ -142,11 +145,15 @@ public sealed partial class SwimEngine
             _candidates.TryTake(fact.Name, out _);
             Admit(now, id, fact.Key, fact.Address);
         }
-        else if (!isFromSubject && !_candidates.TryAdd(fact.Name, fact.Key, fact.Address))
+        else if (!isFromSubject && !_candidates.TryAdd(fact.Name, fact.Key, fact.Address, isExchange ? null : IntroductionEnd(now)))
         {
             _counters.Drop(DropReason.TableFull);
         }
     }
+
+    /// <summary>Returns until when a process that gossip has just named may introduce itself; <see langword="null"/> if it is asked at once.</summary>
+    /// <remarks>A new member pings all others. If they pinged it too, it would need two handshakes for each, which overloads it in a large mesh.</remarks>
+    private MeshInstant? IntroductionEnd(MeshInstant now) => _members.PresentCount < LargeMesh ? null : now + (_introductionTime * _ackLatency.Factor);
 
     /// <summary>Adds a process that has answered itself as a member, if there is room.</summary>
     private MemberRecord? Admit(MeshInstant now, MemberId id, FactKey key, MemberAddress address)

@@ -36,7 +36,7 @@ public sealed partial class SwimEngine
     {
         // Each round multiplies the holders by the fanout plus one; two more rounds make up for losses.
         _stateRounds = (BitOperations.Log2((uint)_members.PresentCount) / 2) + 3;
-        var soon = MeshInstant.Max(_now, _lastStateRound + _settings.GossipInterval);
+        var soon = MeshInstant.Max(_now, _lastStateRound + GossipInterval);
         if (!IsLeaving && (_deadlines[SwimDeadline.StateRound] is not { } due || due > soon))
         {
             _deadlines.Set(SwimDeadline.StateRound, soon);
@@ -49,7 +49,7 @@ public sealed partial class SwimEngine
         _stateRounds -= isActive ? 1 : 0;
         _lastStateRound = now;
         _state.Share(now);
-        var interval = _stateRounds > 0 ? _settings.GossipInterval : _settings.State.Interval * (0.75 + (0.5 * _random.NextDouble()));
+        var interval = _stateRounds > 0 ? GossipInterval : _settings.State.Interval * (0.75 + (0.5 * _random.NextDouble()));
         _deadlines.Set(SwimDeadline.StateRound, now + interval);
         if (!isActive && _state.Bytes == 0 && !_state.MissesDeparted)
         {
@@ -212,7 +212,7 @@ public sealed partial class SwimEngine
     /// <summary>Asks a member for its own key-values. If it stays silent, a ping finds out whether it can be reached.</summary>
     private void AskOwner(MeshInstant now, MemberRecord owner)
     {
-        if (owner.Sync.LastStateAsk is { } last && now - last < _settings.GossipInterval)
+        if (owner.Sync.LastStateAsk is { } last && now - last < GossipInterval)
         {
             return;
         }

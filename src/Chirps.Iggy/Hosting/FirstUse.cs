@@ -1,5 +1,6 @@
 using System.Text;
 using Chirps.Engine.Membership;
+using Chirps.Engine.Messaging;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
@@ -44,9 +45,10 @@ internal sealed class FirstUse(INodeContext node, TimeProvider time)
             return true;
         }
 
-        // Versions before 0.3 publish neither their version nor the server that they use.
+        // Versions before 0.3 publish neither their version nor the server that they use. A member that announces its interest is newer, and its key-values are only late.
         var silent = view.Members.Where(member => member.Id != view.Self.Id && member.IsPresent)
             .Where(member => states.GetValueOrDefault(member.Id)?.Find(ServerUser.Key) is null && MemberVersion.Of(states.GetValueOrDefault(member.Id)) == MemberVersion.Old)
+            .Where(member => node.FeaturesOf(member)?.HasFlag(PeerFeatures.Interest) != true)
             .Select(static member => member.Id).ToHashSet();
         foreach (var member in _silentSince.Keys.Where(member => !silent.Contains(member)).ToArray())
         {

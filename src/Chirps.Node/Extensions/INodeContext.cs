@@ -47,6 +47,9 @@ internal interface INodeContext : IMeshNode
     /// <summary>Returns whether a member of version 0.1.0 has been heard since this process started.</summary>
     Task<bool> KnowsOlderMemberAsync(CancellationToken cancellationToken);
 
+    /// <summary>Returns what a member has announced on its connection; <see langword="null"/> if it has had none. Unlike key-values, this cannot be late.</summary>
+    PeerFeatures? FeaturesOf(Member member);
+
     // Reserved keys
 
     /// <summary>Writes a key of this node, which may be one of <see cref="ReservedKeys"/>.</summary>

@@ -16,6 +16,9 @@ internal sealed class InterestAnnouncer : IGuardedWork, IDisposable
     /// <summary>The pause between two updates that no caller waits for. The changes within it share one packet for each peer.</summary>
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>How often the membership is checked while callers wait. Connections and acknowledgments cause a run themselves.</summary>
+    private static readonly TimeSpan _membersCheckPeriod = TimeSpan.FromMilliseconds(100);
+
     private static readonly Task<bool> _stopped = Task.FromResult(false);
 
     private readonly MeshNode _node;
@@ -158,8 +161,8 @@ internal sealed class InterestAnnouncer : IGuardedWork, IDisposable
                 // While callers wait, the timer also notices changes of the membership.
                 if ((hasWritten || _hasWaiters) && !_isDisposed)
                 {
-                    _isTimerSet = true;
-                    _timer.Change(_pause, Timeout.InfiniteTimeSpan);
+                    _isTimerSet = hasWritten;
+                    _timer.Change(hasWritten || !_node.Joined.IsCompleted ? _pause : _membersCheckPeriod, Timeout.InfiniteTimeSpan);
                 }
             }
         }

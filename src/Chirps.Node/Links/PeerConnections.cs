@@ -85,7 +85,8 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     public bool YieldsToDuplicate => _duplicates.Yields;
 
     /// <summary>All links, in no particular order.</summary>
-    public IEnumerable<PeerLink> Links => _links.Values;
+    /// <remarks>Not <c>Values</c>, which takes every lock of the dictionary and copies it.</remarks>
+    public IEnumerable<PeerLink> Links => _links.Select(static entry => entry.Value);
 
     /// <inheritdoc cref="Dialer.SeedRefusal" />
     public string? SeedRefusal => _dialer.SeedRefusal;
@@ -102,7 +103,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     /// <summary>When another node last connected to this one, as a timestamp; 0 if none has.</summary>
     public long DialedAt => Volatile.Read(ref _dialedAt);
 
-    public int Pending => _links.Values.Sum(link => link.Pending);
+    public int Pending => Links.Sum(static link => link.Pending);
 
     /// <summary>Starts using the endpoint, which was opened with this object as its handler. Its callbacks wait until then.</summary>
     /// <param name="endpoint">The endpoint.</param>
@@ -217,7 +218,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     /// <summary>Settles expired sends, and dials the peers with waiting messages. Called a few times a second.</summary>
     public void Tick()
     {
-        foreach (var link in _links.Values)
+        foreach (var link in Links)
         {
             link.Expire();
             if (link.NeedsConnection)
@@ -241,7 +242,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
             _hellos.Check();
             _byAddress.RemoveStale(static link => Stopwatch.GetElapsedTime(link.LastChange) > _unusedLinkRetention);
             WarnOfSending();
-            foreach (var link in _links.Values)
+            foreach (var link in Links)
             {
                 _monitor.Check(link, IsRevoked);
             }

@@ -47,6 +47,9 @@ internal sealed class PeerLink
     // The first half of this link's message ids, random once per link. The second half is a counter, so an id needs no random bytes.
     private readonly ulong _idHigh;
 
+    // The lanes that exist, in the order of their numbers. In a large mesh, most links have none.
+    private volatile SendLane[] _usedLanes = [];
+
     private ulong _receiverGeneration; // the generation of the peer whose messages _receivers count
     private long _idLow;
     private ulong _announcedVersion;
@@ -110,7 +113,7 @@ internal sealed class PeerLink
     public long LastChange { get; private set; } = Stopwatch.GetTimestamp();
 
     /// <summary>Whether the link was never used. Its peer may not exist.</summary>
-    public bool IsUnused => _known.Generation == 0 && _receiverGeneration == 0 && Array.TrueForAll(_lanes, static lane => lane is null);
+    public bool IsUnused => _known.Generation == 0 && _receiverGeneration == 0 && _usedLanes.Length == 0;
 
     /// <summary>Returns the features in the last hello of one of the peer's processes; <see langword="null"/> if none has arrived.</summary>
     public PeerFeatures? FeaturesOf(ulong generation)
@@ -209,13 +212,13 @@ internal sealed class PeerLink
     }
 
     /// <summary>Whether messages wait for a connection.</summary>
-    public bool NeedsConnection => Array.Exists(_lanes, static lane => lane?.NeedsConnection == true);
+    public bool NeedsConnection => Array.Exists(_usedLanes, static lane => lane.NeedsConnection);
 
     /// <summary>The number of unsettled Control messages.</summary>
-    public int Pending => _lanes.Sum(static lane => lane?.Pending ?? 0);
+    public int Pending => _usedLanes.Sum(static lane => lane.Pending);
 
     /// <summary>Returns the state of each lane.</summary>
-    public IReadOnlyList<LaneReport> LaneReports() => [.. _lanes.OfType<SendLane>().Select(lane => lane.Report())];
+    public IReadOnlyList<LaneReport> LaneReports() => [.. _usedLanes.Select(lane => lane.Report())];
 
     /// <summary>Sends a message; completes when it is settled.</summary>
     [SkipLocalsInit]
@@ -257,19 +260,18 @@ internal sealed class PeerLink
     /// <summary>Settles the sends whose deadline has passed.</summary>
     public void Expire()
     {
-        var now = Stopwatch.GetTimestamp();
-        foreach (var lane in _lanes)
+        foreach (var lane in _usedLanes)
         {
-            lane?.Expire(now);
+            lane.Expire(Stopwatch.GetTimestamp());
         }
     }
 
     /// <summary>Settles all sends after the peer is gone for good: the outcome of sent messages is unknown, and waiting ones are rejected.</summary>
     public void GiveUp(FailureReason reason)
     {
-        foreach (var lane in _lanes)
+        foreach (var lane in _usedLanes)
         {
-            lane?.GiveUpAll(reason);
+            lane.GiveUpAll(reason);
         }
     }
 
@@ -300,9 +302,9 @@ internal sealed class PeerLink
             _stopped = FailureReason.Stopping;
         }
 
-        foreach (var lane in _lanes)
+        foreach (var lane in _usedLanes)
         {
-            lane?.Stop();
+            lane.Stop();
         }
     }
 
@@ -346,7 +348,7 @@ internal sealed class PeerLink
             if (ReferenceEquals(other, session))
             {
                 _known = (session.Generation, session.PeerFrameBytesMax, session.PeerFeatures);
-                Array.ForEach(_lanes, lane => lane?.PeerKnown(session));
+                Array.ForEach(_usedLanes, lane => lane.PeerKnown(session));
                 _settings.Admitted();
                 return;
             }
@@ -402,9 +404,9 @@ internal sealed class PeerLink
             }
 
             _current = null;
-            foreach (var lane in _lanes)
+            foreach (var lane in _usedLanes)
             {
-                lane?.Detach(session);
+                lane.Detach(session);
             }
         }
     }
@@ -465,9 +467,9 @@ internal sealed class PeerLink
     {
         Volatile.Write(ref _current, session);
         Connection = session.Connection;
-        foreach (var lane in _lanes)
+        foreach (var lane in _usedLanes)
         {
-            lane?.Attach(session);
+            lane.Attach(session);
         }
     }
 
@@ -497,6 +499,7 @@ internal sealed class PeerLink
                 lane.Stop();
             }
 
+            _usedLanes = [.. _lanes[..number].OfType<SendLane>(), lane, .. _lanes[number..].OfType<SendLane>()];
             Volatile.Write(ref _lanes[number], lane);
             return lane;
         }

@@ -25,8 +25,9 @@ internal sealed class Candidates(int capacity)
 
     private readonly Dictionary<string, Candidate> _byName = new(Utf8NameComparer.Instance);
 
-    // A name is in _byName until it is settled. It is also in one of the queues: in _waiting until
-    // it is asked, then in _asked, in the order of asking, until it times out.
+    // A name is in _byName until it is settled. It is also in one of the queues: in _deferred until it may be asked,
+    // in _waiting until it is asked, then in _asked, in the order of asking, until it times out.
+    private readonly PriorityQueue<Candidate, MeshInstant> _deferred = new();
     private readonly Queue<Candidate> _waiting = new();
     private readonly Queue<Candidate> _asked = new();
 
@@ -35,9 +36,9 @@ internal sealed class Candidates(int capacity)
     /// <summary>The number of names.</summary>
     public int Count => _byName.Count;
 
-    /// <summary>Adds a name that another member reported, or updates it with a newer fact.</summary>
+    /// <summary>Adds a name that another member reported, or updates it with a newer fact. A new one is not asked before <paramref name="notBefore"/>.</summary>
     /// <returns><see langword="false"/> when there are too many, or the name is invalid.</returns>
-    public bool TryAdd(ReadOnlySpan<byte> name, FactKey key, MemberAddress address)
+    public bool TryAdd(ReadOnlySpan<byte> name, FactKey key, MemberAddress address, MeshInstant? notBefore = null)
     {
         if (_byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out var known))
         {
@@ -57,7 +58,15 @@ internal sealed class Candidates(int capacity)
 
         var candidate = new Candidate(id, key, address);
         _byName.Add(id.ToString(), candidate);
-        _waiting.Enqueue(candidate);
+        if (notBefore is { } first)
+        {
+            _deferred.Enqueue(candidate, first);
+        }
+        else
+        {
+            _waiting.Enqueue(candidate);
+        }
+
         return true;
     }
 
@@ -103,7 +112,12 @@ internal sealed class Candidates(int capacity)
     public bool TryNext(MeshInstant now, [NotNullWhen(true)] out Candidate? next, double slowness = 1)
     {
         var most = Math.Max(AskedMin, AskedMax / slowness);
-        // Both queues may still hold names that have been settled. Skipping them when their turn comes is cheaper than searching for them.
+        while (_deferred.TryPeek(out _, out var first) && first <= now)
+        {
+            _waiting.Enqueue(_deferred.Dequeue());
+        }
+
+        // The queues may still hold names that have been settled. Skipping them when their turn comes is cheaper than searching for them.
         while (_asked.TryPeek(out var oldest) && (oldest.IsSettled || now - oldest.AskedAt >= _answerTimeout * slowness))
         {
             _asked.Dequeue();

@@ -12,8 +12,18 @@ internal sealed class AckLatency(TimeSpan usual)
 {
     private const int PingsKept = 512;
 
+    /// <summary>Longer delays are pauses, which say nothing about the next answer. Without a limit, a machine that slept for an hour would probe once an hour.</summary>
+    private static readonly TimeSpan _answerDelayMax = TimeSpan.FromSeconds(10);
+
+    /// <summary>The same for a delay of this process.</summary>
+    private static readonly TimeSpan _ownDelayMax = TimeSpan.FromSeconds(2);
+
+    /// <summary>While answers are on time, the lateness halves at least this fast. Counting answers is not enough, because it makes them rare.</summary>
+    private static readonly TimeSpan _halfLife = TimeSpan.FromSeconds(3);
+
     private readonly (uint Number, MeshInstant At)[] _pings = new (uint, MeshInstant)[PingsKept];
     private ulong _lastLate; // the hash of the last member that answered late
+    private MeshInstant _lastAnswer;
 
     /// <summary>How late answers are; zero while they are on time.</summary>
     public TimeSpan Lateness { get; private set; }
@@ -43,11 +53,12 @@ internal sealed class AckLatency(TimeSpan usual)
             return;
         }
 
-        var taken = now - ping.At;
-        ping.At = default;
+        var taken = Shorter(now - ping.At, _answerDelayMax);
+        var decay = Math.Min(0.875, Math.Pow(0.5, (now - _lastAnswer) / _halfLife));
+        (ping.At, _lastAnswer) = (default, now);
         if (taken <= usual)
         {
-            Lateness = Lateness > usual / 4 ? Lateness * 0.875 : TimeSpan.Zero;
+            Lateness = Lateness > usual / 4 ? Lateness * decay : TimeSpan.Zero;
         }
         else if (sender != _lastLate)
         {
@@ -62,5 +73,7 @@ internal sealed class AckLatency(TimeSpan usual)
     }
 
     /// <summary>Records a delay of this process, which delays everything it receives.</summary>
-    public void Delayed(TimeSpan by) => Lateness = TimeSpan.FromTicks(Math.Max(by.Ticks, Lateness.Ticks));
+    public void Delayed(TimeSpan by) => Lateness = TimeSpan.FromTicks(Math.Max(Shorter(by, _ownDelayMax).Ticks, Lateness.Ticks));
+
+    private static TimeSpan Shorter(TimeSpan a, TimeSpan b) => a < b ? a : b;
 }
