@@ -65,8 +65,18 @@ internal sealed class SocketLoop : IDisposable
         _crashed = crashed;
         var loopback = Socket.OSSupportsIPv4 ? IPAddress.Loopback : IPAddress.IPv6Loopback;
         _alarm = new Socket(loopback.AddressFamily, SocketType.Dgram, ProtocolType.Udp) { Blocking = false };
-        _alarm.Bind(new IPEndPoint(loopback, 0));
-        _alarm.Connect(_alarm.LocalEndPoint!);
+        try
+        {
+            _alarm.Bind(new IPEndPoint(loopback, 0));
+            _alarm.Connect(_alarm.LocalEndPoint!);
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            // Callers would take that error for one of the listen port.
+            _alarm.Dispose();
+            throw new IOException($"The system has no free ephemeral UDP port on {loopback}, which a node needs besides its listen port.", e);
+        }
+
         _thread = new Thread(RunThread) { IsBackground = true, Name = name };
     }
 
@@ -138,7 +148,7 @@ internal sealed class SocketLoop : IDisposable
         {
             for (var count = 0; count < WorkMax && _work.TryDequeue(out var work); count++)
             {
-                Guard(work.Run);
+                Guard(static work => work.Run(), work);
             }
 
             var now = Stopwatch.GetTimestamp();
@@ -184,7 +194,7 @@ internal sealed class SocketLoop : IDisposable
                 // An earlier call may have ended this socket's connection.
                 if (_watched.TryGetValue(socket, out var watched))
                 {
-                    Guard(watched.BecameReadable);
+                    Guard(static watched => watched.BecameReadable(), watched);
                 }
             }
 
@@ -192,7 +202,7 @@ internal sealed class SocketLoop : IDisposable
             {
                 if (_watched.TryGetValue(socket, out var watched) && watched.WantsWrite)
                 {
-                    Guard(watched.BecameWritable);
+                    Guard(static watched => watched.BecameWritable(), watched);
                 }
             }
         }
@@ -235,11 +245,14 @@ internal sealed class SocketLoop : IDisposable
         }
     }
 
-    private void Guard(Action work)
+    private void Guard(Action work) => Guard(static work => work(), work);
+
+    /// <summary>Takes a state, because allocating a delegate outside of the guard would end the process on a full heap.</summary>
+    private void Guard<TState>(Action<TState> work, TState state)
     {
         try
         {
-            work();
+            work(state);
         }
         catch (Exception e)
         {

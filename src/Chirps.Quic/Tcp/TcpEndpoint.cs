@@ -50,7 +50,16 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
         LocalEndPoint = (IPEndPoint?)_listener?.LocalEndPoint ?? options.Bind;
         var shortest = options.KeepAlive > TimeSpan.Zero && options.KeepAlive < options.IdleTimeout ? options.KeepAlive : options.IdleTimeout;
         var period = TimeSpan.FromMilliseconds(Math.Clamp(Math.Min(shortest.TotalMilliseconds, options.HandshakeTimeout.TotalMilliseconds) / 8, 5, 500));
-        Loop = new SocketLoop($"tcp-{LocalEndPoint.Port}", period, Tick, () => HasConnections, e => LogCrashed(_logger, e));
+        try
+        {
+            Loop = new SocketLoop($"tcp-{LocalEndPoint.Port}", period, Tick, () => HasConnections, e => LogCrashed(_logger, e));
+        }
+        catch
+        {
+            _listener?.Dispose();
+            throw;
+        }
+
         if (_listener != null)
         {
             Loop.Watch(_listener, this);
