@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
+using Chirps.Consensus.Storage;
 using Chirps.Node;
 using Chirps.Node.Raft;
 using Chirps.Tests.Fakes;
@@ -37,6 +38,32 @@ public sealed class ThrowingStateTests : IAsyncLifetime
         }
 
         await _mesh.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData(".part")]
+    [InlineData(".log")]
+    [InlineData(null)] // the directory of the log
+    public async Task A_brief_lack_of_file_descriptors_stops_nothing(string? refused)
+    {
+        await StartAsync("a");
+        var files = new ScarceDescriptors(refused ?? StoredLog.DirectoryIn(DirectoryOf("a")));
+        FileSystem.Mount(DirectoryOf("a"), files);
+        try
+        {
+            await MeshFixture.Eventually("the file is opened", async () =>
+            {
+                await _nodes["a"].ProposeAsync(1, Encoding.UTF8.GetBytes(new string('x', 8000)));
+                return files.HasPassed || _nodes["a"].Failure.IsCompleted;
+            });
+
+            Assert.False(_nodes["a"].Failure.IsCompleted);
+            Assert.Equal(AnswerKind.Applied, (await ProposeAsync(1, "later")).Kind);
+        }
+        finally
+        {
+            FileSystem.Unmount(DirectoryOf("a"));
+        }
     }
 
     [Fact]

@@ -46,6 +46,9 @@ internal sealed partial class ConsensusLog(ILogger logger)
     [LoggerMessage(6026, LogLevel.Error, "The disk of {Directory} is full. This node uses the other voters, and does not vote until the process is restarted")]
     public partial void LogDiskFull(string directory);
 
+    [LoggerMessage(6019, LogLevel.Warning, "This voter stopped for lack of memory, threads or file descriptors. It starts again from its files, without a restart of the process")]
+    public partial void LogRestarting();
+
     [LoggerMessage(6027, LogLevel.Information, "Lost the lease {Name} with fence {Fence}: {Why}")]
     public partial void LogLost(string name, long fence, string why);
 

@@ -17,4 +17,7 @@ public sealed partial class RaftNode<TState>
 
     [LoggerMessage(6014, LogLevel.Critical, "Group {Group}: {Member} of the replicated state threw at entry {Index}. This replica has stopped; other groups continue")]
     private partial void LogReplicaStopped(ulong group, string member, ulong index, Exception? exception);
+
+    [LoggerMessage(6018, LogLevel.Warning, "Group {Group}: a snapshot waits for memory or file descriptors, and the replica continues: {Reason}")]
+    private partial void LogSnapshotDelayed(ulong group, string reason);
 }

@@ -6,6 +6,8 @@ namespace Chirps.Consensus.Replication;
 /// <content>Stores, sends and receives snapshots outside of the loop.</content>
 public sealed partial class RaftNode<TState>
 {
+    private const int SnapshotRetryMilliseconds = 1000;
+
     /// <summary>Allows one snapshot to be stored at a time, because the log needs the disk first.</summary>
     private readonly SemaphoreSlim _snapshotting = new(1);
 
@@ -56,10 +58,14 @@ public sealed partial class RaftNode<TState>
     {
         try
         {
-            await _snapshotting.WaitAsync(_stopping.Token).ConfigureAwait(false);
+            var stopping = _stopping.Token;
+            await _snapshotting.WaitAsync(stopping).ConfigureAwait(false);
             try
             {
-                replica.Files.Write(index, state);
+                while (!TryWriteSnapshot(replica, index, state))
+                {
+                    await Task.Delay(SnapshotRetryMilliseconds, stopping).ConfigureAwait(false);
+                }
             }
             finally
             {
@@ -76,13 +82,27 @@ public sealed partial class RaftNode<TState>
         {
             PostStop(replica, failure);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or OutOfMemoryException)
         {
             Failed(exception);
         }
         catch (OperationCanceledException)
         {
             // The node is stopping. The log has all entries, so no snapshot is needed.
+        }
+    }
+
+    private bool TryWriteSnapshot(Replica<TState> replica, ulong index, TState state)
+    {
+        try
+        {
+            replica.Files.Write(index, state);
+            return true;
+        }
+        catch (Exception exception) when (Shortage.Explains(exception))
+        {
+            LogSnapshotDelayed(replica.Group, exception.Message);
+            return false;
         }
     }
 
@@ -130,6 +150,10 @@ public sealed partial class RaftNode<TState>
         try
         {
             replica.Files.RemoveAllBut(index);
+        }
+        catch (Exception exception) when (Shortage.Explains(exception))
+        {
+            // They are removed after the next snapshot.
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

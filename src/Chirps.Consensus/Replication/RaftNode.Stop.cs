@@ -5,13 +5,18 @@ namespace Chirps.Consensus.Replication;
 /// <content>Stops a replica whose state has thrown, while the other groups continue.</content>
 public sealed partial class RaftNode<TState>
 {
+    private volatile Exception? _stateFailure;
+
+    /// <summary>Whether the node or a replica has stopped for lack of memory, threads or file descriptors. Its files are then intact.</summary>
+    internal bool HasStoppedInShortage => Shortage.Explains(Failure.IsCompleted ? Failure.Result : _stateFailure);
+
     /// <summary>Stops a replica. Thread-safe.</summary>
     internal void PostStop(Replica<TState> replica, StateException failure) => Post(replica, _ => Stop(replica, failure));
 
     /// <summary>Stops a replica until the node is created again. It cannot skip the entry: its state may be half changed, and the other replicas may have applied it.</summary>
     private void Stop(Replica<TState> replica, StateException failure)
     {
-        replica.Failure = failure.Message;
+        (replica.Failure, _stateFailure) = (failure.Message, failure);
         replica.Transport.Dispose();
         Persist(replica); // so that the disk matches the core, which no longer changes
         _metrics?.ReplicaStopped();

@@ -81,26 +81,32 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
         try
         {
             Recover(images, hook);
+            foreach (var replica in _replicas.Values)
+            {
+                if (options.TakesOver)
+                {
+                    Touch(replica).Core.TakeOver(Now());
+                }
+
+                replica.Transport = transport.Open(options.FirstNumber + replica.Group, new RaftGroupOptions { Arrived = _ => Arrived(replica), Snapshots = new SnapshotSink<TState>(this, replica) });
+            }
+
+            _peers = transport.WatchPeers();
+            _thread = new Thread(RunThread) { IsBackground = true, Name = "raft" };
+            _thread.Start();
         }
         catch
         {
+            foreach (var replica in _replicas.Values)
+            {
+                replica.Transport?.Dispose();
+            }
+
+            _peers?.Dispose();
             _log.Dispose();
             throw;
         }
 
-        foreach (var replica in _replicas.Values)
-        {
-            if (options.TakesOver)
-            {
-                Touch(replica).Core.TakeOver(Now());
-            }
-
-            replica.Transport = transport.Open(options.FirstNumber + replica.Group, new RaftGroupOptions { Arrived = _ => Arrived(replica), Snapshots = new SnapshotSink<TState>(this, replica) });
-        }
-
-        _peers = transport.WatchPeers();
-        _thread = new Thread(RunThread) { IsBackground = true, Name = "raft" };
-        _thread.Start();
         _ = Task.Run(FollowHintsAsync);
     }
 
@@ -381,6 +387,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
 
     private void RunThread()
     {
+        Action end = End; // the heap may be full later
         try
         {
             Run();
@@ -391,7 +398,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
             Failed(exception);
         }
 
-        GuardedWork.TryRun(End, _logger);
+        GuardedWork.TryRun(end, _logger);
     }
 
     private void Run()

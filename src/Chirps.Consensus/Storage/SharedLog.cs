@@ -13,6 +13,9 @@ namespace Chirps.Consensus.Storage;
 /// </remarks>
 internal sealed class SharedLog : IDisposable
 {
+    private const int DescriptorRetryMilliseconds = 50;
+    private const int DescriptorRetriesMax = 200;
+
     private readonly string _directory;
     private readonly int _segmentBytes;
     private readonly Action<IReadOnlyList<(ulong Group, PersistRequest Request)>> _stored;
@@ -58,6 +61,9 @@ internal sealed class SharedLog : IDisposable
         {
             _mark = FileSystem.Open(LogMark.PathIn(directory), FileMode.OpenOrCreate);
             Continue();
+            Count();
+            _thread = new Thread(Run) { IsBackground = true, Name = "raft log" };
+            _thread.Start();
         }
         catch
         {
@@ -65,10 +71,6 @@ internal sealed class SharedLog : IDisposable
             _file.Dispose();
             throw;
         }
-
-        Count();
-        _thread = new Thread(Run) { IsBackground = true, Name = "raft log" };
-        _thread.Start();
     }
 
     /// <summary>The number of syncs.</summary>
@@ -204,7 +206,7 @@ internal sealed class SharedLog : IDisposable
     {
         _file.Dispose();
         _files.Begin(LogSegment.At(_directory, _files.Newest.Number + 1));
-        _file = _files.Newest.Open(FileMode.CreateNew);
+        WithDescriptor(() => _file = _files.Newest.Open(FileMode.CreateNew));
         _length = 0;
         WriteStates();
     }
@@ -220,7 +222,7 @@ internal sealed class SharedLog : IDisposable
             Write();
         }
 
-        DiskSync.Directory(_directory);
+        WithDescriptor(() => DiskSync.Directory(_directory));
         Mark();
     }
 
@@ -232,10 +234,27 @@ internal sealed class SharedLog : IDisposable
             Mark();
             _mark.Sync();
             FileSystem.Delete(segment.Path);
-            DiskSync.Directory(_directory);
+            WithDescriptor(() => DiskSync.Directory(_directory));
         }
 
         Count();
+    }
+
+    /// <summary>Runs an operation that opens a file, and repeats it during a brief lack of descriptors.</summary>
+    private void WithDescriptor(Action operation)
+    {
+        for (var retries = 0; ; retries++)
+        {
+            try
+            {
+                operation();
+                return;
+            }
+            catch (IOException exception) when (Shortage.IsOfDescriptors(exception) && retries < DescriptorRetriesMax && !_stopping)
+            {
+                Thread.Sleep(DescriptorRetryMilliseconds);
+            }
+        }
     }
 
     private void Count()

@@ -13,6 +13,10 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
 {
     public static readonly RaftSettings Settings = new() { Heartbeat = TimeSpan.FromMilliseconds(200), Election = TimeSpan.FromMilliseconds(600), InFlight = 8 };
 
+    private const string ShortageFailure = "the process lacks memory, threads or file descriptors. This node votes again when it has them";
+    private const long RestartMilliseconds = 1000;
+
+    private long _restartAt;
     private volatile RunningReplica? _running;
     private volatile LogEndReply? _readableEnd;
 
@@ -83,6 +87,10 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
                 _running = Start();
             }
         }
+        catch (Exception exception) when (Shortage.Explains(exception))
+        {
+            StartFailure = ShortageFailure;
+        }
         catch (IOException exception) when (DiskSpace.IsFull(exception))
         {
             StartFailure = "the disk was full at the start. Free space, and restart the process";
@@ -93,6 +101,21 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
             StartFailure = "the disk failed at the start. Repair it, and restart the process; see the log";
             log.LogNotOpened(disk.Directory, exception);
         }
+    }
+
+    /// <summary>Starts the replica from its files again if a <see cref="Shortage"/> has stopped it. One load can cause that on all voters at once.</summary>
+    public async Task RestartAfterShortageAsync()
+    {
+        var isStopped = StartFailure == ShortageFailure || _running is { Raft.HasStoppedInShortage: true };
+        if (!isStopped || IsSuspended || BootClock.Milliseconds < _restartAt)
+        {
+            return;
+        }
+
+        (StartFailure, _restartAt) = (ShortageFailure, BootClock.Milliseconds + RestartMilliseconds);
+        log.LogRestarting();
+        await StopAsync().ConfigureAwait(false);
+        OpenStored();
     }
 
     /// <inheritdoc cref="Effect.Suspend" />

@@ -50,6 +50,7 @@ internal sealed class StepRunner(ConsensusNode node, VoterCore voter, LocalRepli
         try
         {
             stopping.ThrowIfCancellationRequested();
+            await replica.RestartAfterShortageAsync().ConfigureAwait(false);
             var situation = await RefreshAsync().ConfigureAwait(false);
             var step = decide(situation);
             if (step.Effect is { } effect)

@@ -43,7 +43,7 @@ internal sealed class VoterNode : IAsyncDisposable
         node.Channel.Open(AnswerAsync);
         mesh.AddCheck(Health.Check);
         mesh.OnLeaving(HandOverAsync);
-        _steering = Task.Run(SteerAsync);
+        _steering = Task.Run(() => LoopGuard.RunAsync("Managing the voters", _ => SteerAsync(), node.Log.Logger, TimeProvider.System, _stopping.Token));
     }
 
     public VoterHealth Health { get; }
