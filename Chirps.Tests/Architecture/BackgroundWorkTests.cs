@@ -19,7 +19,7 @@ public sealed class BackgroundWorkTests
     /// <summary>Before you add one, decide what its failure does, and add that to "Threads" in docs/architecture.md.</summary>
     [Fact]
     public void Libraries_start_only_known_threads() => Assert.Equal(
-        ["DualEndpoint", "EventLoop", "LogCommitter", "MeshLoop", "QuicEndpoint", "RaftNode", "SessionHolder", "SharedLog", "SocketLoop", "UdpCarrier"],
+        ["DualEndpoint", "EventLoop", "LogCommitter", "MeshLoop", "QuicEndpoint", "RaftNode", "SessionHolder", "SharedLog", "SocketLoop", "UdpCarrier", "Watchdog"],
         FilesWith(@"\bnew Thread\("));
 
     private static IEnumerable<string> FilesWith(string pattern) => Repository.Libraries

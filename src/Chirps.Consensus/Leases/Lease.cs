@@ -13,7 +13,7 @@ public sealed class Lease : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Session _session;
     private readonly Func<Lease, Task> _release;
-    private readonly CancellationTokenSource _lost;
+    private readonly CancellationTokenSource _lost = new();
     private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private MeshInstant _guaranteedUntil = MeshInstant.Never; // set when the lease is revoked
     private Task? _notifying;
@@ -21,7 +21,6 @@ public sealed class Lease : IAsyncDisposable
     internal Lease(string name, long fence, long attempt, Session session, Func<Lease, Task> release)
     {
         (Name, Fence, Attempt, _session, _release) = (name, fence, attempt, session, release);
-        _lost = CancellationTokenSource.CreateLinkedTokenSource(session.Lost);
         Lost = _lost.Token;
     }
 
@@ -90,7 +89,13 @@ public sealed class Lease : IAsyncDisposable
 
     /// <summary>Cancels <see cref="Lost"/>, and stops extending the promised time.</summary>
     /// <returns>The callbacks of <see cref="Lost"/>, which run on the thread pool; <see langword="null"/> if the lease was revoked before.</returns>
-    internal Task? Revoke()
+    internal Task? Revoke() => Revoke(static lost => lost.CancelAsync());
+
+    /// <summary>Cancels <see cref="Lost"/> without the thread pool, because the session has ended.</summary>
+    /// <returns><see langword="false"/> if the lease was revoked before.</returns>
+    internal bool Expire() => Revoke(Watchdog.CancelAsync) is not null;
+
+    private Task? Revoke(Func<CancellationTokenSource, Task> cancel)
     {
         lock (_gate)
         {
@@ -100,7 +105,7 @@ public sealed class Lease : IAsyncDisposable
             }
 
             _guaranteedUntil = _session.Until;
-            return _notifying = _lost.CancelAsync();
+            return _notifying = cancel(_lost);
         }
     }
 

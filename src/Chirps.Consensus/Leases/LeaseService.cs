@@ -203,7 +203,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
             await ReleaseAsync(attempt).ConfigureAwait(false);
         });
         metrics.Granted();
-        expiry = session.Lost.UnsafeRegister(_ => CountExpired(lease), null);
+        expiry = session.Ending.UnsafeRegister(_ => Expire(lease, session), null);
         if (!holder.TryAdd(renewer, lease, session))
         {
             metrics.Released();
@@ -213,12 +213,13 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         return lease;
     }
 
-    /// <summary>Counts a lease whose session has ended, unless it was counted at its revocation or the node stops.</summary>
-    private void CountExpired(Lease lease)
+    /// <summary>Cancels a lease whose session ends. Reports it after all leases are canceled, unless it was reported at its revocation or the node stops.</summary>
+    private void Expire(Lease lease, Session session)
     {
-        if (!holder.Stopping.IsCancellationRequested && lease.Revoke() is not null)
+        if (lease.Expire() && !holder.Stopping.IsCancellationRequested)
         {
-            client.Node.ReportLost(lease, "it was not renewed in time");
+            var why = $"it was not renewed in time. The voters did not answer, the process was paused, or its thread pool was blocked ({ThreadPool.PendingWorkItemCount} work items were waiting)";
+            session.Lost.UnsafeRegister(_ => client.Node.ReportLost(lease, why), null);
         }
     }
 

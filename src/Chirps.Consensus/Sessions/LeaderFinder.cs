@@ -65,7 +65,7 @@ internal sealed class LeaderFinder(ConsensusNode node)
 
         if (isNew)
         {
-            _ = RunAsync(search);
+            _ = LoopGuard.RunAsync("The search for the leader", _ => RunAsync(search), node.Log.Logger, TimeProvider.System, CancellationToken.None);
         }
 
         try

@@ -11,6 +11,7 @@ internal sealed class Session(Guid id, Func<MeshInstant> clock)
 {
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _lost = new();
+    private readonly CancellationTokenSource _ending = new();
     private long _until;
     private long _timeTicks;
     private long _attempts;
@@ -20,6 +21,9 @@ internal sealed class Session(Guid id, Func<MeshInstant> clock)
 
     /// <summary>Canceled when the session has ended.</summary>
     public CancellationToken Lost => _lost.Token;
+
+    /// <summary>Canceled just before <see cref="Lost"/>. Its callbacks run on the thread that ends the session, so they must not block or log.</summary>
+    public CancellationToken Ending => _ending.Token;
 
     /// <summary>Whether the session is valid at this moment. Checks the clock, so it is correct even if <see cref="Lost"/> is not canceled yet, for example after a pause of the process.</summary>
     public bool IsValid => Volatile.Read(ref _ended) == 0 && clock().Nanoseconds < Volatile.Read(ref _until);
@@ -54,12 +58,34 @@ internal sealed class Session(Guid id, Func<MeshInstant> clock)
         }
     }
 
-    /// <summary>Ends the session, so its leases are lost. Callbacks run on the thread pool.</summary>
+    /// <summary>Ends the session if it has expired.</summary>
+    /// <returns>How long it is still valid.</returns>
+    public TimeSpan EndIfExpired()
+    {
+        var left = LeftUntil(MeshInstant.Never);
+        if (left == TimeSpan.Zero)
+        {
+            End();
+        }
+
+        return left;
+    }
+
+    /// <summary>Ends the session, so its leases are lost. The callbacks of <see cref="Lost"/> run on the thread pool.</summary>
     public void End()
     {
-        if (Interlocked.Exchange(ref _ended, 1) == 0)
+        if (Interlocked.Exchange(ref _ended, 1) != 0)
         {
-            _ = _lost.CancelAsync();
+            return;
+        }
+
+        try
+        {
+            _ending.Cancel();
+        }
+        finally
+        {
+            _lost.CancelGuarded();
         }
     }
 }

@@ -12,7 +12,7 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
     private readonly Dictionary<SessionKind, Entry> _sessions = [];
-    private Thread? _thread; // not the thread pool: if that is busy, an expired lease would be noticed too late
+    private Thread? _thread; // not the thread pool: if that is busy, renewals would be sent too late
     private Task? _stop;
     private volatile bool _isStopped;
 
@@ -40,8 +40,9 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
 
             if (_thread is null)
             {
-                _thread = new Thread(() => LoopGuard.Run("Renewing leases", Run, client.Node.Log.Logger)) { IsBackground = true, Name = "leases", Priority = ThreadPriority.AboveNormal };
-                _thread.UnsafeStart();
+                var thread = new Thread(() => LoopGuard.Run("Renewing leases", Run, client.Node.Log.Logger)) { IsBackground = true, Name = "leases", Priority = ThreadPriority.AboveNormal };
+                thread.UnsafeStart();
+                _thread = thread; // if it could not start, the next use tries again
             }
 
             entry.Uses++;

@@ -68,6 +68,7 @@ internal sealed class SessionRenewer(ConsensusClient client, SessionKind kind, F
                 var previous = ReplaceId(session.Id);
                 await client.AskLeaderAsync(new ChangeRequest(new OpenCommand(session.Id, previous, client.Node.Group.Self.Node.ToString())), cancellationToken).ConfigureAwait(false);
                 await RenewAsync(session, cancellationToken).ConfigureAwait(false);
+                Watchdog.Watch(session.EndIfExpired); // the thread that sends renewals can wait for a logger
                 Volatile.Write(ref _session, session);
                 opened();
             }
@@ -179,14 +180,18 @@ internal sealed class SessionRenewer(ConsensusClient client, SessionKind kind, F
 
         // Leases that were granted by one command share a fence. A leader that names no attempts therefore revokes all of them.
         var revoked = (renewed.RevokedAttempts ?? renewed.RevokedFences).ToHashSet();
+        var lost = new List<Lease>();
         foreach (var (lease, _) in _leases.Where(held => held.Value == session))
         {
             if (lease.IsHeld && revoked.Contains(renewed.RevokedAttempts is null ? lease.Fence : lease.Attempt))
             {
-                client.Node.ReportLost(lease, "it was revoked");
                 lease.WasRevoked = true;
                 lease.Abandon();
+                lost.Add(lease);
             }
         }
+
+        // Last, because a logger can block.
+        lost.ForEach(lease => client.Node.ReportLost(lease, "it was revoked"));
     }
 }

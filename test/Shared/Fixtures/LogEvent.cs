@@ -11,6 +11,7 @@ internal static class LogEvent
     public const int ResponderNotAnnounced = 2019;
     public const int DiskFull = 2020;
     public const int NameHasNoAddress = 2030;
+    public const int LoopFailed = 2040;
     public const int FileDamaged = 2060;
     public const int PeerRefused = 2102;
     public const int InvalidDataFromPeer = 2104;
@@ -74,6 +75,7 @@ internal static class LogEvent
     public const int OutboxSegmentsMissing = 3226;
     public const int MessagesRejected = 3230;
     public const int OutboxMessageRejected = 3244;
+    public const int DurableReadingFailed = 3251;
     public const int PartitionWentBack = 3252;
     public const int PartitionGap = 3253;
     public const int PartitionUnreadable = 3255;
@@ -116,6 +118,7 @@ internal static class LogEvent
     public const int VoterWorkFailed = 6004;
     public const int ReplicaFailed = 6011;
     public const int IncompleteLogWriteRemoved = 6012;
+    public const int VoterRestarts = 6019;
     public const int LeasesUnavailable = 6020;
     public const int VotersFoundedByOperator = 6022;
     public const int VoterDiskBehind = 6025;
