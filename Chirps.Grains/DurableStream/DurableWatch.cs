@@ -31,7 +31,7 @@ internal sealed class DurableWatch(DurableStreamOptions options, ReadServices re
             if (!_isRunning)
             {
                 _isRunning = true;
-                _ = Task.Run(RunAsync);
+                _ = Task.Run(() => reading.GuardAsync("Watching durable streams", RunAsync, CancellationToken.None));
             }
         }
 

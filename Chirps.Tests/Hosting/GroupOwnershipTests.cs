@@ -48,6 +48,8 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         });
         await a.Mesh.PublishAsync("jobs", 1);
         var running = await token.Task.WaitAsync(MeshFixture.WaitTimeout);
+        var usedPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        running.UnsafeRegister(_ => usedPool.SetResult(Thread.CurrentThread.IsThreadPoolThread), null);
 
         await a.Proxy.DisposeAsync();
         var wasCanceled = new TaskCompletionSource<bool>();
@@ -58,6 +60,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         });
 
         Assert.True(await wasCanceled.Task.WaitAsync(MeshFixture.WaitTimeout));
+        Assert.False(await usedPool.Task, "a blocked thread pool would have delayed the cancellation");
     }
 
     [Fact]

@@ -37,8 +37,20 @@ internal static partial class GuardedWork
         }
         catch (Exception exception)
         {
-            LogFailed(log.Guarded(), exception);
+            Report(exception, log);
             return false;
+        }
+    }
+
+    private static void Report(Exception exception, ILogger log)
+    {
+        try
+        {
+            LogFailed(log.Guarded(), exception);
+        }
+        catch (OutOfMemoryException)
+        {
+            // It would end the process.
         }
     }
 

@@ -15,17 +15,23 @@ internal static partial class LoopGuard
     /// <param name="stopping">Stops the loop.</param>
     public static async Task RunAsync(string name, Func<CancellationToken, Task> loop, ILogger log, TimeProvider clock, CancellationToken stopping)
     {
+        Task? running = null;
         while (!stopping.IsCancellationRequested)
         {
             try
             {
-                await loop(stopping).ConfigureAwait(false);
+                // On a full heap, the await itself can fail while the loop still runs.
+                if (running is null or { IsCompleted: true })
+                {
+                    running = loop(stopping);
+                }
+
+                await running.ConfigureAwait(false);
                 return;
             }
             catch (Exception exception) when (!stopping.IsCancellationRequested)
             {
-                LogFailed(log.Guarded(), name, exception);
-                await Task.Delay(_pause, clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await PauseAsync(name, exception, log, clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch
             {
@@ -47,9 +53,36 @@ internal static partial class LoopGuard
             }
             catch (Exception exception)
             {
-                LogFailed(log.Guarded(), name, exception);
+                Report(name, exception, log);
                 Thread.Sleep(_pause);
             }
+        }
+    }
+
+    /// <summary>Logs a failure, and returns the pause before the next attempt. Works on a full heap.</summary>
+    public static Task PauseAsync(string name, Exception exception, ILogger log, TimeProvider clock, CancellationToken stopping)
+    {
+        Report(name, exception, log);
+        try
+        {
+            return Task.Delay(_pause, clock, stopping);
+        }
+        catch (OutOfMemoryException)
+        {
+            Thread.Sleep(_pause);
+            return Task.CompletedTask;
+        }
+    }
+
+    private static void Report(string name, Exception exception, ILogger log)
+    {
+        try
+        {
+            LogFailed(log.Guarded(), name, exception);
+        }
+        catch (OutOfMemoryException)
+        {
+            // The loop matters more than the event.
         }
     }
 

@@ -18,6 +18,8 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<IggyBackend?> 
         LogRetry(logger, message.Topic, message.From.ToString(), attempt, exception);
     }
 
+    public ILogger Log => logger;
+
     /// <summary>The clock of retries.</summary>
     public TimeProvider Time => backend()?.Reading.Time ?? TimeProvider.System;
 

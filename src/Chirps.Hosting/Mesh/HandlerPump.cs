@@ -1,4 +1,5 @@
 using Chirps.Node;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Hosting;
 
@@ -11,7 +12,10 @@ internal sealed class HandlerPump<T>
     /// <summary>A drain polls, so that items need not signal their end while the host runs.</summary>
     private const int DrainPollMilliseconds = 2;
 
+    private const string LoopName = "Calling a handler";
+
     private readonly MessageQueue<T> _queue;
+    private readonly ILogger _log;
     private readonly Func<T, ValueTask> _handle;
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
@@ -22,18 +26,26 @@ internal sealed class HandlerPump<T>
     /// <summary>Items with a lower number are finished, or in <see cref="_running"/>.</summary>
     private long _next;
 
+    /// <summary>The item that was taken from the queue. After a failure, the loop continues with it.</summary>
+    private T? _item;
+    private bool _hasItem;
+
     /// <param name="queue">The queue.</param>
     /// <param name="concurrency">The maximum number of items handled at the same time.</param>
-    /// <param name="handle">Handles an item. Must not throw.</param>
+    /// <param name="handle">Handles an item, and the failures of its handler.</param>
+    /// <param name="log">Receives other failures.</param>
     /// <param name="cancellationToken">Stops handling, when the next item arrives or the queue is completed at the latest. Remaining items stay in the queue.</param>
-    public HandlerPump(MessageQueue<T> queue, int concurrency, Func<T, ValueTask> handle, CancellationToken cancellationToken)
+    public HandlerPump(MessageQueue<T> queue, int concurrency, Func<T, ValueTask> handle, ILogger log, CancellationToken cancellationToken)
     {
-        (_queue, _handle) = (queue, handle);
+        (_queue, _handle, _log) = (queue, handle, log);
         Ended = Task.Run(() => RunAsync(Math.Min(concurrency, ConcurrencyMax), cancellationToken), CancellationToken.None);
     }
 
     /// <summary>Completes when the queue is completed and empty, or the token is canceled, and all started handlers have returned.</summary>
     public Task Ended { get; }
+
+    /// <summary>Returns whether an item is handled again if memory ran out.</summary>
+    public Func<T, bool> IsRepeatable { get; init; } = static _ => false;
 
     /// <summary>The number of items that wait or are being handled.</summary>
     public long Unfinished
@@ -71,25 +83,7 @@ internal sealed class HandlerPump<T>
     private async Task RunAsync(int concurrency, CancellationToken cancellationToken)
     {
         using var free = new SemaphoreSlim(concurrency);
-        var reader = _queue.Reader;
-        while (!cancellationToken.IsCancellationRequested && await _queue.WaitAsync().ConfigureAwait(false))
-        {
-            while (!cancellationToken.IsCancellationRequested && reader.TryRead(out var item))
-            {
-                await _opened.Task.ConfigureAwait(false);
-                if (concurrency == 1)
-                {
-                    await _handle(item).ConfigureAwait(false); // here, to preserve the order
-                }
-                else
-                {
-                    await free.WaitAsync(CancellationToken.None).ConfigureAwait(false);
-                    StartConcurrently(item, _next, free);
-                }
-
-                Volatile.Write(ref _next, _next + 1);
-            }
-        }
+        await LoopGuard.RunAsync(LoopName, stopping => PumpAsync(concurrency, free, stopping), _log, TimeProvider.System, cancellationToken).ConfigureAwait(false);
 
         // When all slots are free again, no handler is running.
         for (var ended = 0; ended < concurrency; ended++)
@@ -98,22 +92,83 @@ internal sealed class HandlerPump<T>
         }
     }
 
-    private void StartConcurrently(T item, long number, SemaphoreSlim free)
+    private async Task PumpAsync(int concurrency, SemaphoreSlim free, CancellationToken cancellationToken)
     {
-        lock (_gate)
+        var reader = _queue.Reader;
+        while (!cancellationToken.IsCancellationRequested && (_hasItem || await _queue.WaitAsync().ConfigureAwait(false)))
         {
-            _running.Add(number);
-        }
+            while (!cancellationToken.IsCancellationRequested && (_hasItem || reader.TryRead(out _item)))
+            {
+                var item = _item!;
+                _hasItem = true;
+                await _opened.Task.ConfigureAwait(false);
+                if (concurrency > 1)
+                {
+                    await free.WaitAsync(CancellationToken.None).ConfigureAwait(false);
+                    var handling = HandleConcurrentlyAsync(item, _next, free, cancellationToken);
+                    if (handling.IsFaulted)
+                    {
+                        await handling.ConfigureAwait(false); // it could not start
+                    }
 
-        _ = Task.Run(async () =>
+                    Advance();
+                    continue;
+                }
+
+                try
+                {
+                    await _handle(item).ConfigureAwait(false); // here, to preserve the order
+                    Advance();
+                }
+                catch (Exception exception) when (!Repeats(item, exception))
+                {
+                    Advance();
+                    throw;
+                }
+            }
+        }
+    }
+
+    private void Advance()
+    {
+        (_item, _hasItem) = (default, false);
+        Volatile.Write(ref _next, _next + 1);
+    }
+
+    private bool Repeats(T item, Exception exception) => exception is OutOfMemoryException && IsRepeatable(item);
+
+    private async Task HandleConcurrentlyAsync(T item, long number, SemaphoreSlim free, CancellationToken cancellationToken)
+    {
+        try
         {
-            await _handle(item).ConfigureAwait(false);
+            lock (_gate)
+            {
+                _running.Add(number);
+            }
+
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            for (var isDue = true; isDue;)
+            {
+                try
+                {
+                    await _handle(item).ConfigureAwait(false);
+                    return;
+                }
+                catch (Exception exception)
+                {
+                    await LoopGuard.PauseAsync(LoopName, exception, _log, TimeProvider.System, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    isDue = Repeats(item, exception) && !cancellationToken.IsCancellationRequested;
+                }
+            }
+        }
+        finally
+        {
             lock (_gate)
             {
                 _running.Remove(number);
             }
 
             free.Release();
-        });
+        }
     }
 }

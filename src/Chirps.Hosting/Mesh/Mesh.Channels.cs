@@ -71,7 +71,7 @@ internal sealed partial class Mesh
             {
                 read = ToMessage(channel, message.Header, _values.ReadMessage<T>(channel, message.Payload), message.Partition, message.Offset, message.StoredAt) with { Attempt = attempt };
             }
-            catch (Exception exception)
+            catch (Exception exception) when (exception is not OutOfMemoryException)
             {
                 throw new UnreadableMessageException(exception);
             }

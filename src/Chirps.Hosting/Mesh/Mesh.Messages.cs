@@ -76,7 +76,7 @@ internal sealed partial class Mesh
             {
                 read = message.ToMessage(_values.ReadMessage<T>(message.Topic, message.Payload));
             }
-            catch (Exception exception)
+            catch (Exception exception) when (exception is not OutOfMemoryException)
             {
                 if (!await _failures.GiveUpAsync(message, exception, HandlerFailure.Unreadable, onError: null, () => cancellationToken.IsCancellationRequested).ConfigureAwait(false))
                 {

@@ -35,7 +35,10 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
             subscription.Missed = sender => _failures.ReportMissed(onMissed, subscription.Topic, sender);
         }
 
-        _pump = new HandlerPump<InboundMessage>(subscription.Queue, options.Concurrency, HandleAsync, _ending.Token);
+        _pump = new HandlerPump<InboundMessage>(subscription.Queue, options.Concurrency, HandleAsync, _failures.Log, _ending.Token)
+        {
+            IsRepeatable = static message => message.Profile == Profile.Durable,
+        };
     }
 
     public string Topic => _subscription.Topic;
@@ -86,67 +89,69 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
     private async ValueTask HandleAsync(InboundMessage message)
     {
-        using var span = MeshTracing.Enter(message);
-        MeshMessage<T> read;
-        try
+        var isProcessed = true;
+        using (MeshTracing.Enter(message))
         {
-            read = message.ToMessage(_values.ReadMessage<T>(message));
-        }
-        catch (Exception exception)
-        {
-            await GiveUpAsync(message, exception, HandlerFailure.Unreadable, attempts: 1).ConfigureAwait(false);
-            return;
-        }
-
-        long? begun = null; // when the first attempt failed
-        for (var attempt = 1; ; attempt = RetryRule.Next(attempt))
-        {
-            try
+            MeshMessage<T> read = default!;
+            var isRead = false;
+            long? begun = null; // when the first attempt failed
+            for (var attempt = 1; ; attempt = RetryRule.Next(attempt))
             {
-                _ending.Token.ThrowIfCancellationRequested();
-                using (_metrics.TimeHandler(HandlerCall.Message))
+                try
                 {
-                    await HandlerTimeout.CallAsync(_handler, attempt == 1 ? read : read with { Attempt = attempt }, _options.Timeout, _ending.Token).ConfigureAwait(false);
-                }
+                    if (!isRead)
+                    {
+                        read = message.ToMessage(_values.ReadMessage<T>(message));
+                        isRead = true;
+                    }
 
-                break;
-            }
-            catch (Exception exception)
-            {
-                if (_ending.IsCancellationRequested && message.Profile == Profile.Durable)
+                    _ending.Token.ThrowIfCancellationRequested();
+                    using (_metrics.TimeHandler(HandlerCall.Message))
+                    {
+                        await HandlerTimeout.CallAsync(_handler, attempt == 1 ? read : read with { Attempt = attempt }, _options.Timeout, _ending.Token).ConfigureAwait(false);
+                    }
+
+                    break;
+                }
+                catch (Exception exception) when (!isRead && exception is not OutOfMemoryException)
+                {
+                    isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Unreadable, attempt).ConfigureAwait(false);
+                    break;
+                }
+                catch (Exception) when (_ending.IsCancellationRequested && message.Profile == Profile.Durable)
                 {
                     return; // not processed, so it is delivered again to the next subscription
                 }
-
-                if (_ending.IsCancellationRequested && exception is OperationCanceledException)
+                catch (OperationCanceledException) when (_ending.IsCancellationRequested)
                 {
                     break; // the handler has stopped as requested
                 }
-
-                begun ??= _failures.Time.GetTimestamp();
-                if (message.Profile != Profile.Durable || _retry.PauseAfter(attempt, _failures.Time.GetElapsedTime(begun.Value), Random.Shared.NextDouble()) is not { } pause)
+                catch (Exception exception)
                 {
-                    await GiveUpAsync(message, exception, HandlerFailure.Threw, attempt).ConfigureAwait(false);
-                    return;
-                }
+                    begun ??= _failures.Time.GetTimestamp();
+                    if (message.Profile != Profile.Durable || _retry.PauseAfter(attempt, _failures.Time.GetElapsedTime(begun.Value), Random.Shared.NextDouble()) is not { } pause)
+                    {
+                        isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Threw, attempt).ConfigureAwait(false);
+                        break;
+                    }
 
-                _failures.Retry(message, exception, attempt);
-                await Task.Delay(pause, _failures.Time, _ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    _failures.Retry(message, exception, attempt);
+                    await Task.Delay(pause, _failures.Time, _ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
             }
         }
 
-        message.Dispose();
-    }
-
-    private async ValueTask GiveUpAsync(InboundMessage message, Exception exception, HandlerFailure failure, int attempts)
-    {
-        if (await _failures.GiveUpAsync(message, exception, failure, _options.OnError, () => _isDisposed || _subscription.IsLocalOnly, attempts).ConfigureAwait(false))
+        if (isProcessed)
         {
-            message.Dispose();
+            // Last and guarded: the pump must not repeat a message that is disposed.
+            GuardedWork.TryRun(static processed => processed.Dispose(), message, _failures.Log);
             return;
         }
 
         // Later messages must not overtake this one, which the next subscription gets again.
         _ending.CancelGuarded();
     }
+
+    private ValueTask<bool> GiveUpAsync(InboundMessage message, Exception exception, HandlerFailure failure, int attempts)
+        => _failures.GiveUpAsync(message, exception, failure, _options.OnError, () => _isDisposed || _subscription.IsLocalOnly, attempts);
 }

@@ -36,7 +36,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
         var limits = services.Node.Options.Limits;
         _queue = new MessageQueue<InboundRequest>(options.Capacity ?? limits.SubscriberQueue, MemoryShare.AtMost(limits.SubscriberQueueBytes));
         requests.Respond(topic, TryTake, isAnnounced: false);
-        _pump = new HandlerPump<InboundRequest>(_queue, options.Concurrency, HandleAsync, CancellationToken.None);
+        _pump = new HandlerPump<InboundRequest>(_queue, options.Concurrency, HandleAsync, services.Failures.Log, CancellationToken.None);
     }
 
     public string Topic { get; }
@@ -129,6 +129,11 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
         try
         {
             read = message.ToMessage(_services.Values.Read<TRequest>(Topic, request.Body), Topic);
+        }
+        catch (OutOfMemoryException exception)
+        {
+            Fail(request, exception);
+            return;
         }
         catch (Exception exception)
         {

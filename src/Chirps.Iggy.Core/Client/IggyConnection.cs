@@ -11,6 +11,7 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
 {
     private const int KeepBytesMax = 1024 * 1024;
 
+    private readonly IggyException _lossOnFullHeap = IggyException.Lost(default, written: true, new InsufficientMemoryException());
     private readonly Lock _gate = new();
     private readonly Stream _stream;
     private readonly IggyClientOptions _options;
@@ -167,7 +168,7 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
             _timer.Dispose();
             while (_pending.TryDequeue(out var pending))
             {
-                pending.Abandon(IggyException.Lost(pending.Command, pending.Number <= _written, reason));
+                pending.Abandon(LossOf(pending, reason));
             }
 
             // A running writer still uses the buffers and frees them itself.
@@ -177,10 +178,28 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
             }
         }
 
-        _stop.Cancel();
-        _stream.Dispose();
-        room?.TrySetResult();
-        _closed.TrySetResult(reason);
+        try
+        {
+            _stop.Cancel();
+            _stream.Dispose();
+        }
+        finally
+        {
+            room?.TrySetResult();
+            _closed.TrySetResult(reason);
+        }
+    }
+
+    private IggyException LossOf(PendingRequest pending, Exception reason)
+    {
+        try
+        {
+            return IggyException.Lost(pending.Command, pending.Number <= _written, reason);
+        }
+        catch (OutOfMemoryException)
+        {
+            return _lossOnFullHeap;
+        }
     }
 
     private RequestMark Encode<TBody>(IggyCommand command, in TBody body, ulong number)

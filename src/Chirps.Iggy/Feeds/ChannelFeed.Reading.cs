@@ -24,6 +24,17 @@ public sealed partial class ChannelFeed
     {
         using var problem = _services.Health.Track(ProblemKind.Channel, _channel);
         _services.Channels.AddReaders(1);
+        await _services.GuardAsync("Reading a channel", () => KeepReadingAsync(problem), _stopping.Token).ConfigureAwait(false);
+        _services.Channels.AddReaders(-1);
+        _partitions.ForEach(static partition => partition.Dispose());
+        if (_member is { } member)
+        {
+            await member.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private async Task KeepReadingAsync(DurableProblem problem)
+    {
         while (!_stopping.IsCancellationRequested)
         {
             var (version, sharesChanged) = (_services.Channels.Version, _sharesChanged.Next);
@@ -43,13 +54,6 @@ public sealed partial class ChannelFeed
                 _services.Report(problem, exception);
                 await _services.PauseAsync(_options.PollInterval, [], _stopping.Token).ConfigureAwait(false);
             }
-        }
-
-        _services.Channels.AddReaders(-1);
-        _partitions.ForEach(static partition => partition.Dispose());
-        if (_member is { } member)
-        {
-            await member.DisposeAsync().ConfigureAwait(false);
         }
     }
 

@@ -92,7 +92,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         _settings.PartitionChanged?.Invoke(claim.Partition);
         var reading = partition.RunAsync(stopping.Token);
         await claim.FollowUntilRevokedAsync(Pump).ConfigureAwait(false);
-        await DrainAsync(partition).ConfigureAwait(false);
+        await _services.GuardAsync("Handing over a partition", () => DrainAsync(partition), CancellationToken.None).ConfigureAwait(false);
         _settings.PartitionChanged?.Invoke(claim.Partition);
         await stopping.CancelAsync().ConfigureAwait(false);
         await reading.ConfigureAwait(false);
@@ -187,9 +187,18 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         {
             _turn = (_turn + 1) % _partitions.Count;
             var partition = _partitions[_turn];
-            if (partition.TryStart(now) is { } item)
+            if (partition.TryStart(now) is not { } item)
+            {
+                continue;
+            }
+
+            try
             {
                 return new Attempt(partition, item);
+            }
+            catch (OutOfMemoryException)
+            {
+                partition.End(item, isHandled: false, _watchInterval);
             }
         }
 
@@ -198,9 +207,35 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
     private void Start(Attempt attempt, long now)
     {
-        (attempt.StartedAt, attempt.Token) = (now, attempt.Partition.Claim.Token);
-        _running.Add(attempt);
-        _ = Task.Run(() => RunAsync(attempt));
+        try
+        {
+            (attempt.StartedAt, attempt.Token) = (now, attempt.Partition.Claim.Token);
+            _running.Add(attempt);
+            Queue(attempt);
+        }
+        catch (OutOfMemoryException)
+        {
+            End(attempt, isHandled: false, _watchInterval);
+        }
+    }
+
+    private void Queue(Attempt attempt) => _ = Task.Run(() => RunAsync(attempt));
+
+    private void End(Attempt attempt, bool isHandled, TimeSpan? retryAfter)
+    {
+        lock (_gate)
+        {
+            _running.Remove(attempt);
+            if (_suspect == attempt)
+            {
+                _suspect = null;
+            }
+
+            attempt.Stuck?.Dispose();
+            attempt.Partition.End(attempt.Item, isHandled, retryAfter);
+        }
+
+        _attemptEnded.Raise();
     }
 
     /// <summary>Finds slow handlers and those that ignore their token, and starts retries.</summary>
@@ -233,29 +268,28 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     private async Task RunAsync(Attempt attempt)
     {
         var item = attempt.Item;
-        var (hasRun, failure) = item.Crashes >= OwnedPartition.CrashesMax ? (true, new CrashedHandlerException(item.Crashes)) : await TryAsync(attempt).ConfigureAwait(false);
-        var isHandled = hasRun && failure is null;
-        TimeSpan? retryAfter = isHandled ? null : TimeSpan.Zero;
-
-        // A canceled handler has not failed. Its message is handled again, by this member or the next one.
-        if (failure is not null && !attempt.Token.IsCancellationRequested)
+        var isHandled = false;
+        TimeSpan? retryAfter;
+        try
         {
-            retryAfter = await FailAsync(attempt, failure).ConfigureAwait(false);
-        }
+            var (hasRun, failure) = item.Crashes >= OwnedPartition.CrashesMax ? (true, new CrashedHandlerException(item.Crashes)) : await TryAsync(attempt).ConfigureAwait(false);
+            isHandled = hasRun && failure is null;
+            retryAfter = isHandled ? null : TimeSpan.Zero;
 
-        lock (_gate)
-        {
-            _running.Remove(attempt);
-            if (_suspect == attempt)
+            // A canceled handler has not failed. Its message is handled again, by this member or the next one.
+            if (failure is not null && !attempt.Token.IsCancellationRequested)
             {
-                _suspect = null;
+                retryAfter = await FailAsync(attempt, failure).ConfigureAwait(false);
             }
-
-            attempt.Stuck?.Dispose();
-            attempt.Partition.End(item, isHandled, retryAfter);
+        }
+        catch (Exception exception)
+        {
+            // An attempt that never ends would hold up its key and the handover.
+            ChannelReader.LogBroken(_services.Log, exception);
+            retryAfter = _watchInterval;
         }
 
-        _attemptEnded.Raise();
+        End(attempt, isHandled, retryAfter);
         Pump();
     }
 

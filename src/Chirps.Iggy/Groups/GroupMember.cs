@@ -22,6 +22,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
     private readonly ChangeSignal _changed = new();
     private readonly ChangeSignal _channelChanged = new();
     private readonly CancellationTokenSource _leaving = new();
+    private readonly Dictionary<Grant, PartitionClaim> _claims = []; // used only by FollowGrantsAsync
     private Task _running = Task.CompletedTask;
     private volatile int _partitions;
 
@@ -50,7 +51,9 @@ internal sealed partial class GroupMember : IAsyncDisposable
     /// <summary>Whether it has a partition.</summary>
     public bool HasClaims => _session.Read(_ => _member.Grants.Count > 0);
 
-    public void Start() => _running = Task.WhenAll(Task.Run(WatchChannelAsync), Task.Run(FollowGrantsAsync));
+    public void Start() => _running = Task.WhenAll(
+        Task.Run(() => _services.GuardAsync("Watching the channel of a group", WatchChannelAsync, _leaving.Token)),
+        Task.Run(() => _services.GuardAsync("Following the grants of a group", FollowGrantsAsync, CancellationToken.None)));
 
     /// <summary>Checks the channel now.</summary>
     public void Refresh() => _channelChanged.Raise();
@@ -66,24 +69,25 @@ internal sealed partial class GroupMember : IAsyncDisposable
 
     private async Task FollowGrantsAsync()
     {
-        var claims = new Dictionary<Grant, PartitionClaim>();
         var reportedIdle = "";
         while (true)
         {
             Task[] changes = [_session.Changed.Next, _changed.Next];
             var (grants, idle, hasLeft) = _session.Read(participant
                 => (_member.Grants.Values.Where(static grant => !grant.IsReleased).ToArray(), _member.Idle, !participant.Members.Contains(_member)));
-            foreach (var released in claims.Keys.Except(grants).ToArray())
+            foreach (var released in _claims.Keys.Except(grants).ToArray())
             {
-                claims.Remove(released);
+                _claims.Remove(released);
             }
 
             foreach (var grant in grants)
             {
-                if (!claims.TryGetValue(grant, out var claim))
+                if (!_claims.TryGetValue(grant, out var claim))
                 {
-                    claims[grant] = claim = new PartitionClaim(_services, _session, _member, grant, _channelChanged);
+                    _claims.EnsureCapacity(_claims.Count + 1); // a claim that has started must be recorded
+                    claim = new PartitionClaim(_services, _session, _member, grant, _channelChanged);
                     _ = Task.Run(() => WorkAsync(claim));
+                    _claims[grant] = claim;
                 }
 
                 claim.Update();
@@ -115,6 +119,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
         }
         catch (Exception exception)
         {
+            claim.Cancel();
             ChannelReader.LogBroken(_services.Log, exception);
         }
 

@@ -86,6 +86,15 @@ internal sealed class GroupSession
         }
     }
 
+    /// <summary>Returns until when no other member can take a partition over, and whether its work has ended.</summary>
+    public (long Until, bool IsReleased) FreshnessOf(Grant grant)
+    {
+        lock (_gate)
+        {
+            return (grant.IsLost ? long.MinValue : _participant.FreshUntil, grant.IsReleased);
+        }
+    }
+
     /// <summary>Runs a function that reads members or grants.</summary>
     public T Read<T>(Func<GroupParticipant, T> read)
     {
@@ -121,7 +130,7 @@ internal sealed class GroupSession
     private async Task RunAsync()
     {
         using var stopping = new CancellationTokenSource();
-        var reading = ReadAsync(stopping.Token);
+        var reading = _services.GuardAsync("Reading the group log", () => ReadAsync(stopping.Token), stopping.Token);
         await LoopGuard.RunAsync("Writing the group log", WriteAsync, _services.Log, _services.Time, stopping.Token).ConfigureAwait(false);
         await stopping.CancelAsync().ConfigureAwait(false);
         await reading.ConfigureAwait(false);

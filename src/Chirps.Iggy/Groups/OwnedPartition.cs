@@ -47,21 +47,9 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     /// <returns><see langword="false"/> if it was stopped.</returns>
     public async Task<bool> LoadAsync(CancellationToken stopping)
     {
-        while (!stopping.IsCancellationRequested)
-        {
-            var reconnected = services.ServerChanged;
-            try
-            {
-                await LoadOnceAsync(services.Client(), stopping).ConfigureAwait(false);
-                return true;
-            }
-            catch (Exception exception)
-            {
-                await RecoverAsync(exception, reconnected, stopping).ConfigureAwait(false);
-            }
-        }
-
-        return false;
+        var isLoaded = false;
+        await services.GuardAsync("Loading progress", async () => isLoaded = await KeepLoadingAsync(stopping).ConfigureAwait(false), stopping).ConfigureAwait(false);
+        return isLoaded;
     }
 
     /// <summary>Writes the current progress to the group log now.</summary>
@@ -76,25 +64,7 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     public async Task StoreAsync(CancellationToken stopping)
     {
         using var problem = services.Health.Track(ProblemKind.Progress, claim.State.Channel, claim.Partition);
-        while (!stopping.IsCancellationRequested)
-        {
-            var (changed, many) = (Signal.Next, Signal.ManyFinished);
-            var (done, isSaved) = Save(isUrgent: false);
-            if (!await StoreOffsetAsync(done, problem).ConfigureAwait(false))
-            {
-                await services.PauseAsync(_failurePause, [claim.Changed.Next], stopping).ConfigureAwait(false);
-                continue;
-            }
-
-            if (isSaved)
-            {
-                await changed.WaitAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-
-            await services.PauseAsync(_shortPause, [], stopping).ConfigureAwait(false);
-            await services.PauseAsync(_storePause - _shortPause, [many], stopping).ConfigureAwait(false);
-        }
-
+        await services.GuardAsync("Storing progress", () => KeepStoringAsync(problem, stopping), stopping).ConfigureAwait(false);
         var (last, progress) = CurrentProgress();
         var isStored = await StoreOffsetAsync(last, problem).ConfigureAwait(false);
         claim.HandOver(isStored && progress?.Keys.Count is null or 0 ? null : progress);
@@ -124,6 +94,47 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     {
         claim.ReportFailure(exception, Cursor);
         return Cursor.RecoverAsync(exception, reconnected, stopping);
+    }
+
+    private async Task<bool> KeepLoadingAsync(CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            var reconnected = services.ServerChanged;
+            try
+            {
+                await LoadOnceAsync(services.Client(), stopping).ConfigureAwait(false);
+                return true;
+            }
+            catch (Exception exception)
+            {
+                await RecoverAsync(exception, reconnected, stopping).ConfigureAwait(false);
+            }
+        }
+
+        return false;
+    }
+
+    private async Task KeepStoringAsync(DurableProblem problem, CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            var (changed, many) = (Signal.Next, Signal.ManyFinished);
+            var (done, isSaved) = Save(isUrgent: false);
+            if (!await StoreOffsetAsync(done, problem).ConfigureAwait(false))
+            {
+                await services.PauseAsync(_failurePause, [claim.Changed.Next], stopping).ConfigureAwait(false);
+                continue;
+            }
+
+            if (isSaved)
+            {
+                await changed.WaitAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            await services.PauseAsync(_shortPause, [], stopping).ConfigureAwait(false);
+            await services.PauseAsync(_storePause - _shortPause, [many], stopping).ConfigureAwait(false);
+        }
     }
 
     /// <exception cref="IggyException">The server cannot be reached or refused a request.</exception>

@@ -12,10 +12,10 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
     private const long DeclineMilliseconds = 60_000;
 
     private readonly TaskCompletionSource _revoked = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private CancellationTokenSource _work = new();
+    private readonly Lock _gate = new();
+    private CancellationTokenSource? _work; // null until a handler needs a token
     private string? _handedOver = grant.Claim.Progress;
-    private bool _hasLapsed;
-    private volatile bool _isCanceled;
+    private bool _isCanceled;
 
     /// <summary>The claim, with the progress of the previous owner.</summary>
     public ClaimRecord State => grant.Claim;
@@ -38,23 +38,35 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
     public ChangeSignal Changed { get; } = new();
 
     /// <summary>The token for a handler that starts now. It is canceled shortly before another member can take over.</summary>
-    public CancellationToken Token => Volatile.Read(ref _work).Token;
+    public CancellationToken Token
+    {
+        get
+        {
+            lock (_gate)
+            {
+                if (_isCanceled)
+                {
+                    return new CancellationToken(canceled: true);
+                }
+
+                _work ??= BeginWork();
+                return _work.Token;
+            }
+        }
+    }
 
     /// <summary>Follows a change of the session. Only the member calls it.</summary>
     public void Update()
     {
-        var (hasLapsed, isLost) = (session.HasLapsed, IsLost);
-        if (isLost)
+        if (IsLost)
         {
             Cancel();
         }
-        else if (hasLapsed && !_hasLapsed && !_isCanceled)
+        else if (Volatile.Read(ref _work) is { } work)
         {
-            // If the session is renewed after all, the log proves that the partition had no other owner, and the work continues.
-            Interlocked.Exchange(ref _work, new CancellationTokenSource()).CancelGuarded();
+            CancelIfLapsed(work); // the application's clock can skip time
         }
 
-        _hasLapsed = hasLapsed;
         if (session.Read(_ => grant.IsRevoked))
         {
             _revoked.TrySetResult();
@@ -64,7 +76,7 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
     }
 
     /// <summary>Calls an action now and after each <see cref="Changed"/>, until the claim is revoked.</summary>
-    public async Task FollowUntilRevokedAsync(Action onChange)
+    public Task FollowUntilRevokedAsync(Action onChange) => services.GuardAsync("Following a claim", async () =>
     {
         while (!Revoked.IsCompleted)
         {
@@ -72,13 +84,16 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
             onChange();
             await Task.WhenAny(changed, Revoked).ConfigureAwait(false);
         }
-    }
+    }, CancellationToken.None);
 
     /// <summary>Cancels the running handlers, for good.</summary>
     public void Cancel()
     {
-        _isCanceled = true;
-        Volatile.Read(ref _work).CancelGuarded();
+        lock (_gate)
+        {
+            _isCanceled = true;
+            _work?.CancelGuarded();
+        }
     }
 
     /// <summary>Writes progress to the group log, after a delay at the latest.</summary>
@@ -132,4 +147,35 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
 
     /// <summary>Frees the partition. Only the member calls it.</summary>
     public void Release() => session.Change(() => grant.Release(_handedOver));
+
+    private CancellationTokenSource BeginWork()
+    {
+        var work = new CancellationTokenSource();
+        Watchdog.Watch(() => CancelIfLapsed(work));
+        return work;
+    }
+
+    /// <returns>How long the token stays valid; zero if it needs no further check.</returns>
+    private TimeSpan CancelIfLapsed(CancellationTokenSource work)
+    {
+        var (until, isReleased) = session.FreshnessOf(grant);
+        var now = services.Now;
+        lock (_gate)
+        {
+            if (_work != work || isReleased)
+            {
+                return TimeSpan.Zero;
+            }
+
+            if (now < until)
+            {
+                return TimeSpan.FromMilliseconds(until - now);
+            }
+
+            // If the session is renewed after all, the log proves that the partition had no other owner, and the work continues with a new token.
+            _ = Watchdog.CancelAsync(work);
+            _work = null;
+            return TimeSpan.Zero;
+        }
+    }
 }

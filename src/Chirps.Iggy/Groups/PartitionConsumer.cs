@@ -42,19 +42,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         }
 
         var storing = StoreAsync(stopping);
-        while (!stopping.IsCancellationRequested)
-        {
-            var reconnected = Services.ServerChanged;
-            try
-            {
-                await ReadAsync(Services.Client(), reconnected, stopping).ConfigureAwait(false);
-            }
-            catch (Exception exception)
-            {
-                await RecoverAsync(exception, reconnected, stopping).ConfigureAwait(false);
-            }
-        }
-
+        await Services.GuardAsync("Reading a partition", () => KeepReadingAsync(stopping), stopping).ConfigureAwait(false);
         await storing.ConfigureAwait(false);
     }
 
@@ -151,6 +139,22 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         if (_work.NeedsRefill)
         {
             _refill.Raise();
+        }
+    }
+
+    private async Task KeepReadingAsync(CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            var reconnected = Services.ServerChanged;
+            try
+            {
+                await ReadAsync(Services.Client(), reconnected, stopping).ConfigureAwait(false);
+            }
+            catch (Exception exception)
+            {
+                await RecoverAsync(exception, reconnected, stopping).ConfigureAwait(false);
+            }
         }
     }
 

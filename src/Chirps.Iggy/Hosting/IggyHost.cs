@@ -66,7 +66,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         node.NodeRevoked += revoked => _server?.CutOff(revoked);
         // Hold messages until it is known whether this node serves its own store. If they went to another server, they would overtake the stored ones.
         link.Hold();
-        _running = Task.Run(RunAsync);
+        _running = Task.Run(() => LoopGuard.RunAsync("Hosting the durable server", _ => RunAsync(), _log, TimeProvider.System, _stopping.Token));
     }
 
     private MeshInstant Now => MeshInstant.Zero + _time.GetElapsedTime(_started);

@@ -55,7 +55,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
 
         // It does not wait for a primary that is away, because the messages of other partitions would wait too.
         _writer = new ChannelWriter(link, _sendTimeout, link.ReportCaveat);
-        _running = Task.Run(RunAsync);
+        _running = Task.Run(() => LoopGuard.RunAsync("Sending the outbox", _ => RunAsync(), _log, TimeProvider.System, _stopping.Token));
     }
 
     public async ValueTask DisposeAsync()

@@ -103,7 +103,7 @@ internal sealed class ChannelWatch(ReadServices services)
             if (!_isRunning)
             {
                 _isRunning = true;
-                _ = Task.Run(RunAsync, CancellationToken.None);
+                _ = Task.Run(() => services.GuardAsync("Watching channels", RunAsync, CancellationToken.None), CancellationToken.None);
             }
         }
 

@@ -76,6 +76,9 @@ internal sealed class ReadServices
     public Task PauseAsync(TimeSpan longest, Task[] events, CancellationToken cancellationToken)
         => Time == TimeProvider.System ? Waits.ForAnyAsync(events, longest, Time, cancellationToken) : PauseOnBothClocksAsync(longest, events, cancellationToken);
 
+    /// <summary>Runs a loop under <see cref="LoopGuard"/>. A loop that catches its errors needs that too: on a full heap, reporting them and pausing can fail.</summary>
+    public Task GuardAsync(string name, Func<Task> loop, CancellationToken stopping) => LoopGuard.RunAsync(name, _ => loop(), Log, TimeProvider.System, stopping);
+
     /// <summary>Adds a member to the session of this process.</summary>
     public GroupSession Join(LocalMember member)
     {

@@ -13,7 +13,7 @@ internal sealed partial class ChannelReader : IAsyncDisposable
     public ChannelReader(ReaderContext context)
     {
         _context = context;
-        _running = Task.Run(RunAsync);
+        _running = Task.Run(() => context.Reading.GuardAsync("Finding partitions", RunAsync, _stopping.Token));
     }
 
     /// <summary>Returns the number of messages in the inbox, or in the broadcast channel, that subscribers have not processed.</summary>

@@ -152,6 +152,8 @@ internal sealed partial class PartitionPositions
 
         if (position.IsTaking && position.Offer(table, header, payload, offset, channel == DurableChannels.Broadcast))
         {
+            position.Next = offset + 1; // the rest of the batch can fail, and is then read again
+
             // A message that did not fit when it was new is counted in Missed; see below.
             position.Missed -= isNew || position.Missed == 0 ? 0 : 1;
             return true;

@@ -46,6 +46,13 @@ internal sealed partial class PartitionReader
     private async Task StoreProgressAsync()
     {
         using var problem = _context.Reading.Health.Track(ProblemKind.Progress, Channel, _partition);
+        await _context.Reading.GuardAsync("Storing progress", () => KeepStoringAsync(problem), _stopping.Token).ConfigureAwait(false);
+        await _reading.ConfigureAwait(false);
+        await StoreProgressAsync(problem, isLast: true).ConfigureAwait(false);
+    }
+
+    private async Task KeepStoringAsync(DurableProblem problem)
+    {
         while (!_stopping.IsCancellationRequested)
         {
             var (progress, much, changed) = (_progress.Next, _progress.ManyFinished, _link.Changed.Next);
@@ -62,9 +69,6 @@ internal sealed partial class PartitionReader
             await progress.WaitAsync(_stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await much.WaitAsync(_storePause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-
-        await _reading.ConfigureAwait(false);
-        await StoreProgressAsync(problem, isLast: true).ConfigureAwait(false);
     }
 
     /// <returns>Whether nothing failed.</returns>

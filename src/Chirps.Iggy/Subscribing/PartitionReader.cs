@@ -53,7 +53,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
         _cursor = new PartitionCursor(context.Reading, channel, (uint)partition, _self);
         _positions = new PartitionPositions(channel, partition, _node.Subscribers, context.Memory, _progress, _wake);
         _node.Subscribers.Changed += OnSubscribersChanged;
-        _reading = Task.Run(ReadAsync);
+        _reading = Task.Run(() => context.Reading.GuardAsync("Reading a partition", ReadAsync, _stopping.Token));
         _storing = Task.Run(StoreProgressAsync);
     }
 

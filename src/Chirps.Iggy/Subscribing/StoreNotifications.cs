@@ -25,7 +25,7 @@ internal sealed class StoreNotifications : IAsyncDisposable
     {
         (_node, _time) = (node, time);
         _subscription = node.Subscribe(Topics.Stored);
-        _listening = Task.Run(ListenAsync);
+        _listening = Task.Run(() => LoopGuard.RunAsync("Receiving notifications", _ => ListenAsync(), node.Log, TimeProvider.System, CancellationToken.None));
     }
 
     /// <summary>Completes when another node has stored a message for this one.</summary>

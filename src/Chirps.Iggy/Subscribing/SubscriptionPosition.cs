@@ -142,6 +142,7 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
                 TakeAll();
             }
 
+            _open.EnsureCapacity(_open.Count + 1); // a delivered message must be recorded, even on a full heap
             if (!HasRoom(bytes) || !table.Offer(subscription, header.Sender, header.MessageId, header.Topic, payload, header.Trace, isBroadcast, this, offset, header.Headers, header.ResentId))
             {
                 (_isFull, _resumeAt) = (true, _waiting / 2);

@@ -42,7 +42,7 @@ internal sealed partial class SeedWatch : IDisposable
         _isAlone = isAlone;
         _clock = clock;
         _logger = logger;
-        Ended = Task.Run(() => RunAsync(_stopping.Token));
+        Ended = Task.Run(() => LoopGuard.RunAsync("Resolving seeds", RunAsync, _logger, _clock, _stopping.Token));
     }
 
     /// <summary>Completes when the last look-up has ended.</summary>

@@ -49,7 +49,8 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 
         // In the order of RaftMessageClass, because the index is the class.
         _subscriptions = [node.Subscribe(Topic), node.Subscribe(BulkTopic)];
-        _pumps = [.. _subscriptions.Select((subscription, index) => Task.Run(() => PumpAsync(subscription, (RaftMessageClass)index)))];
+        _pumps = [.. _subscriptions.Select((subscription, index)
+            => Task.Run(() => LoopGuard.RunAsync("Receiving Raft messages", _ => PumpAsync(subscription, (RaftMessageClass)index), Log, TimeProvider.System, CancellationToken.None)))];
     }
 
     /// <inheritdoc />

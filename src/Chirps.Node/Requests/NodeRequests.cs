@@ -57,7 +57,7 @@ internal sealed class NodeRequests : IAsyncDisposable
         _asks = node.Subscribers.Take(RequestFrame.AskTopic, TakeAsk);
         _answers = node.Subscribers.Take(RequestFrame.AnswerTopic, TakeAnswer);
         _changes = node.WatchMembership();
-        _watching = Task.Run(WatchAsync);
+        _watching = Task.Run(() => LoopGuard.RunAsync("Ending requests to dead members", _ => WatchAsync(), _node.Log, TimeProvider.System, CancellationToken.None));
         _ = AnnounceAsync("", isAnswered: true);
     }
 
