@@ -113,6 +113,7 @@ internal static partial class RunCommand
             => string.Join(Environment.NewLine, configuration.Problems.Select(one => DisplayFormat.Line($"{one.Key}: {one.Problem}")).Prepend("The node cannot start:")),
         QuicUnavailableException unavailable => unavailable.Message,
         IOException { InnerException: Microsoft.AspNetCore.Connections.AddressInUseException } inUse => $"Chirps:Silo:HttpAddress: {inUse.Message} (another address: --http 127.0.0.1:8081)",
+        IOException { InnerException: System.Net.Sockets.SocketException } noPort => noPort.Message,
         _ => exception.InnerException is { } inner ? Explain(inner) : null,
     };
 
