@@ -1,6 +1,14 @@
 using Chirps.Base;
 using Chirps.Silo.Commands;
 using Chirps.Silo.Commands.Leases.Guard;
+using Chirps.Silo.Commands.Shell;
+
+StandardOutput.Install();
+if (!ArgumentEncoding.IsValid(args))
+{
+    await Console.Error.WriteLineAsync("chirps: an argument is not UTF-8, so nothing was done. Convert it with iconv, or pass a payload with --file or on standard input");
+    return ExitCode.Usage;
+}
 
 var code = args is [LockGuard.Name, _, _, _, _, _, _, ..] ? LockGuard.Run(args) : await CommandTree.RunAsync(args);
 

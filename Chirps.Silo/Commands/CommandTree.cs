@@ -14,6 +14,7 @@ using Chirps.Silo.Commands.Iggy;
 using Chirps.Silo.Commands.Keys;
 using Chirps.Silo.Commands.Leases;
 using Chirps.Silo.Commands.Mesh;
+using Chirps.Silo.Commands.Shell;
 using Chirps.Silo.Configuration;
 
 namespace Chirps.Silo.Commands;
@@ -21,7 +22,7 @@ namespace Chirps.Silo.Commands;
 /// <summary>All commands of the program.</summary>
 internal static class CommandTree
 {
-    /// <summary>How long a command may take to shut down after Ctrl-C or SIGTERM. The library's default of two seconds would kill a node while it leaves the mesh.</summary>
+    /// <summary>How long a command may take to shut down after a signal. A node leaves the mesh in this time.</summary>
     /// <remarks>Only a shutdown that hangs reaches it: the host gives up after 30 seconds, and service managers have their own limit.</remarks>
     public static TimeSpan ShutdownTimeout { get; } = TimeSpan.FromMinutes(1);
 
@@ -100,10 +101,21 @@ internal static class CommandTree
     private static async Task<int> InvokeAsync(ParseResult parsed, InvocationConfiguration configuration, CancellationToken cancellationToken)
     {
         configuration.EnableDefaultExceptionHandler = false;
-        configuration.ProcessTerminationTimeout = parsed.CommandResult.Command.Name == LockCommand.Name ? ShutdownTimeout + HoldRequest.GraceMax : ShutdownTimeout;
+        configuration.ProcessTerminationTimeout = null;
+        var name = parsed.CommandResult.Command.Name;
+        var timeout = name == LockCommand.Name ? ShutdownTimeout + HoldRequest.GraceMax : ShutdownTimeout;
+
+        // The output of a server is a log, not a result.
+        var isServer = name is HelpText.Program or RunCommand.Name or ServeCommand.Name && parsed.Action == parsed.CommandResult.Command.Action;
         try
         {
-            return await parsed.InvokeAsync(configuration, cancellationToken);
+            var code = await StopSignals.RunAsync(stop => parsed.InvokeAsync(configuration, stop), timeout, cancellationToken);
+            return isServer ? code : StandardOutput.Confirm(code);
+        }
+        catch (CommandException exception)
+        {
+            await configuration.Error.WriteLineAsync(DisplayFormat.Line($"chirps: {exception.Message}"));
+            return exception.ExitCode;
         }
         catch (OperationCanceledException)
         {

@@ -14,14 +14,25 @@ internal static partial class CommandWarnings
     /// <summary>Writes one warning to standard error.</summary>
     public static void Warn(this TextWriter error, string warning) => error.WriteLine(DisplayFormat.Line($"chirps: warning: {warning}"));
 
-    public static IEnumerable<string> Of(ParseResult parsed) => parsed.CommandResult.Children.SelectMany(result => result switch
+    public static IEnumerable<string> Of(ParseResult parsed) => OfArguments(parsed).Concat(OfEnvironment());
+
+    private static IEnumerable<string> OfEnvironment() => Environment.GetEnvironmentVariables().Keys.Cast<string>()
+        .Where(static name => name.StartsWith("chirps", StringComparison.OrdinalIgnoreCase) && Environment.GetEnvironmentVariable(name) is [.., '\r'])
+        .Select(static name => $"the value of {name} ends with a carriage return. Save the file that sets it with LF, not CRLF");
+
+    private static IEnumerable<string> OfArguments(ParseResult parsed) => parsed.CommandResult.Children.SelectMany(result => result switch
     {
         OptionResult { Option: DurationOption option, Tokens: [var token] } when DurationText.Warning(token.Value) is { } warning => [$"{option.Name} {warning}"],
         OptionResult { Option: Option<MessageHeaders?> } => HeaderOption.Warnings(result.Tokens),
+        OptionResult { Tokens: [{ Value: ['-', ..] value }] } given when IsOption(parsed.CommandResult, value)
+            => [$"'{value}' is used as the value of {given.Option.Name}, not as an option. Is a value missing, or a variable empty?"],
         // Commands that take settings check all words themselves, and the program of a lock has its own options.
         ArgumentResult { Argument.Name: not LockCommand.ProgramArgument } argument when parsed.CommandResult.Command.TreatUnmatchedTokensAsErrors => UnknownOptions(parsed, argument),
         _ => [],
     });
+
+    private static bool IsOption(CommandResult command, string word)
+        => command.Command.Options.Any(option => option.Name == word || option.Aliases.Contains(word)) || (command.Parent is CommandResult parent && IsOption(parent, word));
 
     /// <summary>The parser takes an unknown option as the value of an argument that has none yet.</summary>
     private static IEnumerable<string> UnknownOptions(ParseResult parsed, ArgumentResult argument)

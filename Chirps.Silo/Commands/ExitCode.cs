@@ -18,9 +18,12 @@ internal static class ExitCode
     /// <summary>The node refuses access: the token is missing or wrong.</summary>
     public const int Refused = 4;
 
-    /// <summary>The node failed to serve the request; its log says more. Also a restore that stopped halfway.</summary>
+    /// <summary>The node failed to serve the request; its log says more. Also a restore that stopped halfway, and output that cannot be written.</summary>
     public const int Failed = 5;
 
-    /// <summary>Interrupted by Ctrl-C before there was a result.</summary>
+    /// <summary>Interrupted by a signal before the result was complete.</summary>
     public const int Interrupted = 130;
+
+    /// <summary>The reader of a stream has closed the pipe. Shells report the same code for SIGPIPE.</summary>
+    public const int OutputClosed = 141;
 }

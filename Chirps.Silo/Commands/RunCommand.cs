@@ -14,6 +14,9 @@ namespace Chirps.Silo.Commands;
 /// <summary>Runs one node until it is stopped. The node then leaves the mesh.</summary>
 internal static partial class RunCommand
 {
+    /// <summary>The name of the command.</summary>
+    public const string Name = "run";
+
     /// <summary>Exit code when the node cannot start because of its configuration or the machine.</summary>
     public const int ExitNotStarted = 2;
 
@@ -22,7 +25,7 @@ internal static partial class RunCommand
 
     public static Command Make()
     {
-        var command = new Command("run", "Run one node until Ctrl-C; it then leaves the mesh. Every configuration key is an option: --Chirps:Mesh:NodeId=node-1")
+        var command = new Command(Name, "Run one node until Ctrl-C; it then leaves the mesh. Every configuration key is an option: --Chirps:Mesh:NodeId=node-1")
         {
             TreatUnmatchedTokensAsErrors = false,
         };
@@ -33,7 +36,7 @@ internal static partial class RunCommand
 
     public static async Task<int> RunAsync(string[] args, CancellationToken cancellationToken, TextWriter? error = null)
     {
-        // System.CommandLine handles SIGTERM only once this method has returned its task. Until then, the signal would end a node that has joined without a leave.
+        // Signals are handled only once this method has returned its task. Until then, SIGTERM would end a node that has joined without a leave.
         await Task.Yield();
         try
         {

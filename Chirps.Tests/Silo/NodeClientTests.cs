@@ -76,6 +76,43 @@ public sealed class NodeClientTests : IAsyncLifetime
         Assert.Contains(command.Length == 1 ? "Not ready. iggy: no server can be reached." : """{"name":"iggy","isGood":false,"text":"no server can be reached"}""", typed.Output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("status")]
+    [InlineData("members")]
+    [InlineData("channels")]
+    [InlineData("leases")]
+    [InlineData("reach")]
+    [InlineData("lag", "c")]
+    [InlineData("publish", "c", "text")]
+    [InlineData("state", "set", "k", "v")]
+    public async Task The_JSON_of_another_program_is_reported_in_one_line(params string[] command)
+    {
+        foreach (var body in new[] { "", "null", "{}", """{"status":"ok"}""" })
+        {
+            _answer = context => context.Response.WriteAsync(body);
+
+            var typed = await RunningSilo.TypeAsync(CancellationToken.None, [.. command, "--node", _address]);
+
+            Assert.Equal((ExitCode.Failed, ""), (typed.Code, typed.Output));
+            Assert.Contains("another program", typed.ErrorLine, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task The_status_warns_of_a_refused_token()
+    {
+        _answer = context =>
+        {
+            context.Response.StatusCode = context.Request.Path == "/readyz" ? 200 : 401;
+            return context.Response.WriteAsync("ready\n");
+        };
+
+        var typed = await RunningSilo.TypeAsync(CancellationToken.None, "status", "--token", "wrong", "--node", _address);
+
+        Assert.Equal(ExitCode.Ok, typed.Code);
+        Assert.Contains("refuses the token", typed.ErrorLine, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_node_that_accepts_connections_but_never_responds_is_reported_as_unreachable()
     {

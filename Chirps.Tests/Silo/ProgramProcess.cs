@@ -22,8 +22,8 @@ internal sealed class ProgramProcess : IDisposable
     /// <param name="arguments">Its arguments.</param>
     public ProgramProcess(string program, string directory, IReadOnlyDictionary<string, string?>? environment, IReadOnlyList<string> arguments)
     {
-        // In the background of a shell, tests ignore SIGINT, and their children would inherit that.
-        string[] launcher = OperatingSystem.IsLinux() ? ["env", "--default-signal=INT"] : [];
+        // In the background of a shell, tests may ignore SIGINT and SIGHUP, and their children would inherit that.
+        string[] launcher = OperatingSystem.IsLinux() ? ["env", "--default-signal=INT,HUP"] : [];
         string[] command = [.. launcher, Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet", program, .. arguments];
         var start = new ProcessStartInfo(command[0], command[1..])
         {

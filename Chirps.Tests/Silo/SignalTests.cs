@@ -19,6 +19,7 @@ public sealed class SignalTests : IDisposable
     [Theory]
     [InlineData("TERM")]
     [InlineData("INT")]
+    [InlineData("HUP")]
     public async Task A_stopped_node_exits_after_it_has_left_the_mesh(string signal)
     {
         // The only other member is frozen, so leaving takes the whole timeout, which is longer than the default shutdown time of the command-line library.

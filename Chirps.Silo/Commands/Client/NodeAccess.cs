@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Chirps.Silo.Commands.Display;
 using Chirps.Silo.Configuration;
 
 namespace Chirps.Silo.Commands.Client;
@@ -42,20 +41,8 @@ internal sealed class NodeAccess
 
     private async Task<int> RunAsync(ParseResult parsed, Func<NodeCall, CancellationToken, Task<int>> run, CancellationToken cancellationToken)
     {
-        try
-        {
-            using var client = new NodeClient(Address(parsed), Token(parsed), parsed.GetValue(_ca));
-            return await run(new NodeCall(parsed, client, parsed.GetValue(_json)), cancellationToken);
-        }
-        catch (CommandException exception)
-        {
-            await parsed.InvocationConfiguration.Error.WriteLineAsync(DisplayFormat.Line($"chirps: {exception.Message}"));
-            return exception.ExitCode;
-        }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-        {
-            return ExitCode.Interrupted;
-        }
+        using var client = new NodeClient(Address(parsed), Token(parsed), parsed.GetValue(_ca));
+        return await run(new NodeCall(parsed, client, parsed.GetValue(_json)), cancellationToken);
     }
 
     private Uri Address(ParseResult parsed)

@@ -44,11 +44,7 @@ internal sealed class NodeClient : IDisposable
     }
 
     /// <summary>The JSON format between commands and nodes. Non-ASCII characters are not escaped.</summary>
-    public static JsonSerializerOptions Json { get; } = new(JsonSerializerDefaults.Web)
-    {
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        Converters = { new NodeIdJsonConverter(), new SendFailureJsonConverter(), new JsonStringEnumConverter() },
-    };
+    public static JsonSerializerOptions Json { get; } = CreateJson();
 
     /// <summary>How long a request may take before a health check of the node.</summary>
     public TimeSpan CheckAfter { get; init; } = TimeSpan.FromSeconds(5);
@@ -59,7 +55,26 @@ internal sealed class NodeClient : IDisposable
     /// <summary>The duration of the last request, as measured by the node if it reports that, else by this client.</summary>
     public TimeSpan LastDuration { get; private set; }
 
+    /// <summary>Whether requests have a token.</summary>
+    public bool HasToken => _http.DefaultRequestHeaders.Authorization is not null;
+
     public void Dispose() => _http.Dispose();
+
+    /// <summary>Converts a response. A node of another version may omit some fields of a record, but not all of them.</summary>
+    /// <exception cref="CommandException">It is not the response of a node.</exception>
+    public T Read<T>(JsonElement reply)
+    {
+        var fields = Json.GetTypeInfo(typeof(T)).Properties;
+        var isExpected = fields.Count == 0 || (reply.ValueKind == JsonValueKind.Object && fields.Any(one => reply.TryGetProperty(one.Name, out _)));
+        try
+        {
+            return isExpected && reply.Deserialize<T>(Json) is { } value ? value : throw Unreadable();
+        }
+        catch (JsonException)
+        {
+            throw Unreadable();
+        }
+    }
 
     /// <summary>Sends a GET request.</summary>
     public Task<T> GetAsync<T>(string path, CancellationToken cancellationToken) => AskAsync<T>(new HttpRequestMessage(HttpMethod.Get, Below(path)), cancellationToken);
@@ -138,6 +153,17 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
+    private static JsonSerializerOptions CreateJson()
+    {
+        var json = new JsonSerializerOptions(JsonSerializerDefaults.Web)
+        {
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+            Converters = { new NodeIdJsonConverter(), new SendFailureJsonConverter(), new JsonStringEnumConverter() },
+        };
+        json.MakeReadOnly(populateMissingResolver: true); // only then does GetTypeInfo cache its results
+        return json;
+    }
+
     /// <summary>Makes a path relative to the node's address: an ASP.NET Core application serves the mesh below a prefix.</summary>
     private static string Below(string path) => path.TrimStart('/');
 
@@ -147,9 +173,14 @@ internal sealed class NodeClient : IDisposable
     {
         using var request = message;
         using var response = await Guard(() => SendAsync(request, cancellationToken));
-        return response.Content.Headers.ContentLength is 0 || response.StatusCode == HttpStatusCode.NoContent
-            ? default!
-            : await Guard(async () => (await response.Content.ReadFromJsonAsync<T>(Json, cancellationToken))!);
+        if (response.Content.Headers.ContentLength is 0 || response.StatusCode == HttpStatusCode.NoContent)
+        {
+            return typeof(T) == typeof(object) || typeof(T) == typeof(JsonElement) ? default! : throw Unreadable();
+        }
+
+        await using var body = await Guard(() => response.Content.ReadAsStreamAsync(cancellationToken));
+        using var reply = await Guard(() => JsonDocument.ParseAsync(body, cancellationToken: cancellationToken));
+        return Read<T>(reply.RootElement);
     }
 
     private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -280,9 +311,11 @@ internal sealed class NodeClient : IDisposable
         }
         catch (JsonException)
         {
-            throw new CommandException(ExitCode.Failed, $"the response of {_http.BaseAddress} cannot be read; it is another program or another version");
+            throw Unreadable();
         }
     }
+
+    private CommandException Unreadable() => new(ExitCode.Failed, $"the response of {_http.BaseAddress} cannot be read; it is another program or another version");
 
     private string Unreachable(HttpRequestException exception)
     {

@@ -5,6 +5,7 @@ using Chirps.Iggy.Backend;
 using Chirps.Iggy.Backup;
 using Chirps.Iggy.Checking;
 using Chirps.Node;
+using Chirps.Silo.Commands.Shell;
 
 namespace Chirps.Silo.Commands.Data;
 
@@ -89,7 +90,7 @@ internal sealed class DataCheck
             return;
         }
 
-        await using var archive = File.OpenRead(path);
+        await using var archive = await CommandInput.OpenAsync(path, _interrupted);
         try
         {
             var findings = await DurableFiles.CheckBackupAsync(archive, _interrupted);

@@ -29,10 +29,9 @@ internal sealed class TextTable(params TextTable.Column[] columns)
     /// <summary>Writes the table.</summary>
     public void Print(TextWriter output)
     {
-        var console = Terminal.On(output);
-        if (console.Profile.Out.IsTerminal)
+        if (Terminal.Is(output))
         {
-            Print(console);
+            Print(Terminal.On(output));
         }
         else
         {

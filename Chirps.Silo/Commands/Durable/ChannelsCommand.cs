@@ -6,6 +6,7 @@ using Chirps.Node;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
 using Chirps.Silo.Commands.Mesh;
+using Chirps.Silo.Commands.Shell;
 
 namespace Chirps.Silo.Commands.Durable;
 
@@ -87,8 +88,8 @@ internal static class ChannelsCommand
 
     private static async Task RetainAsync(NodeCall call, string channel, TimeSpan time, CancellationToken cancellationToken)
     {
-        var reply = await call.Node.PostAsync<RetainReply?>($"/api/channels/retain?name={Uri.EscapeDataString(channel)}&time={Uri.EscapeDataString(Quantities.Format(time))}", null, cancellationToken);
-        foreach (var warning in reply?.Warnings ?? [])
+        var reply = await call.Node.PostAsync<JsonElement>($"/api/channels/retain?name={Uri.EscapeDataString(channel)}&time={Uri.EscapeDataString(Quantities.Format(time))}", null, cancellationToken);
+        foreach (var warning in reply.ValueKind == JsonValueKind.Undefined ? [] : call.Node.Read<RetainReply>(reply).Warnings)
         {
             call.Error.Warn(warning);
         }
@@ -129,7 +130,7 @@ internal static class ChannelsCommand
         }
         else
         {
-            Print(call.Output, json.Deserialize<ChannelsReply>(NodeClient.Json)!, byPartition: channel is not null);
+            Print(call.Output, call.Node.Read<ChannelsReply>(json), byPartition: channel is not null);
         }
     }
 
@@ -146,7 +147,7 @@ internal static class ChannelsCommand
             var known = await call.Node.GetAsync<ChannelsReply>(path, cancellationToken);
             call.Error.Write($"{DisplayFormat.Line(channel)} has {DisplayFormat.Count(known.Channels[0].Messages, "message")}. "
                 + "This deletes them for all readers. Type the channel's name to confirm: ");
-            if (Console.ReadLine() != channel)
+            if (await CommandInput.ReadLineAsync(cancellationToken) != channel)
             {
                 throw new CommandException(ExitCode.Negative, "nothing was deleted");
             }

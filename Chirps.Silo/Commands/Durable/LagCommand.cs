@@ -19,7 +19,7 @@ internal static class LagCommand
         {
             var query = string.Concat(call.Get(consumers)!.Select(one => $"&consumer={Uri.EscapeDataString(one)}"));
             var json = await call.Node.GetAsync<JsonElement>($"/api/lag?channel={Uri.EscapeDataString(call.Get(channel))}{query}", cancellationToken);
-            var answer = json.Deserialize<LagReply>(NodeClient.Json)!;
+            var answer = call.Node.Read<LagReply>(json);
             if (call.Json)
             {
                 call.WriteRaw(json);

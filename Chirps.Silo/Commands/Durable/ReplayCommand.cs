@@ -6,6 +6,7 @@ using Chirps.Hosting.Http;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
 using Chirps.Silo.Commands.Mesh;
+using Chirps.Silo.Commands.Shell;
 
 namespace Chirps.Silo.Commands.Durable;
 
@@ -42,38 +43,38 @@ internal static class ReplayCommand
                 + (call.Get(partition) is { } number ? $"&partition={number}" : "")
                 + (call.Get(limit) is { } most ? $"&limit={most}" : "")
                 + (call.Get(follow) ? "&follow=true" : "");
-            return await ReadAsync(call, query, call.Get(limit), cancellationToken);
+            return call.Get(follow) || call.Get(from) == "now"
+                ? await StreamOptions.FollowAsync(call.Get(limit), stop => ReadAsync(call, query, call.Get(limit), stop), cancellationToken)
+                : await ReadAsync(call, query, call.Get(limit), cancellationToken);
         });
     }
 
     private static async Task<int> ReadAsync(NodeCall call, string query, int? limit, CancellationToken cancellationToken)
     {
         var taken = 0;
-        try
+        await foreach (var (type, (data, payload)) in call.Node.MessagesAsync(query, cancellationToken))
         {
-            await foreach (var (type, (data, payload)) in call.Node.MessagesAsync(query, cancellationToken))
+            switch (type)
             {
-                switch (type)
-                {
-                    case StreamEndpoints.SubscribedEvent:
-                        continue;
-                    case "end":
-                        return ExitCode.Ok;
-                    case "error":
-                        throw new CommandException(ExitCode.Failed, data.TryGetProperty("error", out var error) ? error.ToString() : "the server failed; the node's log says why");
-                }
-
-                Print(call, type, data, payload);
-                taken += type == "message" ? 1 : 0;
-                if (taken == limit)
-                {
+                case StreamEndpoints.SubscribedEvent:
+                    continue;
+                case "end":
                     return ExitCode.Ok;
-                }
+                case "error":
+                    throw new CommandException(ExitCode.Failed, data.TryGetProperty("error", out var error) ? error.ToString() : "the server failed; the node's log says why");
             }
-        }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-        {
-            return ExitCode.Ok;
+
+            Print(call, type, data, payload);
+            taken += type == "message" ? 1 : 0;
+            if (StandardOutput.HasFailed)
+            {
+                return ExitCode.OutputClosed;
+            }
+
+            if (taken == limit)
+            {
+                return ExitCode.Ok;
+            }
         }
 
         throw new CommandException(ExitCode.Unreachable, "the node closed the stream early; it is stopping or has stopped");

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Chirps.Iggy.Backup;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
+using Chirps.Silo.Commands.Shell;
 
 namespace Chirps.Silo.Commands.Iggy;
 
@@ -69,7 +70,7 @@ internal static class BackupCommands
                     throw new CommandException(ExitCode.Negative, $"{directory} already has a store. --replace moves it aside");
                 }
 
-                await using var archive = path == StandardStream ? Console.OpenStandardInput() : File.OpenRead(path);
+                await using var archive = await CommandInput.OpenAsync(path, cancellationToken);
                 var former = await StoreFiles.RestoreAsync(archive, directory, parsed.GetValue(accept) ? PrintDamage : null, cancellationToken);
                 Print($"Restored to {directory}.{(former is null ? "" : $" The former store is in {former}.")}");
                 if (StorePlace.Advice(directory) is { } advice)
@@ -136,7 +137,7 @@ internal static class BackupCommands
 
         try
         {
-            await using var output = Console.OpenStandardOutput();
+            await using var output = StandardOutput.OpenBinary();
             await BackupFile.CopyAsync(download, output);
         }
         catch (Exception exception) when (FileErrors.Is(exception) || exception is InvalidDataException)

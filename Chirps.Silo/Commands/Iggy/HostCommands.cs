@@ -2,6 +2,7 @@ using System.CommandLine;
 using Chirps.Hosting.Http;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
+using Chirps.Silo.Commands.Shell;
 
 namespace Chirps.Silo.Commands.Iggy;
 
@@ -34,7 +35,7 @@ internal static class HostCommands
         {
             if (!call.Get(yes))
             {
-                Confirm(call);
+                await ConfirmAsync(call, cancellationToken);
             }
 
             await call.Node.PostAsync<object?>("/api/store/take-over", null, cancellationToken);
@@ -47,7 +48,7 @@ internal static class HostCommands
         });
     }
 
-    private static void Confirm(NodeCall call)
+    private static async Task ConfirmAsync(NodeCall call, CancellationToken cancellationToken)
     {
         if (Console.IsInputRedirected)
         {
@@ -55,7 +56,7 @@ internal static class HostCommands
         }
 
         call.Error.Write("The mesh continues without the messages of the lost host, unless you have restored a backup on this node. Type yes to confirm: ");
-        if (Console.ReadLine() != "yes")
+        if (await CommandInput.ReadLineAsync(cancellationToken) != "yes")
         {
             throw new CommandException(ExitCode.Negative, "nothing was changed");
         }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
 using Chirps.Silo.Commands.Client;
-using Chirps.Silo.Commands.Display;
 
 namespace Chirps.Silo.Commands.Iggy;
 
@@ -31,21 +30,10 @@ internal static class OfflineCommand
         }
     }
 
-    /// <summary>Sets the action of a command. A <see cref="CommandException"/> becomes one line and an exit code.</summary>
+    /// <summary>Sets the action of a command.</summary>
     public static Command Running(this Command command, Func<ParseResult, CancellationToken, Task<int>> run)
     {
-        command.SetAction(async (parsed, cancellationToken) =>
-        {
-            try
-            {
-                return await run(parsed, cancellationToken);
-            }
-            catch (CommandException exception)
-            {
-                await parsed.InvocationConfiguration.Error.WriteLineAsync(DisplayFormat.Line($"chirps: {exception.Message}"));
-                return exception.ExitCode;
-            }
-        });
+        command.SetAction(run);
         return command;
     }
 

@@ -11,6 +11,9 @@ namespace Chirps.Silo.Commands.Iggy;
 /// <summary>Runs the embedded server as a separate process until it is stopped.</summary>
 internal static class ServeCommand
 {
+    /// <summary>The name of the command.</summary>
+    public const string Name = "serve";
+
     /// <summary>The start of the line on standard output that reports, for scripts, that the server is up; its address follows.</summary>
     public const string ReadyMark = "chirps iggy ready:";
 
@@ -43,7 +46,7 @@ internal static class ServeCommand
             Description = $"File whose first line is the password (default: the environment variable {PasswordVariable})",
             HelpName = ArgumentValidation.PathHelp,
         };
-        var command = new Command("serve", "Run a server that speaks the Iggy protocol") { listen, data, durability, interval, user, passwordFile };
+        var command = new Command(Name, "Run a server that speaks the Iggy protocol") { listen, data, durability, interval, user, passwordFile };
         command.SetAction((parsed, cancellationToken) => RunAsync(
             parsed,
             () => new EmbeddedIggyOptions

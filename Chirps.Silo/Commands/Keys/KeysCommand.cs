@@ -109,7 +109,7 @@ internal static class KeysCommand
 
     private static KeysAnswer Saved(KeyFile keys, string path, IReadOnlyList<byte> changed, string words)
     {
-        keys.Save(path);
+        keys.Save(OutputPath.Resolve(path));
         return new KeysAnswer(keys, changed, $"{DisplayFormat.Line(path)}: {words}");
     }
 

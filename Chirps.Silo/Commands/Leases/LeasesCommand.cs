@@ -38,7 +38,7 @@ internal static class LeasesCommand
             }
             else
             {
-                Print(call, json.Deserialize<LeasesReply>(NodeClient.Json)!);
+                Print(call, call.Node.Read<LeasesReply>(json));
             }
 
             return ExitCode.Ok;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Runtime.InteropServices;
 using Chirps.Consensus;
 using Chirps.Consensus.Http;
 using Chirps.Node;
@@ -97,17 +96,11 @@ internal sealed class LockCommand
     private async Task<int> RunHeldAsync(NodeCall call, RemoteLease lease, LockedProcess process, long fence, CancellationToken cancellationToken)
     {
         var (name, program) = (call.Get(_name), call.Get(_program)[0]);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
-        {
-            signal.Cancel = true;
-            stop.Cancel();
-        });
         LockedProcess.Result? result;
         try
         {
             await process.WaitUntilReadyAsync();
-            var times = await lease.ConfirmAsync(stop.Token) ?? throw Lost(name, $"{program} was not started", reason: null);
+            var times = await lease.ConfirmAsync(cancellationToken) ?? throw Lost(name, $"{program} was not started", reason: null);
             if (lease.Grace < call.Get(_grace))
             {
                 call.Error.Warn(
@@ -116,7 +109,7 @@ internal sealed class LockCommand
 
             process.Set(times);
             lease.Watch(times, process.Set);
-            result = await process.RunAsync(fence, stop.Token);
+            result = await process.RunAsync(fence, cancellationToken);
         }
         catch (Exception) when (!process.HasStarted)
         {
@@ -125,14 +118,14 @@ internal sealed class LockCommand
         }
 
         // A program that exits with 0 after SIGTERM has not done its work.
-        var isCompleted = call.Get(_oncePer) is not null && result is { ExitCode: 0 } && !stop.IsCancellationRequested;
+        var isCompleted = call.Get(_oncePer) is not null && result is { ExitCode: 0 } && !cancellationToken.IsCancellationRequested;
         var failure = await lease.ReleaseAsync(isCompleted);
         if (result is null)
         {
             throw Lost(name, $"{program} was stopped", await lease.ReasonOfLossAsync());
         }
 
-        if (result.HadLeftovers && !stop.IsCancellationRequested)
+        if (result.HadLeftovers && !cancellationToken.IsCancellationRequested)
         {
             call.Error.Warn($"{program} left processes running, which were stopped. Let it wait for them, or start a server with setsid");
         }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.IO.Pipes;
 using System.Reflection;
@@ -12,12 +11,13 @@ internal sealed class LockedProcess : IDisposable
     private readonly AnonymousPipeServerStream _commands = new(PipeDirection.Out, HandleInheritability.Inheritable);
     private readonly AnonymousPipeServerStream _reports = new(PipeDirection.In, HandleInheritability.Inheritable);
     private readonly string _name;
+    private readonly string _path;
     private readonly Process _guard;
 
     /// <summary>Starts the guard, but not yet the program. So the start of the guard takes nothing from the time of the lease.</summary>
     public LockedProcess(LockedProgram program)
     {
-        _name = program.Command[0];
+        (_name, _path) = (program.Command[0], program.Path);
         string[] command = [.. ThisProgram(), LockGuard.Name, _commands.GetClientHandleAsString(), _reports.GetClientHandleAsString(), .. program.ToArguments()];
         _guard = Process.Start(command[0], command[1..]);
         _commands.DisposeLocalCopyOfClientHandle();
@@ -64,7 +64,7 @@ internal sealed class LockedProcess : IDisposable
         {
             { Kind: GuardMessageKind.Exited } exited => new Result((int)exited.First, exited.Second != 0),
             { Kind: GuardMessageKind.Lost } => null,
-            { Kind: GuardMessageKind.StartFailed } failed => throw new CommandException(ExitCode.Usage, $"{_name}: {new Win32Exception((int)failed.First).Message}"),
+            { Kind: GuardMessageKind.StartFailed } failed => throw new CommandException(ExitCode.Usage, $"{_name}: {ProgramPath.ExplainFailure(_path, (int)failed.First)}"),
             _ => throw new CommandException(ExitCode.Failed, $"the process that guards {_name} has ended; {_name} was killed"),
         };
     }

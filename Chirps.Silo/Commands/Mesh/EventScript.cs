@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Threading.Channels;
@@ -60,9 +61,10 @@ internal sealed class EventScript : IAsyncDisposable
             {
                 await RunAsync(batch);
             }
-            catch (Exception exception) when (exception is System.ComponentModel.Win32Exception or IOException or InvalidOperationException)
+            catch (Exception exception) when (exception is Win32Exception or IOException or InvalidOperationException)
             {
-                await _error.WriteLineAsync($"chirps: --exec: {_program}: {exception.Message}");
+                var problem = exception is Win32Exception start ? ProgramPath.ExplainFailure(_path, start.NativeErrorCode) : exception.Message;
+                await _error.WriteLineAsync($"chirps: --exec: {_program}: {problem}");
             }
         }
     }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Chirps.Silo.Commands.Display;
+using Chirps.Silo.Commands.Shell;
 
 namespace Chirps.Silo.Commands.Mesh;
 
@@ -32,13 +33,24 @@ internal sealed class Payload
     {
         if (call.Get(_text) is { } text)
         {
+            if (text == CommandInput.Standard)
+            {
+                call.Error.Warn("the message is the text '-'. To send standard input, omit the text, or use --file -");
+            }
+
             return System.Text.Encoding.UTF8.GetBytes(text);
         }
 
         try
         {
-            await using var source = call.Get(_file) is { } file and not "-" ? File.OpenRead(file) : Console.OpenStandardInput();
-            return await ReadAsync(source, bytesMax, cancellationToken);
+            await using var source = await CommandInput.OpenAsync(call.Get(_file) ?? CommandInput.Standard, cancellationToken);
+            var payload = await ReadAsync(source, bytesMax, cancellationToken);
+            if (payload.IsEmpty && call.Get(_file) is null or CommandInput.Standard)
+            {
+                call.Error.Warn("standard input is empty, so the message is empty");
+            }
+
+            return payload;
         }
         catch (Exception exception) when (FileErrors.Is(exception))
         {

@@ -41,6 +41,11 @@ internal static class StatusCommand
         }
         catch (CommandException exception) when (exception.ExitCode == ExitCode.Refused || exception.Status == HttpStatusCode.ServiceUnavailable)
         {
+            if (exception.ExitCode == ExitCode.Refused && call.Node.HasToken)
+            {
+                call.Error.Warn($"the members are not shown: {exception.Message}");
+            }
+
             return null;
         }
     }
