@@ -50,6 +50,23 @@ public sealed class OwnerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_request_that_goes_to_several_members_is_serialized_once()
+    {
+        var hosts = new[] { await _mesh.StartAsync("a"), await _mesh.StartAsync("b") };
+        var (owners, mesh) = (hosts[0].Services.GetRequiredService<IOwners>(), hosts[0].Services.GetRequiredService<IMesh>());
+        await MeshFixture.Eventually("both are owners", () => owners.Current.Nodes.Count == 2);
+        var second = hosts.Select(static host => host.Services.GetRequiredService<IMesh>()).Single(one => one.Self.Id != owners.Current.OwnerOf("key"));
+        using var responds = second.Respond<int[], int>("sum", static (items, _, _) => ValueTask.FromResult(items.Sum()));
+        var reads = 0;
+        var request = Enumerable.Range(0, 1).Select(_ => ++reads);
+
+        await owners.RequestAsync<IEnumerable<int>, int>("key", request, "sum", MeshFixture.WaitTimeout);
+        await mesh.RequestAllAsync<IEnumerable<int>, int>("sum", request, MeshFixture.WaitTimeout).ToListAsync();
+
+        Assert.Equal(2, reads);
+    }
+
+    [Fact]
     public async Task Each_shard_runs_on_one_node_and_moves_when_that_node_stops()
     {
         const int Shards = 6;

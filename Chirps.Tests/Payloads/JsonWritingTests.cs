@@ -39,6 +39,48 @@ public sealed class JsonWritingTests
         static void Check<T>(T content) => Assert.Equal("{'number':1} without Content", Write(new Holder<T> { Content = content }));
     }
 
+    [Theory]
+    [InlineData(typeof(IOException))]
+    [InlineData(typeof(NotSupportedException))]
+    [InlineData(typeof(JsonException))]
+    public void An_exception_of_a_value_fails_the_message_wherever_the_value_is(Type exception)
+    {
+        var failing = Yield(1).Select<int, int>(_ => throw (Exception)Activator.CreateInstance(exception)!);
+
+        Assert.Throws(exception, () => Write(new Holder<IEnumerable<int>> { Content = failing }));
+        Assert.Throws(exception, () => Write<Command>(new Run<object>(1, failing)));
+        Assert.Throws(exception, () => Write((1, new Envelope<object>(1, failing))));
+    }
+
+    [Fact]
+    public void A_field_that_is_too_deep_fails_the_message()
+        => Assert.Throws<JsonException>(static () => Write(Enumerable.Range(0, 100).Aggregate(new Tree(), static (parent, _) => new Tree { Parent = parent })));
+
+    [Fact]
+    public void A_sequence_is_read_once_even_if_a_later_member_is_left_out()
+    {
+        var (tree, link) = (new Tree(), new Link());
+        tree.Children.Add(tree);
+        link.Next = link;
+
+        Check(new Holder<object> { Content = typeof(int) });
+        Check(new Holder<Link> { Content = link });
+        Check(tree);
+        Check<IMarker>(link);
+        Check<Command>(new Run<Envelope<Type>>(1, new(2, typeof(int))));
+        Check<Command>(new Run<Type[]>(1, [typeof(int)]));
+        Check<Command>(new Run<CancellationToken>(1, default));
+        Check<Command>(new Run<Stream>(1, Stream.Null));
+        Check<Command>(new Run<System.Net.IPAddress>(1, System.Net.IPAddress.Loopback));
+        Check<Command>(new Run<Task<int>>(1, new TaskCompletionSource<int>().Task));
+
+        static void Check<T>(T later)
+        {
+            var reads = 0;
+            Assert.Matches(@"^\{'items':\[1\],.* without ", Write(new { Items = Yield(1).Select(_ => ++reads), Later = later }));
+        }
+    }
+
     [Fact]
     public void A_field_that_closes_a_cycle_is_left_out_of_that_message_only()
     {
@@ -73,7 +115,7 @@ public sealed class JsonWritingTests
     public void The_members_and_attributes_of_a_declared_interface_still_apply() => Assert.Equal("{'no':7,'seat':'a'}", Write<INumbered>(new Ticket("a", "b")));
 
     [Fact]
-    public void A_run_time_type_that_cannot_be_serialized_is_written_as_declared()
+    public void A_member_of_a_run_time_type_that_cannot_be_serialized_is_left_out()
         => Assert.Equal("[{'number':1,'work':2},{'number':3}] without Work", Write<Command[]>([new Run<int>(1, 2), new Run<Type>(3, typeof(int))]));
 
     [Fact]
@@ -168,7 +210,6 @@ public sealed class JsonWritingTests
         var refusal = Assert.Throws<NotSupportedException>(static () => Write(new Hidden()));
 
         Assert.Matches(@"Hidden.*_balance.*\[JsonInclude\]", refusal.Message);
-        Assert.Throws<NotSupportedException>(static () => Write<IMarker>(new Run<Type>(1, typeof(int))));
         Assert.Throws<NotSupportedException>(static () => Write(new ValueTuple<object>(typeof(int))));
     }
 

@@ -12,6 +12,9 @@ internal static class ContractExtensions
     /// <summary>Returns whether the type is written member by member.</summary>
     public static bool IsObject(this JsonTypeInfo contract) => contract is { Kind: JsonTypeInfoKind.Object, ElementType: null };
 
+    /// <summary>Returns whether System.Text.Json refuses every value of the type, as for a delegate.</summary>
+    public static bool IsUnsupported(this JsonTypeInfo contract) => contract.Converter.GetType().Name.StartsWith("Unsupported", StringComparison.Ordinal);
+
     /// <summary>Returns whether a receiver of the type fails on a member that it does not know. Nothing may be added to such messages.</summary>
     public static bool RefusesUnknownMembers(this JsonTypeInfo contract) => contract.UnmappedMemberHandling == JsonUnmappedMemberHandling.Disallow;
 

@@ -43,11 +43,15 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
     }
 
     /// <summary>Adds the public fields to a draft, and makes it report to the <see cref="WriteSession"/>.</summary>
-    public static JsonTypeInfo Complete(JsonTypeInfo draft)
+    /// <param name="draft">The contract.</param>
+    /// <param name="declared">The contract of the declared type, if the draft is that of a run-time type.</param>
+    public static JsonTypeInfo Complete(JsonTypeInfo draft, JsonTypeInfo? declared = null)
     {
         if (draft.IsObject())
         {
+            var names = (declared ?? draft).Properties.Select(static property => property.Name).ToHashSet();
             PublicFields.AddTo(draft);
+            OptionalMembers.Guard(draft, names);
             Discriminator.InheritedBy(draft.Type)?.KeepOutOfExtensionData(draft);
         }
 

@@ -138,8 +138,8 @@ internal sealed class ExpectedShape
 
     private bool IsExpected(JsonPropertyInfo property)
     {
-        // Every public field has a condition, which PublicFields adds.
-        var hasCondition = property is { ShouldSerialize: not null, AttributeProvider: not FieldInfo }
+        // The conditions that OptionalMembers adds do not count.
+        var hasCondition = (property.ShouldSerialize is not null && Contract.Options.TypeInfoResolver is not DefaultContracts)
             || (IgnoreCondition(property) ?? Contract.Options.DefaultIgnoreCondition) != JsonIgnoreCondition.Never;
         return !hasCondition && property is { Get: not null, Set: not null, AssociatedParameter: not { HasDefaultValue: true } };
     }

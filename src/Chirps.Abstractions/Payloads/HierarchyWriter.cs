@@ -27,24 +27,9 @@ internal sealed class HierarchyWriter<T>(JsonSerializerOptions options) : JsonCo
 
     public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
     {
-        var runtime = value!.GetType();
-        if (_declared.PolymorphismOptions is not null)
-        {
-            WriteAs(runtime, writer, value);
-        }
-        else if (typeof(T).IsAbstract && WriteSession.TryBeginRuntimeType(runtime))
-        {
-            WriteAs(runtime, writer, value);
-            WriteSession.EndRuntimeType(runtime);
-        }
-        else
-        {
-            WriteAs(typeof(T), writer, value);
-        }
+        var type = typeof(T).IsAbstract || _declared.PolymorphismOptions is not null ? value!.GetType() : typeof(T);
+        WriteSession.WriteNested(writer, value, _contracts.GetOrAdd(type, static (type, self) => self.CreateContract(type), this));
     }
-
-    private void WriteAs(Type type, Utf8JsonWriter writer, object value)
-        => WriteSession.WriteNested(writer, value, _contracts.GetOrAdd(type, static (type, self) => self.CreateContract(type), this));
 
     private JsonTypeInfo CreateContract(Type type)
     {
@@ -55,6 +40,11 @@ internal sealed class HierarchyWriter<T>(JsonSerializerOptions options) : JsonCo
             return isListed
                 ? Complete(DefaultContracts.Draft(type, _options), Discriminator.DeclaredBy(typeof(T), type))
                 : DefaultContracts.ByDeclaredType.GetTypeInfo(typeof(T));
+        }
+
+        if (type != typeof(T) && !OptionalMembers.IsWritable(type))
+        {
+            return CreateContract(typeof(T));
         }
 
         var draft = DefaultContracts.Draft(type, _options);
@@ -71,7 +61,7 @@ internal sealed class HierarchyWriter<T>(JsonSerializerOptions options) : JsonCo
             _ when draft.RefusesUnknownMembers() => null,
             _ => Discriminator.InheritedBy(type),
         };
-        return Complete(draft, discriminator);
+        return Complete(draft, discriminator, _declared);
     }
 
     /// <summary>Receivers rely on the names and converters of the declared members, and on explicitly implemented ones. What the declared type ignores stays ignored.</summary>
@@ -86,10 +76,10 @@ internal sealed class HierarchyWriter<T>(JsonSerializerOptions options) : JsonCo
         }
     }
 
-    private static JsonTypeInfo Complete(JsonTypeInfo draft, Discriminator? discriminator)
+    private static JsonTypeInfo Complete(JsonTypeInfo draft, Discriminator? discriminator, JsonTypeInfo? declared = null)
     {
         draft.PolymorphismOptions = null;
         discriminator?.AddTo(draft);
-        return DefaultContracts.Complete(draft);
+        return DefaultContracts.Complete(draft, declared);
     }
 }

@@ -29,9 +29,8 @@ internal static class PublicFields
                 continue;
             }
 
-            var (added, condition) = (DefaultContracts.Copy(property, name, draft), property.ShouldSerialize);
-            added.Order = int.MaxValue; // after all properties, whose failures must not be attributed to a field
-            added.ShouldSerialize = (owner, value) => condition?.Invoke(owner, value) != false && WriteSession.TryBeginField(field, value);
+            var added = DefaultContracts.Copy(property, name, draft);
+            added.Order = int.MaxValue; // after all properties
             if (field.IsInitOnly)
             {
                 added.Set = field.FieldType == typeof(object) ? (owner, value) => SetUnlessLock(field, owner, value) : field.SetValue;
@@ -90,7 +89,7 @@ internal static class PublicFields
             var contract = DefaultContracts.Plain.GetTypeInfo(type.Unwrapped());
             return contract.Kind switch
             {
-                JsonTypeInfoKind.None => !contract.Converter.GetType().Name.StartsWith("Unsupported", StringComparison.Ordinal),
+                JsonTypeInfoKind.None => !contract.IsUnsupported(),
                 _ when contract.PolymorphismOptions is { } polymorphism => polymorphism.DerivedTypes.All(derived => IsSupported(derived.DerivedType, mustBeRead, visited)),
                 _ when mustBeRead && !CanCreate(contract) => false,
                 JsonTypeInfoKind.Object => contract.Properties.All(property => IsSupported(property, mustBeRead && IsRead(property), visited)),

@@ -1,27 +1,27 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using ClrMember = System.Reflection.MemberInfo;
 
 namespace Chirps.Payloads;
 
 /// <summary>Writes one message, and collects what its contracts leave out.</summary>
 /// <remarks>
-/// Public fields and run-time types are <i>optional</i>: if one cannot be written, the message is written again without it. The callbacks of contracts have no argument for state,
-/// so they find the session through the thread.
+/// A value is written in one pass, because a getter or a sequence may give its content only once. So every exception fails the message.
+/// The callbacks of contracts have no argument for state, so they find the session through the thread.
 /// </remarks>
 internal sealed class WriteSession
 {
     [ThreadStatic]
     private static WriteSession? _current;
 
-    /// <summary>The objects that are being written, outermost first. Each is followed by its optional parts that were begun.</summary>
-    private readonly List<object> _path = [];
-    private readonly HashSet<ClrMember> _failed = [];
+    /// <summary>The objects that are being written, outermost first.</summary>
+    private readonly List<Step> _path = [];
+
+    /// <summary>The members that have closed a cycle. They stay out for the rest of the message, because the paths through a graph grow exponentially.</summary>
+    private readonly HashSet<Omission> _cyclic = [];
     private readonly HashSet<Omission> _omissions = [];
 
     /// <summary>Still refers to the last output between messages. That retains nothing, because its owner returns the array to the pool.</summary>
@@ -31,8 +31,6 @@ internal sealed class WriteSession
     private WriteSession(Utf8JsonWriter writer) => _writer = writer;
 
     private static WriteSession? Active => _current is { _isActive: true } session ? session : null;
-
-    private ClrMember? InnermostOptional => _path.OfType<ClrMember>().LastOrDefault();
 
     /// <summary>Serializes a value into an empty buffer, and returns what was left out.</summary>
     /// <exception cref="NotSupportedException">The value has state, and none of it was written.</exception>
@@ -47,17 +45,15 @@ internal sealed class WriteSession
         (current, session._isActive) = (session, true);
         try
         {
-            while (!session.TryWrite(value, output, options))
-            {
-                output.Clear();
-            }
-
+            session._writer.Reset(output);
+            JsonSerializer.Serialize(session._writer, value, options);
             return session._omissions.Count == 0 ? [] : session.OmissionsOf(value!.GetType(), output.Written.Span);
         }
         finally
         {
-            session.Reset();
-            session._failed.Clear();
+            session._path.Clear();
+            session._cyclic.Clear();
+            session._omissions.Clear();
             (current, session._isActive) = (outer ?? session, false);
         }
     }
@@ -80,7 +76,7 @@ internal sealed class WriteSession
         failure.Throw();
     }
 
-    /// <summary>Makes a contract report its values and its omissions to the session that writes them.</summary>
+    /// <summary>Makes a contract report its omissions to the session that writes its values.</summary>
     public static void Observe(JsonTypeInfo draft)
     {
         var (type, ofType) = (draft.Type, Omission.Of(draft, draft.Type));
@@ -97,64 +93,60 @@ internal sealed class WriteSession
                 }
             };
         }
-
-        // An object that has only properties of simple types cannot be on the path to anything.
-        if (draft.IsObject() && !draft.Properties.All(static property => property.AttributeProvider is not FieldInfo && IsSimple(property.PropertyType.Unwrapped())))
-        {
-            draft.OnSerializing += static value => Active?.Enter(value);
-            draft.OnSerialized += static _ => Active?.Leave();
-        }
-
-        static bool IsSimple(Type type) => type == typeof(string) || type.IsEnum || (type is { IsValueType: true, IsGenericType: false } && type.IsOfFramework());
     }
 
-    /// <summary>Returns whether to write a field. It is left out if it has failed, or refers to an object that contains it.</summary>
-    public static bool TryBeginField(FieldInfo field, object? value)
+    /// <summary>Begins an object whose members call <see cref="BeginMember"/>.</summary>
+    public static void Enter(object owner)
     {
-        if (Active is not { } session)
+        if (Active is not { _path: var path })
         {
-            return true;
+            return;
         }
 
-        if (session.IndexOf(value) >= 0)
+        var isInOptional = path is [.., { IsOptional: true }];
+        if (owner is Task && isInOptional)
         {
-            session._failed.Add(field);
+            throw new NotSupportedException("Reading the result of a task would block the sender.");
         }
 
-        if (session.TryBegin(field))
-        {
-            return true;
-        }
-
-        session._omissions.Add(new Omission(field.DeclaringType!, field.Name, Loss.Part));
-        return false;
+        path.Add(new Step(owner, Member: null, isInOptional));
     }
 
-    /// <summary>Returns whether to write a value as its run-time type. If so, call <see cref="EndRuntimeType"/> after it.</summary>
-    public static bool TryBeginRuntimeType(Type type) => Active?.TryBegin(type) ?? true;
-
-    public static void EndRuntimeType(Type type)
+    public static void Leave()
     {
-        var session = Active;
-        session?.Truncate(session.IndexOf(type));
+        var path = Active?._path;
+        path?.RemoveAt(path.Count - 1);
     }
 
-    [RequiresUnreferencedCode(DefaultContracts.UsesReflection)]
-    [RequiresDynamicCode(DefaultContracts.UsesReflection)]
-    private bool TryWrite<T>(T value, PooledBytes output, JsonSerializerOptions options)
+    /// <summary>Begins a member of the innermost object, and returns whether it is one of the <see cref="OptionalMembers"/>.</summary>
+    public static bool BeginMember(Omission member, bool isAdded)
     {
-        try
+        if (Active is not { _path: [.., var step] path })
         {
-            _writer.Reset(output);
-            JsonSerializer.Serialize(_writer, value, options);
-            return true;
-        }
-        catch (Exception exception) when (exception is not OutOfMemoryException && InnermostOptional is { } optional)
-        {
-            _failed.Add(optional);
-            Reset();
             return false;
         }
+
+        var isOptional = isAdded || path is [.., { IsOptional: true }, _];
+        path[^1] = new Step(step.Owner, member, isOptional);
+        return isOptional;
+    }
+
+    /// <summary>Returns whether to write the optional member that has begun, and reports it otherwise.</summary>
+    public static bool Admit(Omission member, object value, bool isWritable)
+    {
+        var session = _current!;
+        if (session.ClosesCycle(value))
+        {
+            session._cyclic.Add(member);
+        }
+
+        if (isWritable && !session._cyclic.Contains(member))
+        {
+            return true;
+        }
+
+        session._omissions.Add(member);
+        return false;
     }
 
     private Omission[] OmissionsOf(Type type, ReadOnlySpan<byte> written)
@@ -170,46 +162,21 @@ internal sealed class WriteSession
         return [.. _omissions];
     }
 
-    private bool TryBegin(ClrMember optional)
+    /// <summary>Compares by reference, because <c>Equals</c> of a record does not end in a cycle. A cycle through a collection shows when a member of one object begins again.</summary>
+    private bool ClosesCycle(object value)
     {
-        if (_failed.Contains(optional))
+        var last = _path[^1];
+        foreach (var step in CollectionsMarshal.AsSpan(_path)[..^1])
         {
-            return false;
+            if (step.Owner == value || (step.Owner == last.Owner && step.Member == last.Member))
+            {
+                return true;
+            }
         }
 
-        _path.Add(optional);
-        return true;
+        return last.Owner == value;
     }
 
-    private void Enter(object value)
-    {
-        if (value is Task && InnermostOptional is not null)
-        {
-            throw new NotSupportedException("Reading the result of a task would block the sender.");
-        }
-
-        _path.Add(value);
-    }
-
-    private void Leave() => Truncate(_path.FindLastIndex(static step => step is not ClrMember));
-
-    private void Truncate(int length) => CollectionsMarshal.SetCount(_path, Math.Max(length, 0));
-
-    /// <summary>Searches the path by reference, because <c>Equals</c> of a record does not end in a cycle.</summary>
-    private int IndexOf(object? step)
-    {
-        var index = _path.Count - 1;
-        while (index >= 0 && _path[index] != step)
-        {
-            index--;
-        }
-
-        return index;
-    }
-
-    private void Reset()
-    {
-        _path.Clear();
-        _omissions.Clear();
-    }
+    /// <summary>An object, and its member that is being written.</summary>
+    private readonly record struct Step(object Owner, Omission? Member, bool IsOptional);
 }

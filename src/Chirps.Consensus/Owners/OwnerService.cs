@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Chirps.Hosting;
 
 namespace Chirps.Consensus.Owners;
 
@@ -52,7 +53,16 @@ internal sealed class OwnerService(IMesh mesh) : IOwners
     public Task<TReply> RequestAsync<TRequest, TReply>(string key, TRequest request, string topic, MeshRequestOptions options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
-        return RequestFailover.AskAsync<TRequest, TReply>(mesh, OwnersInTurn(key, topic), request, topic, options with { Deadline = options.Deadline ?? _deadline }, cancellationToken);
+        return mesh is Mesh own ? AskSerializedAsync(own) : AskAsync(request);
+
+        async Task<TReply> AskSerializedAsync(Mesh serializing)
+        {
+            using var encoded = serializing.WriteRequest(topic, request);
+            return await AskAsync(encoded.Bytes).ConfigureAwait(false);
+        }
+
+        Task<TReply> AskAsync<T>(T value)
+            => RequestFailover.AskAsync<T, TReply>(mesh, OwnersInTurn(key, topic), value, topic, options with { Deadline = options.Deadline ?? _deadline }, cancellationToken);
     }
 
     /// <summary>Yields the owners of a key. Each one is taken from the view of that moment, because the failure of the one before may have changed it.</summary>

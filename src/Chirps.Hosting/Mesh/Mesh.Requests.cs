@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Node.Requests;
@@ -61,7 +62,24 @@ internal sealed partial class Mesh
     public IAsyncEnumerable<MeshAnswer<TReply>> RequestAllAsync<TRequest, TReply>(string topic, TRequest request, MeshRequestOptions options, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(options);
-        return RequestAll.AskAsync<TRequest, TReply>(this, member => _requests.Announces(member.ToMemberId(), topic), topic, request, options, cancellationToken);
+        return AskAllAsync(cancellationToken);
+
+        async IAsyncEnumerable<MeshAnswer<TReply>> AskAllAsync([EnumeratorCancellation] CancellationToken stop)
+        {
+            using var encoded = WriteRequest(topic, request);
+            var answers = RequestAll.AskAsync<ReadOnlyMemory<byte>, TReply>(this, member => _requests.Announces(member.ToMemberId(), topic), topic, encoded.Bytes, options, stop);
+            await foreach (var answer in answers.ConfigureAwait(false))
+            {
+                yield return answer;
+            }
+        }
+    }
+
+    /// <summary>Serializes a request for several members. Serializing it for each one would read its sequences again.</summary>
+    internal EncodedValue WriteRequest<TRequest>(string topic, TRequest request)
+    {
+        CheckRequestTopic(topic);
+        return _values.Write(topic, request);
     }
 
     private static void CheckRequestTopic(string topic)
