@@ -62,6 +62,19 @@ public sealed class CronScheduleTests
         Assert.Equal(expected, string.Join(", ", runs.Append(Text(schedule.Decide(At(startedAt), stored)))));
     }
 
+    [Theory]
+    [InlineData("0 4 * * *", "06-01 00:00", "run 06-02 03:00+00")]
+    [InlineData("0 4 * * *", "06-02 03:05", "run 06-02 03:00+00")] // started during the run, or after it
+    [InlineData("0 2 * * *", "06-01 00:00", "run 06-02 03:00+00")]
+    [InlineData("@yearly", "06-02 03:05", "run 06-02 03:00+00")]
+    [InlineData("7 3 * * *", "06-02 03:05", "run 06-02 03:07+00")] // a later occurrence replaces it
+    public void A_run_that_crashed_or_was_interrupted_is_repeated_with_any_expression(string changed, string startedAt, string expected)
+    {
+        var crashed = Finished(Nightly, "06-01 03:00").WithRun(At("06-02 03:00"), fence: 7);
+
+        Assert.All([crashed, crashed.WithoutRun(7)], stored => Assert.Equal([expected], Settle(Utc(changed, startedAt), At("06-02 03:10"), ref stored)));
+    }
+
     [Fact]
     public void Nodes_with_different_expressions_run_each_occurrence_of_both_once()
     {

@@ -59,6 +59,22 @@ public sealed class LeaseTests : IAsyncLifetime
         }, CancellationToken.None).WaitAsync(MeshFixture.WaitTimeout);
 
         Assert.True(fences[^1] > fences[0], $"the work ran with the fences {string.Join(", ", fences)}");
+        Assert.Contains($"chirps_leases_lost_total {fences.Count - 1}", services.GetRequiredService<MeshNode>().Metrics.ToPrometheusText().Split('\n'));
+    }
+
+    [Fact]
+    public async Task Work_that_disposes_its_lease_and_returns_is_finished()
+    {
+        var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a")).WithLeaseTime(ConsensusMesh.LongLease);
+        var runs = 0;
+
+        await leases.LeadAsync("reports", (lease, _) =>
+        {
+            runs++;
+            return runs == 1 ? lease.DisposeAsync().AsTask() : Task.CompletedTask;
+        }, CancellationToken.None).WaitAsync(MeshFixture.WaitTimeout);
+
+        Assert.Equal(1, runs);
     }
 
     [Fact]

@@ -58,6 +58,32 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
+    public async Task A_job_that_disposes_its_lease_runs_once()
+    {
+        nodes.Hosts.ForEach(host => Schedule(host, static (run, _) => run.Lease.DisposeAsync().AsTask(), _stop.Token));
+
+        _clock.Advance(_day);
+
+        await FinishedAsync(nodes.Hosts[0], _firstNight);
+        Assert.Equal(1, _runs.Reader.Count);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ScheduledRunCrashed)]
+    public async Task A_waiting_node_repeats_the_crashed_run_of_another_expression()
+    {
+        Schedule(nodes.Hosts[0], static (_, _) => Task.CompletedTask, _stop.Token);
+        await FinishedAsync(nodes.Hosts[0], _noon);
+        var (stored, version) = await Store.ReadProgressAsync(_name, _stop.Token);
+        await Store.ReplaceProgressAsync(_name, stored!.WithRun(_noon.AddHours(1), fence: 1), version, _stop.Token);
+
+        _clock.Advance(TimeSpan.FromHours(2));
+
+        Assert.Equal(("a", _noon.AddHours(1)), await NextRunAsync());
+        Assert.Equal(2, _lastAttempt);
+    }
+
+    [Fact]
     public async Task An_occurrence_whose_node_stops_is_repeated_by_another_one()
     {
         var (a, b) = (nodes.Hosts[0], nodes.Hosts[1]);
@@ -125,7 +151,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
 
         await _stop.CancelAsync();
 
-        await MeshFixture.Eventually("the run is withdrawn", async () => (await Store.ReadProgressAsync(_name, CancellationToken.None)).Value is { Open: null });
+        await MeshFixture.Eventually("the run is withdrawn", async () => (await Store.ReadProgressAsync(_name, CancellationToken.None)).Value is { Open.Fences: [] });
         Assert.False(_schedules[0].IsCompleted);
         end.SetResult();
     }

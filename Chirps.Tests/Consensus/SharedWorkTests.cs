@@ -1,7 +1,11 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Chirps.Consensus.Leases;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests.Consensus;
 
@@ -44,6 +48,83 @@ public sealed class SharedWorkTests : IAsyncLifetime
 
         var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => sharing.WaitAsync(MeshFixture.WaitTimeout));
         Assert.Contains("Chirps:State:NodeBytesMax", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(4, 8)]
+    [InlineData(8, 4)]
+    [Expects(LogEvent.ShardCountsDiffer)]
+    public async Task Another_number_of_shards_applies_when_all_shards_of_the_former_one_have_ended(int before, int after)
+    {
+        var log = new RecordingLogger();
+        _mesh.LeaseTime = ConsensusMesh.LongLease;
+        _mesh.ConfigureServices = services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log));
+        var (a, b) = (ConsensusMesh.Leases(await _mesh.StartAsync("a")), ConsensusMesh.Leases(await _mesh.StartAsync("b")));
+        var running = new ConcurrentDictionary<(int Count, int Shard), bool>();
+        var lastEnds = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var stop = new CancellationTokenSource();
+        using var stopFirst = new CancellationTokenSource();
+        var first = ShareAsync(a, before, stopFirst.Token);
+        await MeshFixture.Eventually("all shards run", () => running.Count == before);
+
+        var second = ShareAsync(b, after, stop.Token);
+        await MeshFixture.Eventually("both warn", () => log.At(LogLevel.Warning).Count(static line => line.Contains("shards", StringComparison.Ordinal)) == 2);
+        Assert.Equal(before, running.Count);
+        await stopFirst.CancelAsync();
+        await MeshFixture.Eventually("one shard is left", async () => await b.ListAsync() is [_]);
+        lastEnds.SetResult();
+
+        await MeshFixture.Eventually("all new shards run", () => running.Keys.Count(one => one.Count == after) == after);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(first, second));
+
+        Task ShareAsync(ILeases leases, int count, CancellationToken token) => leases.ShareAsync("orders", count, async (shard, lease, lost) =>
+        {
+            running[(count, shard)] = true;
+            Assert.All(running.Keys, one => Assert.Equal(count, one.Count));
+            await Task.Delay(Timeout.Infinite, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await (shard == count - 1 ? lastEnds.Task : Task.CompletedTask);
+            running.TryRemove((count, shard), out _);
+        }, token);
+    }
+
+    [Fact]
+    public async Task A_number_stays_in_force_while_it_is_wanted_or_one_of_its_leases_is_held()
+    {
+        var host = await _mesh.StartAsync("a");
+        var leases = ConsensusMesh.Leases(host).WithLeaseTime(ConsensusMesh.LongLease);
+        Assert.Equal(8, await AgreeAsync(8, isOtherWanted: false));
+        Assert.Equal(8, await AgreeAsync(4, isOtherWanted: true));
+        await using (await leases.AcquireAsync("orders/7"))
+        {
+            Assert.Equal(8, await AgreeAsync(4, isOtherWanted: false));
+        }
+
+        Assert.Equal(4, await AgreeAsync(4, isOtherWanted: false));
+        Assert.Equal(4, await AgreeAsync(8, isOtherWanted: true));
+
+        Task<int> AgreeAsync(int own, bool isOtherWanted)
+            => new ShardCount(host.Services.GetRequiredService<IAgreedValues>(), leases, "orders", own).AgreeAsync(_ => isOtherWanted, CancellationToken.None);
+    }
+
+    [Fact]
+    public async Task A_node_that_has_left_stops_its_shards_and_ends_only_by_cancellation()
+    {
+        var host = await _mesh.StartAsync("a");
+        var started = new TaskCompletionSource<Lease>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var stop = new CancellationTokenSource();
+        var sharing = ConsensusMesh.Leases(host).ShareAsync("orders", 1, (_, lease, lost) =>
+        {
+            started.TrySetResult(lease);
+            return Task.Delay(Timeout.Infinite, lost);
+        }, stop.Token);
+        var held = await started.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        await host.Services.GetRequiredService<IMesh>().LeaveAsync();
+
+        await MeshFixture.Eventually("the shard has stopped", () => !held.IsHeld);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => sharing);
     }
 
     [Fact]

@@ -28,7 +28,7 @@ public static class ChirpsLeaseExtensions
     /// <summary>Distributes numbered shards over the nodes, and runs a class for each one. After an exception, that shard pauses and starts again.</summary>
     /// <param name="services">The services of the host.</param>
     /// <param name="name">The name of the work: up to 249 bytes of UTF-8.</param>
-    /// <param name="shards">The number of shards. Must be the same on all nodes.</param>
+    /// <param name="shards">The number of shards. A new number applies when all nodes with the former one have stopped.</param>
     /// <param name="leaseTime">A longer lease time, as for <see cref="ILeases.WithLeaseTime"/>; zero for the configured one.</param>
     /// <exception cref="ArgumentException">The name or the number is invalid, or other shards of this host have the name.</exception>
     public static IServiceCollection AddShards<[DynamicallyAccessedMembers(Constructors)] TShard>(this IServiceCollection services, string name, int shards, TimeSpan leaseTime = default)
@@ -38,7 +38,7 @@ public static class ChirpsLeaseExtensions
         return Add<TShard>(services, name, isSharded: true, leaseTime, (runner, stopping, _) => runner.ShareAsync<TShard>(name, shards, leaseTime, stopping));
     }
 
-    /// <summary>Runs a class on a schedule, each occurrence on one node. Runs never overlap. If occurrences were missed, the latest one runs as soon as possible.</summary>
+    /// <summary>Runs a class on a schedule, each occurrence on one node. Runs overlap only if one outlasts its lease. If occurrences were missed, the latest one runs as soon as possible.</summary>
     /// <param name="services">The services of the host.</param>
     /// <param name="name">The name of the schedule, and of the lease that is held during each run.</param>
     /// <param name="schedule">A cron expression, such as <c>0 3 * * *</c>. With six fields, the first one is the second.</param>

@@ -12,15 +12,15 @@ internal sealed partial class ClassRunner(LeaseService leases, Scheduler schedul
 
     public Task LeadAsync<TLeader>(string name, TimeSpan leaseTime, CancellationToken stopping)
         where TLeader : IMeshLeader
-        => HoldAsync<TLeader>(name, leaseTime, static (leader, lease, lost) => leader.RunAsync(lease, lost), stopping);
+        => HoldAsync<TLeader>(name, work => leases.WithLeaseTime(leaseTime).LeadAsync(name, work, stopping), static (leader, lease, lost) => leader.RunAsync(lease, lost), stopping);
 
     public Task ShareAsync<TShard>(string name, int shards, TimeSpan leaseTime, CancellationToken stopping)
         where TShard : IMeshShard
     {
-        return RepeatAsync<TShard>(name, () => leases.DistributeAsync(name, shards, RunShardAsync, stopping), stopping);
+        return RepeatAsync<TShard>(name, () => leases.With(leaseTime, isRemote: false).DistributeAsync(name, shards, RunShardAsync, stopping), stopping);
 
-        Task RunShardAsync(int shard, string leaseName, CancellationToken moved)
-            => HoldAsync<TShard>(leaseName, leaseTime, (worker, lease, lost) => worker.RunAsync(shard, lease, lost), moved);
+        Task RunShardAsync(int shard, string leaseName, LeaderRunner lead, CancellationToken moved)
+            => HoldAsync<TShard>(leaseName, lead, (worker, lease, lost) => worker.RunAsync(shard, lease, lost), moved);
     }
 
     public Task ScheduleAsync<TJob>(string name, string schedule, ScheduleOptions options, TimeSpan leaseTime, CancellationToken stopping, CancellationToken canceled)
@@ -30,10 +30,10 @@ internal sealed partial class ClassRunner(LeaseService leases, Scheduler schedul
         return RepeatAsync<TJob>(name, () => scheduler.RunAsync(leases.WithLeaseTime(leaseTime), work, stopping, canceled), stopping);
     }
 
-    private Task HoldAsync<TClass>(string name, TimeSpan leaseTime, Func<TClass, Lease, CancellationToken, Task> run, CancellationToken stopping)
+    private Task HoldAsync<TClass>(string name, LeaderRunner lead, Func<TClass, Lease, CancellationToken, Task> run, CancellationToken stopping)
         where TClass : notnull
     {
-        return RepeatAsync<TClass>(name, () => leases.WithLeaseTime(leaseTime).LeadAsync(name, RunAsync, stopping), stopping);
+        return RepeatAsync<TClass>(name, () => lead(RunAsync), stopping);
 
         async Task RunAsync(Lease lease, CancellationToken lost)
         {
@@ -43,7 +43,7 @@ internal sealed partial class ClassRunner(LeaseService leases, Scheduler schedul
             {
                 await CallAsync<TClass>(instance => run(instance, lease, lost)).ConfigureAwait(false);
             }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested || !lease.IsHeld)
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested || lease.WasLost)
             {
                 // The run has ended as it should. LeadAsync decides whether to wait in line again.
             }

@@ -37,7 +37,7 @@ public interface ILeases
     /// With a class that is added with <c>AddShards</c>, only that shard is started again.
     /// </remarks>
     /// <param name="name">The name of the work. Must be the same on all nodes.</param>
-    /// <param name="shards">The number of shards. Must be the same on all nodes.</param>
+    /// <param name="shards">The number of shards. A new number applies when all nodes with the former one have stopped.</param>
     /// <param name="work">
     /// Runs for each shard assigned to this node. Its token is canceled when the shard moves or its lease is lost. The next node starts the shard when the work has returned.
     /// </param>
@@ -50,7 +50,7 @@ public interface ILeases
         => ScheduleAsync(name, schedule, work, new ScheduleOptions(), cancellationToken);
 
     /// <summary>Runs work on a schedule, each occurrence on one node. Call it on every node that can do the work.</summary>
-    /// <remarks>Runs never overlap. If occurrences were missed, the latest one runs as soon as possible.</remarks>
+    /// <remarks>Runs overlap only if one outlasts its lease. If occurrences were missed, the latest one runs as soon as possible.</remarks>
     /// <param name="name">The name of the schedule, and of the lease that is held during each run.</param>
     /// <param name="schedule">A cron expression, such as <c>0 3 * * *</c>. With six fields, the first one is the second.</param>
     /// <param name="work">

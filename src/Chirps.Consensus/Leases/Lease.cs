@@ -45,6 +45,18 @@ public sealed class Lease : IAsyncDisposable
     /// <summary>Whether an operator or a program has revoked the lease.</summary>
     internal bool WasRevoked { get; set; }
 
+    /// <summary>Whether its user disposed it while it was held.</summary>
+    internal bool WasReleased { get; private set; }
+
+    /// <summary>Whether it has ended, and not by its user.</summary>
+    internal bool WasLost => !IsHeld && !WasReleased;
+
+    /// <summary>Whether it was disposed after its expiry, and before the end of its session revoked it.</summary>
+    internal bool HasExpiredUnreported { get; private set; }
+
+    /// <summary>Whether Chirps still needs the lease after the work that uses it. Disposing it then has no effect while it is held.</summary>
+    internal bool IsLent { get; set; }
+
     /// <summary>Whether the voters have not renewed its session in time.</summary>
     internal bool HasExpired => !_session.IsValid;
 
@@ -69,13 +81,18 @@ public sealed class Lease : IAsyncDisposable
     /// <summary>Releases the lease. When this returns, the next one in line has it. If no leader can be reached, that takes slightly longer.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (!_disposed.TrySetResult())
+        var isHeld = IsHeld;
+        if ((IsLent && isHeld) || !_disposed.TrySetResult())
         {
             return;
         }
 
+        WasReleased = isHeld;
+        var notifying = Revoke();
+        HasExpiredUnreported = !isHeld && notifying is not null;
+
         // After a revocation, this call can come from a callback of Lost, which must not wait for itself. A callback that throws must not prevent the release.
-        await (Revoke() ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (notifying ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _release(this).ConfigureAwait(false);
         _ = _notifying!.ContinueWith(static (_, source) => ((IDisposable)source!).Dispose(), _lost, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }

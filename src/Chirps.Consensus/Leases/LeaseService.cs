@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Chirps.Consensus.Schedules;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.State;
+using Chirps.Consensus.Values;
 using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus.Leases;
@@ -9,6 +10,8 @@ namespace Chirps.Consensus.Leases;
 /// <summary>Implements <see cref="ILeases"/> with the sessions of this process.</summary>
 internal sealed class LeaseService(ConsensusClient client, SessionHolder holder, IMesh mesh, Scheduler scheduler) : ILeases
 {
+    private static readonly TimeSpan _pauseAfterRelease = TimeSpan.FromSeconds(1);
+
     private readonly KeyedLock _sharing = new();
     private readonly SharedWatches<HolderReply> _watches = new(
         client, static name => new ReadHolderRequest(name), static (name, known) => new WatchLeaseRequest(name, known), static reply => reply.Fence);
@@ -25,6 +28,15 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     /// <summary>Returns the leases for users in other processes. They keep their promised time even if this node crashes and restarts.</summary>
     /// <param name="leaseTime">The lease time; zero for the configured one.</param>
     public ILeases ForRemoteHolder(TimeSpan leaseTime) => With(leaseTime, isRemote: true);
+
+    public LeaseService With(TimeSpan leaseTime, bool isRemote)
+    {
+        CheckLeaseTime(leaseTime);
+        var configured = client.Node.Options.LeaseTime;
+        var leases = (LeaseService)MemberwiseClone(); // shares the watches and the turns of ShareAsync
+        leases._kind = new SessionKind(leaseTime > configured ? leaseTime : configured, isRemote);
+        return leases;
+    }
 
     public async Task<Lease> AcquireAsync(string name, CancellationToken cancellationToken = default)
         => (await AcquireAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
@@ -59,11 +71,13 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
             }
             catch (OperationCanceledException) when (lease.Lost.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
             {
-                // The lease was lost: wait in line again.
+                // Wait in line again. Work that has canceled itself by releasing its lease may do so each time.
+                await Task.Delay(lease.WasReleased ? _pauseAfterRelease : TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+                continue;
             }
 
             // After a pause of the process, IsHeld is false before Lost is canceled. Work that has returned because of it is not finished.
-            if (lease.IsHeld || cancellationToken.IsCancellationRequested)
+            if (!lease.WasLost || cancellationToken.IsCancellationRequested)
             {
                 return;
             }
@@ -75,12 +89,16 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         client.CheckName(name);
         SharedWork.Check(name, shards);
         ArgumentNullException.ThrowIfNull(work);
-        await DistributeAsync(name, shards, (shard, leaseName, moved) => LeadAsync(leaseName, (lease, lost) => work(shard, lease, lost), moved), cancellationToken).ConfigureAwait(false);
+        await DistributeAsync(name, shards, (shard, _, lead, _) => lead((lease, lost) => work(shard, lease, lost)), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Takes part in <see cref="SharedWork"/>, one call at a time: a former one withdraws this node when it ends, which may take as long as its work.</summary>
-    public Task DistributeAsync(string name, int shards, ShardRunner runShard, CancellationToken cancellationToken)
-        => _sharing.RunAsync(name, () => new SharedWork(mesh, name, shards, runShard).RunAsync(cancellationToken), cancellationToken);
+    public async Task DistributeAsync(string name, int shards, ShardRunner runShard, CancellationToken cancellationToken)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
+        var shared = new SharedWork(mesh, this, new ShardCount(new ValueService(client), this, name, shards), runShard, client.Node.Log);
+        await _sharing.RunAsync(name, () => shared.RunAsync(stop.Token), stop.Token).ConfigureAwait(false);
+    }
 
     public async Task ScheduleAsync(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options, CancellationToken cancellationToken)
     {
@@ -140,15 +158,6 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         return new LeaseInfo(rows.Key, new LeaseHolder(nodes[0], rows.First().Fence), nodes[1..]);
     }
 
-    private LeaseService With(TimeSpan leaseTime, bool isRemote)
-    {
-        CheckLeaseTime(leaseTime);
-        var configured = client.Node.Options.LeaseTime;
-        var leases = (LeaseService)MemberwiseClone(); // shares the watches and the turns of ShareAsync
-        leases._kind = new SessionKind(leaseTime > configured ? leaseTime : configured, isRemote);
-        return leases;
-    }
-
     /// <param name="name">The lease.</param>
     /// <param name="timeout">How long to wait in line; infinite for no limit.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
@@ -198,6 +207,11 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         var lease = new Lease(name, fence, attempt.Number, session, async lease =>
         {
             expiry.Unregister();
+            if (lease.HasExpiredUnreported && !holder.Stopping.IsCancellationRequested)
+            {
+                client.Node.ReportLost(lease, "it was not renewed in time");
+            }
+
             holder.Remove(renewer, lease);
             metrics.Released();
             await ReleaseAsync(attempt).ConfigureAwait(false);

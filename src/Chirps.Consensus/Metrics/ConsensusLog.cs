@@ -52,6 +52,9 @@ internal sealed partial class ConsensusLog(ILogger logger)
     [LoggerMessage(6027, LogLevel.Information, "Lost the lease {Name} with fence {Fence}: {Why}")]
     public partial void LogLost(string name, long fence, string why);
 
+    [LoggerMessage(6111, LogLevel.Warning, "{Name} has {Own} shards on this node, and {Other} on another one. Only the nodes with {InForce} run shards, until all of them have stopped")]
+    public partial void LogShardCountsDiffer(string name, int own, int other, int inForce);
+
     [LoggerMessage(6028, LogLevel.Information, "{Voter} gets no vote yet, because it did not copy the leases and values in time")]
     public partial void LogStalled(string voter);
 

@@ -40,10 +40,17 @@ internal sealed class CronSchedule
             return new ScheduleStep.Begin(ProgressAt(_startedAt));
         }
 
+        // An occurrence that has begun is due with every expression.
+        if (stored.Open is { DueAt: var begun } && stored.DoneUntil < begun && begun <= now)
+        {
+            var latest = NextAfter(begun) <= now ? LatestBetween(begun, now) : begun;
+            return new ScheduleStep.Run(latest, ProgressAt(latest));
+        }
+
         // A node replaces another expression only once, so that old and new nodes do not overwrite each other during an update.
         if (stored.Schedule != _id && stored.DoneUntil < _startedAt && !HaveBothMissedOne(stored))
         {
-            return new ScheduleStep.Begin(ProgressAt(_startedAt));
+            return new ScheduleStep.Begin(ProgressAt(_startedAt) with { Open = stored.Open });
         }
 
         var next = NextAfter(stored.DoneUntil);

@@ -6,7 +6,7 @@ namespace Chirps.Consensus.Schedules;
 /// <param name="Next">The following occurrence of that expression, so that a node with a changed expression can tell whether one was missed.</param>
 internal sealed record ScheduleProgress(string Schedule, DateTimeOffset DoneUntil, DateTimeOffset Next)
 {
-    /// <summary>The runs that have begun and not ended; <see langword="null"/> for none. A node of 0.4.0 ignores them, and drops them when it finishes an occurrence.</summary>
+    /// <summary>The occurrence that has begun and is not finished; <see langword="null"/> for none. A node of 0.4.0 ignores it, and drops it when it finishes one.</summary>
     public OpenRuns? Open { get; init; }
 
     /// <summary>Returns the fences of the open runs of an occurrence. For the holder of the lease, each one is a crash.</summary>
@@ -15,13 +15,9 @@ internal sealed record ScheduleProgress(string Schedule, DateTimeOffset DoneUnti
     /// <summary>Adds a run, and forgets those of other occurrences.</summary>
     public ScheduleProgress WithRun(DateTimeOffset dueAt, long fence) => this with { Open = new OpenRuns(dueAt, [.. OpenRunsOf(dueAt), fence]) };
 
-    /// <summary>Removes a run, if it is open.</summary>
-    public ScheduleProgress WithoutRun(long fence) => Open switch
-    {
-        { Fences: [var only] } when only == fence => this with { Open = null },
-        { } open when open.Fences.Contains(fence) => this with { Open = open with { Fences = [.. open.Fences.Where(other => other != fence)] } },
-        _ => this,
-    };
+    /// <summary>Removes a run, if it is open. Its occurrence stays open, so that a node with another expression repeats it too.</summary>
+    public ScheduleProgress WithoutRun(long fence)
+        => Open?.Fences.Contains(fence) == true ? this with { Open = Open with { Fences = [.. Open.Fences.Where(other => other != fence)] } } : this;
 }
 
 /// <summary>The runs of one occurrence that have begun and not ended.</summary>

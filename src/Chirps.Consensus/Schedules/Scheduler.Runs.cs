@@ -8,15 +8,15 @@ internal sealed partial class Scheduler
     /// <summary>How long the beginning or the end of a run can take to be stored after the caller has canceled: the lease time, within these bounds.</summary>
     private static readonly (TimeSpan Min, TimeSpan Max) _storeTimeout = (TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10));
 
-    private async Task RunIfDueAsync(ScheduledWork schedule, Lease lease, CancellationToken cancellationToken)
+    private async Task RunIfDueAsync(ScheduledWork schedule, Lease lease, CancellationToken draining, CancellationToken cancellationToken)
     {
-        var (stored, version) = await store.ReadProgressAsync(lease.Name, cancellationToken).ConfigureAwait(false);
+        var (stored, version) = await store.ReadProgressAsync(lease.Name, draining).ConfigureAwait(false);
         if (stored is null || schedule.Cron.Decide(schedule.Time.GetUtcNow(), stored) is not ScheduleStep.Run due || !lease.IsHeld)
         {
             return;
         }
 
-        if (stored.Open is { } crashed)
+        if (stored.Open is { Fences.Count: > 0 } crashed)
         {
             LogCrashed(logger, lease.Name, crashed.Fences.Count, crashed.DueAt);
         }
@@ -34,7 +34,7 @@ internal sealed partial class Scheduler
         using var storing = new CancellationTokenSource();
         using var stopping = cancellationToken.Register(() => storing.CancelAfter(timeout));
         var mayRun = await TryOpenAsync(lease.Name, stored.WithRun(due.DueAt, lease.Fence), version, storing.Token).ConfigureAwait(false);
-        if (!mayRun || IsInterrupted(lease, cancellationToken))
+        if (!mayRun || IsInterrupted(lease, draining) || cancellationToken.IsCancellationRequested)
         {
             await WithdrawAsync(lease, storing.Token).ConfigureAwait(false);
             return;
@@ -94,6 +94,8 @@ internal sealed partial class Scheduler
         LogStarted(logger, run.Lease.Name, run.DueAt);
         try
         {
+            // If the job could release the lease, the next holder would find its run open, and repeat it.
+            run.Lease.IsLent = true;
             await work(run, either.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (IsInterrupted(run.Lease, cancellationToken))
@@ -105,6 +107,10 @@ internal sealed partial class Scheduler
             // Rethrowing would stop this host, and then each host that repeats the occurrence.
             node.Metrics.RunFailed();
             LogFailed(logger, exception, run.Lease.Name, run.DueAt);
+        }
+        finally
+        {
+            run.Lease.IsLent = false;
         }
 
         if (IsInterrupted(run.Lease, cancellationToken))

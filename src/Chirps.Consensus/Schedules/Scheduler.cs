@@ -7,8 +7,8 @@ namespace Chirps.Consensus.Schedules;
 /// </summary>
 internal sealed partial class Scheduler(RunStore store, ConsensusNode node, TimeProvider hostTime, ILogger<Scheduler> logger)
 {
-    /// <summary>Timers follow neither a clock that is set nor a suspended machine, so the time of day is read again after this time.</summary>
-    private static readonly TimeSpan _longestSleep = TimeSpan.FromMinutes(1);
+    /// <summary>After this time, the clock and the progress are read again: the clock may have been set, or a node with another expression may have left a run unfinished.</summary>
+    private static readonly TimeSpan _longestSleep = TimeSpan.FromSeconds(10);
 
     /// <summary>How often progress that lies in the future is read again, because an operator may rewind it.</summary>
     private static readonly TimeSpan _rereadPeriod = TimeSpan.FromSeconds(2);
@@ -68,7 +68,7 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Time
                     var lease = await leases.AcquireAsync(name, draining).ConfigureAwait(false);
                     await using (lease.ConfigureAwait(false))
                     {
-                        await RunIfDueAsync(schedule, lease, cancellationToken).ConfigureAwait(false);
+                        await RunIfDueAsync(schedule, lease, draining, cancellationToken).ConfigureAwait(false);
                     }
 
                     break;
@@ -76,22 +76,14 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Time
         }
     }
 
-    /// <summary>Waits while the clock is between two times. A clock that is set back ends the wait, because its end was computed from a wrong time.</summary>
-    private static async Task SleepAsync(DateTimeOffset from, DateTimeOffset until, TimeProvider time, CancellationToken cancellationToken)
+    private static Task SleepAsync(DateTimeOffset from, DateTimeOffset until, TimeProvider time, CancellationToken cancellationToken)
     {
-        for (var now = time.GetUtcNow(); IsBetween(now); now = time.GetUtcNow())
-        {
-            // Rounded up, because a timer takes whole milliseconds.
-            var pause = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Min((until - now).TotalMilliseconds, _longestSleep.TotalMilliseconds)));
-            var timer = Task.Delay(pause, time, cancellationToken);
+        // Rounded up, because a timer takes whole milliseconds.
+        var pause = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Min((until - from).TotalMilliseconds, _longestSleep.TotalMilliseconds)));
+        var timer = Task.Delay(pause, time, cancellationToken);
 
-            // A test may have advanced its clock just before the timer was created.
-            if (IsBetween(time.GetUtcNow()))
-            {
-                await timer.ConfigureAwait(false);
-            }
-        }
-
-        bool IsBetween(DateTimeOffset now) => from <= now && now < until;
+        // A test may have set its clock just before the timer was created.
+        var now = time.GetUtcNow();
+        return from <= now && now < from + pause ? timer : Task.CompletedTask;
     }
 }

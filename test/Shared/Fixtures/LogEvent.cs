@@ -135,6 +135,7 @@ internal static class LogEvent
     public const int ScheduledRunGivenUp = 6105;
     public const int BothDayFields = 6106;
     public const int LeaseClassFailed = 6110;
+    public const int ShardCountsDiffer = 6111;
     public const int SlowHubClient = 7001;
     public const int HubProtocolMissing = 7002;
     public const int HubFrameUnreadable = 7003;
