@@ -41,7 +41,7 @@ internal sealed class CallLinks : IDisposable
         var orleans = services.GetService<IOptions<SiloMessagingOptions>>()?.Value as MessagingOptions ?? services.GetRequiredService<IOptions<ClientMessagingOptions>>().Value;
         ResponseTimeout = orleans.ResponseTimeout;
         FrameBytesMax = orleans.MaxMessageBodySize - CallFrame.HeaderBytes - _prefix.Length;
-        _messageBytesMax = node.Options.Limits.ControlBytes - CallFrame.HeaderBytes - _prefix.Length;
+        _messageBytesMax = Math.Min(node.Options.Limits.ControlBytes, LimitOptions.ProtocolBytes) - CallFrame.HeaderBytes - _prefix.Length;
         _calls = CreateSender(Topics.Calls, deadline: null);
 
         // A result cannot be sent to another node, so its delivery is retried until the caller has timed out.

@@ -42,6 +42,8 @@ public sealed partial class MeshNode : INodeContext
 
     bool INodeContext.AwaitsSigner => _bootstrap.AwaitsSigner;
 
+    IReadOnlyList<SettingDifference> INodeContext.DifferingSettings => _settings.Differences;
+
     IDurableSubscribers INodeContext.Subscribers => _subscribers;
 
     NodeRequests INodeContext.Requests => _requests.Value;

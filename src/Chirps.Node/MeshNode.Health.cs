@@ -51,6 +51,12 @@ public sealed partial class MeshNode
             checks.Add(storing.Health);
         }
 
+        if (_settings.Differences is { Count: > 0 } differences)
+        {
+            // The check passes, or a rolling update could never change a setting.
+            checks.Add(new("settings", true, string.Join("; ", differences)));
+        }
+
         checks.AddRange(Certificates.Health());
         checks.AddRange(_addedChecks.Select(static check => check()));
         if (!DataDirectory.HasRoom(_options.Mesh.DataDirectory))
@@ -71,7 +77,8 @@ public sealed partial class MeshNode
 
         if (!_loop.Joined.IsCompletedSuccessfully)
         {
-            return new("joined", false, _connections.SeedRefusal is { } refusal ? $"no seed has answered yet: {refusal}; see the log" : $"no seed has answered yet: {SeedNames()}{OldSeedHint()}");
+            var refusal = _bootstrap.Families.SeedProblem ?? _connections.SeedRefusal;
+            return new("joined", false, refusal is not null ? $"no seed has answered yet: {refusal}; see the log" : $"no seed has answered yet: {SeedNames()}{OldSeedHint()}");
         }
 
         if (_loop.Exclusion is not { } exclusion)

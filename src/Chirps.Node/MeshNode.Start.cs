@@ -100,6 +100,7 @@ public sealed partial class MeshNode
         if (announcesDisk)
         {
             _loop.TryPost((engine, now) => engine.Set(now, MemberDisk.Key, MemberDisk.Encode(_disk)));
+            PublishSettings();
         }
 
         _keeper = new IncarnationKeeper(_options.Mesh.DataDirectory, _claim.Self, loggers.CreateLogger<IncarnationKeeper>());
@@ -121,6 +122,16 @@ public sealed partial class MeshNode
         }
 
         LogStarted(Membership.Self.Id.ToString(), _options.Mesh.Cluster, _endpoint.LocalEndPoint.ToString(), _endpoint.Provider);
+    }
+
+    private void PublishSettings()
+    {
+        var (node, durable) = (SharedSettings.OfNode(_options), SharedSettings.OfDurable(_options));
+        _loop.TryPost((engine, now) => engine.Set(now, SharedSettings.Node, node));
+        if (_router.StoringBackend is not null)
+        {
+            _loop.TryPost((engine, now) => engine.Set(now, SharedSettings.Durable, durable));
+        }
     }
 
     /// <summary>A node that signs is often its own seed. It would then have no peer to ask for revocations until a member calls it, which takes seconds.</summary>

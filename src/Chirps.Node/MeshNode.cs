@@ -46,6 +46,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private readonly MissedEmits _missedEmits;
     private readonly StaleSenders _staleSenders;
     private readonly OptionsReloader _reloader;
+    private readonly SettingsWatch _settings;
     private AddressWatch? _addresses;
     private SeedRedial? _seedRedial;
     private IncarnationKeeper? _keeper;
@@ -81,6 +82,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _ = _subscribers.Take(Topics.Missed, _missedEmits.Receive);
         _ = _subscribers.Take(Topics.Revocations, Certificates.ReceiveRevocations);
         _staleSenders = new StaleSenders(this, _missedEmits, _logger);
+        _settings = new SettingsWatch(this, _logger);
         _log = new MembershipLog(options.Limits.MembershipFeed);
         _state = new StateLog(options.State.Feed);
         _connections = new PeerConnections(self, generation.Value, options, _subscribers, _metrics, this, wallClock, loggers.CreateLogger<PeerConnections>());
@@ -248,7 +250,13 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     public IReadOnlyList<string> Apply(MeshOptions changed)
     {
         ArgumentNullException.ThrowIfNull(changed);
-        return _reloader.Apply(changed);
+        var waiting = _reloader.Apply(changed);
+        if (ClusterState.Of(_claim.Self)?.Find(SharedSettings.Node) is not null)
+        {
+            PublishSettings();
+        }
+
+        return waiting;
     }
 
     /// <summary>Stops the node without leaving: the other members will detect it as dead. Call <see cref="LeaveAsync"/> first for a graceful shutdown.</summary>
@@ -355,6 +363,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _addressDiagnostics.Tick(Membership);
         _missedEmits.Tick();
         _staleSenders.Tick();
+        _settings.Tick();
+        _bootstrap.Families.Tick(Membership);
         DiskSync.WarnIfUnsupported(_logger);
         PendingRewrites.Retry();
     }

@@ -24,4 +24,7 @@ public enum PeerFeatures : byte
 
     /// <summary>The node announces its subscriptions, and emits messages only to peers that want them.</summary>
     Interest = 16,
+
+    /// <summary>The node accepts 4 MiB in a message of Chirps' own protocols, even if it announces a lower limit.</summary>
+    ProtocolLimit = 32,
 }

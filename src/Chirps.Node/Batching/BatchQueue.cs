@@ -31,7 +31,9 @@ internal sealed class BatchQueue(BatchSender sender, IMeshNode node, MemberId pe
         var length = header.Length + body.Length;
         lock (_gate)
         {
-            if (length > sender.QueueBytes - _bytes)
+            // The limit does not count a frame that is longer than itself, which could otherwise never be sent.
+            var counted = length > sender.QueueBytes ? 0L : length;
+            if (_bytes + counted > sender.QueueBytes)
             {
                 return false;
             }

@@ -8,6 +8,9 @@ public sealed class LimitOptions
     internal const int ControlBytesMax = 256 << 20;
     internal const int DurableBytesMax = 60_000_000;
 
+    /// <summary>The payload that every node sends and accepts for Chirps' own protocols, however low its limit is. A Raft entry that one voter has accepted must reach all others.</summary>
+    internal const int ProtocolBytes = 4 << 20;
+
     /// <summary>The maximum size of a Control payload.</summary>
     /// <remarks>Longer ones are rejected with <c>TooLarge</c>, also if only the receiver has a lower limit. A higher limit lets each peer use more memory of this node.</remarks>
     /// <value>4 MiB by default; up to 256 MiB.</value>
@@ -82,13 +85,16 @@ public sealed class LimitOptions
     [Between(1, 1 << 20)]
     public int MembershipFeed { get; set; } = 1024;
 
-    /// <summary>The longest frame that is accepted from a peer, without its length field.</summary>
+    /// <summary>The longest frame that peers are told to send, without its length field.</summary>
     internal int FrameBytesMax => ControlBytes + FrameCodec.HeaderBytesMax;
+
+    /// <summary>The longest frame of any topic on a lane, without its length field.</summary>
+    internal int LaneFrameBytesMax => Math.Max(ControlBytes, ProtocolBytes) + FrameCodec.HeaderBytesMax;
 
     /// <summary>Returns the longest payload that this node sends.</summary>
     internal int PayloadBytesMax(Profile profile, string topic = "") => profile switch
     {
-        Profile.Control => ControlBytes + Topics.ExtraBytes(topic),
+        Profile.Control => Topics.PayloadBytesMax(topic, ControlBytes),
         Profile.Ephemeral => EphemeralBytes,
         _ => DurableBytes,
     };

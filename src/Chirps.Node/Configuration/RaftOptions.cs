@@ -6,7 +6,7 @@ public sealed class RaftOptions
     /// <summary>The maximum size of one write to a peer.</summary>
     /// <remarks>
     /// Messages of all groups that wait for the peer share a write, so a higher limit needs fewer writes under load.
-    /// A longer message gets its own write. Never more than <see cref="LimitOptions.ControlBytes"/>.
+    /// A longer message gets its own write. Never more than <see cref="LimitOptions.ControlBytes"/>, or 4 MiB.
     /// </remarks>
     /// <value>1 MiB by default; 1 KiB to 256 MiB.</value>
     [Between(1024, 1 << 28)]
@@ -18,7 +18,7 @@ public sealed class RaftOptions
     [Between(1, 64)]
     public int WritesUnderWay { get; set; } = 4;
 
-    /// <summary>The number of bytes that may wait for one peer, per message class.</summary>
+    /// <summary>The number of bytes that may wait for one peer, per message class, besides one message that is longer than this.</summary>
     /// <remarks>
     /// A message that does not fit is dropped and counted as <c>peer_full</c>. A higher limit absorbs longer bursts, and uses more memory. Must not be less than <see cref="BatchBytes"/>.
     /// </remarks>
@@ -38,7 +38,7 @@ public sealed class RaftOptions
     [Between(1, 1 << 20)]
     public int GroupQueue { get; set; } = 4096;
 
-    /// <summary>The number of bytes that may wait for the reader of one group.</summary>
+    /// <summary>The number of bytes that may wait for the reader of one group, besides one message that is longer than this.</summary>
     /// <remarks>Messages that do not fit are dropped and counted as <c>group_full</c>.</remarks>
     /// <value>32 MiB by default; 1 KiB to 2 GiB.</value>
     [Between(1024, int.MaxValue)]

@@ -41,6 +41,9 @@ internal interface INodeContext : IMeshNode
     /// <summary>Whether there is a <see cref="Signer"/> whose key-values have never arrived.</summary>
     bool AwaitsSigner { get; }
 
+    /// <summary>The <see cref="SharedSettings"/> in which live members differ from this node.</summary>
+    IReadOnlyList<SettingDifference> DifferingSettings { get; }
+
     /// <summary>Raised with the name of a node whose certificate was revoked.</summary>
     event Action<string> NodeRevoked;
 

@@ -17,5 +17,6 @@ internal static class ReservedKeys
     public static bool Contains(string key)
         => key is MeshNode.QuicAddressKey or MemberLabels.Key or MemberDisk.Key or Voter or Iggy
             || key.StartsWith(Iggy + "/", StringComparison.Ordinal)
+            || key.StartsWith(SharedSettings.Prefix, StringComparison.Ordinal)
             || NodeCertificates.IsReserved(key);
 }

@@ -10,7 +10,7 @@ namespace Chirps.Node.Links;
 /// A stream that the peer opened: a lane of numbered messages, acknowledged in its other direction once per
 /// receive batch, the interest of the peer, or a single best-effort message. Used on the transport's thread only.
 /// </summary>
-internal sealed class InLane(PeerSession session, ITransportStream stream, MeshOptions options, SubscriberTable subscribers, IPeerEvents events)
+internal sealed class InLane(PeerSession session, ITransportStream stream, MeshOptions options, int laneFrameBytesMax, SubscriberTable subscribers, IPeerEvents events)
 {
     private const int InterestLane = FrameCodec.LanesMax;
 
@@ -135,7 +135,7 @@ internal sealed class InLane(PeerSession session, ITransportStream stream, MeshO
         }
 
         _lane = opening.Lane;
-        _frames.FrameBytesMax = options.Limits.FrameBytesMax;
+        _frames.FrameBytesMax = laneFrameBytesMax;
         stream.Priority = MessageLanes.AcknowledgePriorityOf(_lane);
         _receiver = session.Receiver(opening, out var continuation);
         _discards = _receiver is null;

@@ -41,6 +41,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     private readonly DuplicateNameWatch _duplicates;
     private readonly MemberId _self;
     private readonly MeshOptions _options;
+    private readonly int _laneFrameBytesMax; // from the start: after a reload, peers still rely on the limit that their connection announced
     private readonly SubscriberTable _subscribers;
     private readonly MeshMetrics _metrics;
     private readonly IPeerEvents _events;
@@ -70,6 +71,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         };
         _wallClock = wallClock;
         _options = options;
+        _laneFrameBytesMax = options.Limits.LaneFrameBytesMax;
         _subscribers = subscribers;
         _metrics = metrics;
         _events = events;
@@ -399,7 +401,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     {
         if (stream.Connection.State is PeerSession session)
         {
-            stream.State = new InLane(session, stream, _options, _subscribers, _events);
+            stream.State = new InLane(session, stream, _options, _laneFrameBytesMax, _subscribers, _events);
         }
         else
         {

@@ -112,6 +112,9 @@ internal sealed class PeerLink
     /// <summary>When the link last gained or lost a connection, in <see cref="Stopwatch"/> ticks. What it knows of the peer is kept for a while after that.</summary>
     public long LastChange { get; private set; } = Stopwatch.GetTimestamp();
 
+    /// <summary>The limit for Control payloads that the peer has announced last.</summary>
+    public int PayloadBytesMax { get; private set; } = int.MaxValue;
+
     /// <summary>Whether the link was never used. Its peer may not exist.</summary>
     public bool IsUnused => _known.Generation == 0 && _receiverGeneration == 0 && _usedLanes.Length == 0;
 
@@ -347,6 +350,7 @@ internal sealed class PeerLink
             var other = _current;
             if (ReferenceEquals(other, session))
             {
+                PayloadBytesMax = session.PayloadBytesMax;
                 _known = (session.Generation, session.PeerFrameBytesMax, session.PeerFeatures);
                 Array.ForEach(_usedLanes, lane => lane.PeerKnown(session));
                 _settings.Admitted();
@@ -362,6 +366,7 @@ internal sealed class PeerLink
             replaced = better ? other : session;
             if (better)
             {
+                PayloadBytesMax = session.PayloadBytesMax;
                 _known = (session.Generation, session.PeerFrameBytesMax, session.PeerFeatures);
                 Use(session);
                 _settings.Admitted();

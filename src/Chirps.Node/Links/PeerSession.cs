@@ -41,7 +41,7 @@ internal sealed class PeerSession
                 stackalloc byte[FrameCodec.ClockedHelloBytes],
                 link.Generation,
                 frameBytesMax,
-                PeerFeatures.TraceContext | PeerFeatures.BroadcastMark | PeerFeatures.Undecided | PeerFeatures.Headers | PeerFeatures.Interest,
+                PeerFeatures.TraceContext | PeerFeatures.BroadcastMark | PeerFeatures.Undecided | PeerFeatures.Headers | PeerFeatures.Interest | PeerFeatures.ProtocolLimit,
                 (ulong)link.Now.ToUnixTimeMilliseconds()),
             default);
     }
@@ -109,6 +109,9 @@ internal sealed class PeerSession
 
     /// <summary>The longest payload that the peer accepts. A node without support for traces leaves no room for one.</summary>
     public int PayloadBytesMax => PeerFrameBytesMax - (TakesTraces ? FrameCodec.HeaderBytesMax : FrameCodec.PlainHeaderBytesMax);
+
+    /// <summary>Returns the longest payload of a topic that the peer accepts.</summary>
+    public int PayloadBytesMaxOf(string topic) => (PeerFeatures & PeerFeatures.ProtocolLimit) != 0 ? Topics.PayloadBytesMax(topic, PayloadBytesMax) : PayloadBytesMax + Topics.ExtraBytes(topic);
 
     /// <summary>Whether the peer is known to read the headers of messages.</summary>
     public bool TakesHeaders => (PeerFeatures & PeerFeatures.Headers) != 0;

@@ -264,7 +264,7 @@ internal sealed partial class SendLane : IGuardedWork
     private bool TryWrite(PendingSend send, ReadOnlySpan<byte> topic)
     {
         var payload = send.Payload.Span;
-        if (send.Bytes > _session!.PayloadBytesMax + Topics.ExtraBytes(send.Topic))
+        if (send.Bytes > _session!.PayloadBytesMaxOf(send.Topic))
         {
             Finish(send, SendResult.Rejected(FailureReason.TooLarge, send.Id));
             return true;
@@ -315,7 +315,7 @@ internal sealed partial class SendLane : IGuardedWork
         var stream = session.StreamFor(_lane);
 
         // The window is the limit. The stream's own limit is higher, and only resent messages may reach it.
-        stream.SendLimit = (int)Math.Min(int.MaxValue, (long)_limits.ControlWindowBytes + _limits.FrameBytesMax + ((long)_limits.ControlWindow * FrameCodec.HeaderBytesMax));
+        stream.SendLimit = (int)Math.Min(int.MaxValue, (long)_limits.ControlWindowBytes + _limits.LaneFrameBytesMax + ((long)_limits.ControlWindow * FrameCodec.HeaderBytesMax));
         _stream = new OutStream(this, session, stream);
         stream.State = _stream;
         WriteOpen(_stream);

@@ -22,6 +22,9 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     /// <summary>The member that has just signed this node's certificate. The seeds may lead only to other new nodes, which would form a second mesh.</summary>
     public SignerContact? Signer { get; init; }
 
+    /// <inheritdoc cref="AddressFamilies" />
+    public AddressFamilies Families { get; } = new(ListenAddress.Of(options).Address, loggers.CreateLogger<AddressFamilies>());
+
     /// <inheritdoc cref="INodeContext.AwaitsSigner" />
     public bool AwaitsSigner => Signer is not null && !_hasSignerAnswered;
 
@@ -51,7 +54,13 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
         }
 
         loop.WaitForSeeds();
-        _seeds = new SeedWatch([.. seeds.Nodes], Dns.GetHostAddressesAsync, seeds.RefreshInterval, loop.TryJoin, () => loop.View.Members.Count <= 1, clock, loggers.CreateLogger<SeedWatch>());
+        _seeds = new SeedWatch([.. seeds.Nodes], Dns.GetHostAddressesAsync, seeds.RefreshInterval, TryJoin, () => loop.View.Members.Count <= 1, clock, loggers.CreateLogger<SeedWatch>());
+
+        bool TryJoin(IReadOnlyList<MemberAddress> addresses)
+        {
+            Families.CheckSeeds(addresses);
+            return loop.TryJoin(addresses);
+        }
     }
 
     /// <summary>Stores changed addresses, and contacts the former members when the seeds are overdue. Called periodically.</summary>

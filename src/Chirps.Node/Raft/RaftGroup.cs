@@ -126,7 +126,9 @@ internal sealed partial class RaftGroup : IRaftGroup
         var limits = _transport.Options;
         lock (_gate)
         {
-            if (_closed || _queue.Count >= limits.GroupQueue || _bytes + delivery.Message.Length > limits.GroupQueueBytes)
+            // The limit does not count a message that is longer than itself, which could otherwise never be received.
+            var counted = delivery.Message.Length > limits.GroupQueueBytes ? 0L : delivery.Message.Length;
+            if (_closed || _queue.Count >= limits.GroupQueue || _bytes + counted > limits.GroupQueueBytes)
             {
                 return false;
             }

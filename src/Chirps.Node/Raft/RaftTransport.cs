@@ -12,13 +12,15 @@ namespace Chirps.Node.Raft;
 /// bounded queue for each group.
 /// </summary>
 /// <remarks>Create one per node. Messages that arrive before their group is opened are dropped.</remarks>
-public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
+public sealed partial class RaftTransport : IRaftTransport, IAsyncDisposable
 {
     /// <summary>The topic of <see cref="RaftMessageClass.Consensus"/>.</summary>
     internal const string Topic = "chirps.raft";
 
     /// <summary>The topic of <see cref="RaftMessageClass.Bulk"/>.</summary>
     internal const string BulkTopic = "chirps.raft.bulk";
+
+    private const int SizeWarningMilliseconds = 60_000;
 
     private readonly IMeshNode _node;
     private readonly ConcurrentDictionary<ulong, RaftGroup> _groups = new();
@@ -27,6 +29,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     private readonly MeshSubscription[] _subscriptions;
     private readonly Task[] _pumps;
     private readonly int _messageBytesMax;
+    private long _nextSizeWarning;
     private volatile bool _closed;
 
     /// <summary>Starts receiving.</summary>
@@ -109,7 +112,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         }
 
         // A write starts with one byte for the version.
-        if (1 + RaftFrame.HeaderBytes + message.Length > _messageBytesMax)
+        if (1 + RaftFrame.HeaderBytes + message.Length > Topics.PayloadBytesMax(Topic, _messageBytesMax))
         {
             return RaftSend.TooLarge;
         }
@@ -139,24 +142,29 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         Topic = topic,
         Settings = new SendSettings(Options.SendDeadline, Lane: lane),
         Prefix = [RaftFrame.Version],
-        BatchBytes = Math.Min(Options.BatchBytes, _messageBytesMax),
+        BatchBytes = Math.Min(Options.BatchBytes, Math.Min(_messageBytesMax, LimitOptions.ProtocolBytes)),
         QueueBytes = Options.PeerQueueBytes,
         InFlightMax = Options.WritesUnderWay,
-        Settled = (_, batch, result) => Settled(messageClass, batch, result.Outcome),
+        Settled = (peer, batch, result) => Settled(peer, messageClass, batch, result),
     };
 
-    private void Settled(RaftMessageClass messageClass, Batch batch, Outcome outcome)
+    private void Settled(MemberId peer, RaftMessageClass messageClass, Batch batch, SendResult result)
     {
-        if (outcome == Outcome.Delivered)
+        if (result.Outcome == Outcome.Delivered)
         {
             Metrics.Written(messageClass, batch.Count);
             return;
         }
 
         Metrics.Drop(RaftDrop.NotDelivered, batch.Count);
+        if (result.Reason == FailureReason.TooLarge && Environment.TickCount64 >= Volatile.Read(ref _nextSizeWarning))
+        {
+            Volatile.Write(ref _nextSizeWarning, Environment.TickCount64 + SizeWarningMilliseconds);
+            LogTooLargeForPeer(Log, batch.Length, peer.ToString());
+        }
 
         // Only Rejected means that nothing was sent. Requests that may have arrived are answered or time out.
-        if (outcome == Outcome.Rejected)
+        if (result.Outcome == Outcome.Rejected)
         {
             Requests.NotSent(batch.Written[1..]);
         }
@@ -222,4 +230,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
             Metrics.Drop(RaftDrop.GroupFull);
         }
     }
+
+    [LoggerMessage(2072, LogLevel.Error, "A consensus message of {Bytes} bytes is too large for {Peer}, which falls behind or gets no answer. Raise its Chirps:Limits:ControlBytes")]
+    private static partial void LogTooLargeForPeer(ILogger logger, int bytes, string peer);
 }

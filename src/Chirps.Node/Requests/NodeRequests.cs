@@ -221,10 +221,12 @@ internal sealed class NodeRequests : IAsyncDisposable
     /// <summary>Sends an answer, and disposes of the request. The body is copied before this returns. Does not wait for delivery.</summary>
     internal void Answer(InboundRequest request, RequestKind kind, ReadOnlyMemory<byte> body, string detail)
     {
-        var longest = _node.Options.Limits.PayloadBytesMax(Profile.Control);
+        var own = _node.Options.Limits.ControlBytes;
+        var longest = _node.Connections.TryGetLink(request.Message.From, out var link) ? Math.Min(own, link.PayloadBytesMax) : own;
         if (body.Length > longest)
         {
-            (kind, body) = (RequestKind.Failed, Encoding.UTF8.GetBytes($"{typeof(InvalidOperationException).FullName}\nThe answer has {body.Length} bytes; Limits:ControlBytes allows {longest}."));
+            var limit = longest < own ? $"Limits:ControlBytes of {request.Message.From}" : "Limits:ControlBytes";
+            (kind, body) = (RequestKind.Failed, Encoding.UTF8.GetBytes($"{typeof(InvalidOperationException).FullName}\nThe answer has {body.Length} bytes; {limit} allows {longest}."));
         }
 
         var frame = new RequestFrame(kind, request.Key.Correlation, default, detail, body);

@@ -10,6 +10,7 @@ internal static class LogEvent
     public const int MemberOfFirstRelease = 2017;
     public const int ResponderNotAnnounced = 2019;
     public const int DiskFull = 2020;
+    public const int OtherAddressFamily = 2071;
     public const int NameHasNoAddress = 2030;
     public const int LoopFailed = 2040;
     public const int FileDamaged = 2060;

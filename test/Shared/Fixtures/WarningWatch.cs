@@ -16,6 +16,7 @@ public sealed partial class WarningWatch : ILoggerProvider
     [
         // The setup of the tests.
         "2013", // the development authority
+        "2070", // a test changes a setting only on the node that it examines
         "2012", "2548", // no QUIC library
         "Orleans.Runtime.Silo.100405", // no server GC
         "Microsoft.AspNetCore.DataProtection", // the first run creates a key

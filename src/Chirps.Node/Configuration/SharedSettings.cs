@@ -1,0 +1,89 @@
+using System.Text;
+using Chirps.Engine.State;
+
+namespace Chirps.Node;
+
+/// <summary>The settings that should be equal on all members. Each part of a node publishes its own in one key-value, so only members that run the part are compared.</summary>
+internal static class SharedSettings
+{
+    /// <summary>The start of the keys. A value has one line <c>name=value</c> for each setting that is not at its default.</summary>
+    public const string Prefix = "chirps/settings/";
+
+    public const string Node = Prefix + "node";
+    public const string Durable = Prefix + "iggy";
+    public const string Consensus = Prefix + "consensus";
+
+    private const string Default = "the default";
+    private const int MembersNamed = 3;
+    private const int DifferencesMax = 16;
+
+    /// <summary>Returns the value of the key <see cref="Node"/>.</summary>
+    public static byte[] OfNode(MeshOptions options) => Encode(
+        options,
+        ("Limits:ControlBytes", static one => one.Limits.ControlBytes),
+        ("Limits:EphemeralBytes", static one => one.Limits.EphemeralBytes),
+        ("State:ValueBytesMax", static one => one.State.ValueBytesMax),
+        ("State:NodeBytesMax", static one => one.State.NodeBytesMax),
+        ("Swim:Detector", static one => one.SwimSettings.Detector),
+        ("Udp:PacketBytesMax", static one => one.Udp.PacketBytesMax));
+
+    /// <summary>Returns the value of the key <see cref="Durable"/>. It omits the URL, which can contain a password, and can name one server in many ways.</summary>
+    public static byte[] OfDurable(MeshOptions options) => Encode(
+        options.Backends.Iggy,
+        ("Backends:Iggy:Url", static one => one.Url.Length > 0 ? "set" : ""),
+        ("Backends:Iggy:Stream", one => one.Stream == options.Mesh.Cluster ? "" : one.Stream),
+        ("Backends:Iggy:Retention", static one => one.Retention),
+        ("Backends:Iggy:DeleteInboxesAfter", static one => one.DeleteInboxesAfter));
+
+    public static byte[] Encode<T>(T options, params (string Name, Func<T, object> Read)[] settings)
+        where T : new()
+    {
+        var defaults = new T();
+        var changed = settings.Where(setting => !setting.Read(options).Equals(setting.Read(defaults)));
+        return Encoding.UTF8.GetBytes(string.Join('\n', changed.Select(setting => $"{setting.Name}={OptionCatalog.Text(setting.Read(options))}")));
+    }
+
+    /// <summary>Compares what a node has published with what the live members have.</summary>
+    public static SettingDifference[] Compare(IMeshNode node)
+    {
+        var (view, states) = (node.Membership, node.ClusterState);
+        var differences =
+            from own in states.Of(view.Self.Id)?.Entries ?? []
+            where own.Key.StartsWith(Prefix, StringComparison.Ordinal)
+            from state in states.Where(IsLive)
+            from difference in Compare(own.Value, state.Find(own.Key)?.Value ?? own.Value)
+            group state.Owner.ToString() by difference into members
+            select new SettingDifference(members.Key.Name, members.Key.Own, members.Key.Other, Names([.. members.Order(StringComparer.Ordinal)]));
+        return [.. differences.Take(DifferencesMax)];
+
+        bool IsLive(NodeStateView state) => view.TryGet(state.Owner, out var member) && member.IsPresent && member.Generation == state.Generation;
+    }
+
+    private static IEnumerable<(string Name, string Own, string Other)> Compare(ReadOnlyMemory<byte> own, ReadOnlyMemory<byte> other)
+    {
+        if (own.Span.SequenceEqual(other.Span))
+        {
+            return [];
+        }
+
+        var (here, there) = (Decode(own), Decode(other));
+        return here.Keys.Union(there.Keys)
+            .Select(name => (Name: name, Own: here.GetValueOrDefault(name, Default), Other: there.GetValueOrDefault(name, Default)))
+            .Where(static setting => setting.Own != setting.Other);
+    }
+
+    private static Dictionary<string, string> Decode(ReadOnlyMemory<byte> value) => Encoding.UTF8.GetString(value.Span).Split('\n')
+        .Select(static line => line.Split('=', 2))
+        .Where(static pair => pair.Length == 2)
+        .DistinctBy(static pair => pair[0])
+        .ToDictionary(static pair => pair[0], static pair => pair[1]);
+
+    private static string Names(string[] members)
+        => members.Length <= MembersNamed ? string.Join(", ", members) : $"{string.Join(", ", members[..MembersNamed])} and {members.Length - MembersNamed} more";
+}
+
+/// <summary>A setting for which some members have another value than this node.</summary>
+internal sealed record SettingDifference(string Name, string Own, string Other, string Members)
+{
+    public override string ToString() => $"{Name} is {Own} here, and {Other} on {Members}";
+}
