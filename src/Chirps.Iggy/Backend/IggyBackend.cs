@@ -10,6 +10,8 @@ namespace Chirps.Iggy.Backend;
 internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds feeds, ReadServices reading, ReaderNames names, StoreHostSettings hosting, TimeProvider time, ILoggerFactory loggers)
     : IStoringBackend
 {
+    private static readonly TimeSpan _discoveryPause = TimeSpan.FromMilliseconds(20);
+
     private readonly MessageClock _clock = new(time);
     private readonly Lock _opening = new();
     private readonly CancellationTokenSource _stopping = new();
@@ -48,6 +50,9 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
     /// <summary>The connection to the server.</summary>
     internal IggyLink Link => link;
+
+    /// <summary>Tells the members about deleted channels.</summary>
+    internal DeletedChannels Deleted { get; } = new(node, link);
 
     /// <summary>The services of all readers.</summary>
     internal ReadServices Reading => reading;
@@ -107,6 +112,11 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
     /// <summary>The host of the embedded server; <see langword="null"/> if this node may not host, or durable messages are not used.</summary>
     internal IggyHost? Host => _host;
+
+    /// <summary>Whether this node is about to learn of a server, or that the mesh uses none.</summary>
+    private bool IsDiscovering => IsOpen
+        ? link.Client is null && (link.IsBeginning || time.GetElapsedTime(_startedAt) < IggyLink.HostTimeout)
+        : FirstUse.IsPossible(node, time.GetUtcNow());
 
     private static ValueTask<SendResult> Stopped => ValueTask.FromResult(SendResult.Rejected(FailureReason.NotConnected));
 
@@ -177,6 +187,23 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
         }
     }
 
+    /// <summary>Waits until this node knows the server, or that the mesh uses none, but no longer than a send would. Starts no server.</summary>
+    /// <returns><see langword="false"/> if the time has passed.</returns>
+    internal async Task<bool> DiscoverAsync(CancellationToken cancellationToken)
+    {
+        for (var waited = TimeSpan.Zero; IsDiscovering; waited += _discoveryPause)
+        {
+            if (waited >= RequestTimeout || _stopping.IsCancellationRequested)
+            {
+                return false;
+            }
+
+            await Task.Delay(_discoveryPause, cancellationToken).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
     public ValueTask<SendResult> SendAsync(MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
         => PublishAsync(DurableChannels.Inbox(target), target, payload, topic, settings, cancellationToken);
 
@@ -218,6 +245,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
         var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, Releaser, _reader, _outboxWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
         await Cleanup.RunAsync(loggers.CreateLogger<IggyBackend>(), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
+        Deleted.Dispose();
         feeds.Close();
     }
 

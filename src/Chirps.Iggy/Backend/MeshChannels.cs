@@ -21,7 +21,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     private bool IsUnused => find() is { IsOpen: false };
 
     public Task<IReadOnlyList<ChannelReport>> ListAsync(CancellationToken cancellationToken)
-        => IsUnused ? Task.FromResult<IReadOnlyList<ChannelReport>>([]) : RequestAsync<IReadOnlyList<ChannelReport>>(async (backend, client) =>
+        => DiscoverAndRequestAsync<IReadOnlyList<ChannelReport>>(async (backend, client) =>
         {
             var reports = new List<ChannelReport>();
             if (await client.GetStreamAsync(backend.Link.Stream, cancellationToken).ConfigureAwait(false) is not { } stream)
@@ -39,12 +39,12 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
             }
 
             return reports;
-        });
+        }, cancellationToken, ifUnused: static () => []);
 
     public Task<ChannelReport?> FindAsync(string channel, CancellationToken cancellationToken)
     {
         CheckName(channel, "channel");
-        return IsUnused ? Task.FromResult<ChannelReport?>(null) : RequestAsync(FindOneAsync);
+        return DiscoverAndRequestAsync<ChannelReport?>(FindOneAsync, cancellationToken, ifUnused: static () => null);
 
         async Task<ChannelReport?> FindOneAsync(IggyBackend backend, IggyClient client)
         {
@@ -81,12 +81,12 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         }
 
         await (find()?.UseAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
-        return await RequestAsync(async (backend, client) =>
+        return await DiscoverAndRequestAsync(async (backend, client) =>
         {
             var replay = new Replay(backend, backend.Link.Client ?? client, channel, settings);
             await replay.StartAsync(cancellationToken).ConfigureAwait(false);
             return replay.ReadAsync(CancellationToken.None);
-        }).ConfigureAwait(false);
+        }, cancellationToken).ConfigureAwait(false);
     }
 
     public Task<IReadOnlyList<ConsumerLag>> LagAsync(string channel, IReadOnlyList<string>? consumers, CancellationToken cancellationToken)
@@ -97,7 +97,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
             CheckName(consumer, "consumer");
         }
 
-        return RequestAsync<IReadOnlyList<ConsumerLag>>(async (backend, client) =>
+        return DiscoverAndRequestAsync<IReadOnlyList<ConsumerLag>>(async (backend, client) =>
         {
             var stream = backend.Link.Stream;
             var topic = await client.GetTopicFromPrimariesAsync(stream, channel, null, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
@@ -130,7 +130,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
             }
 
             return lags;
-        });
+        }, cancellationToken);
     }
 
     public Task EmptyAsync(string channel, CancellationToken cancellationToken) => ChangeAsync(channel, async (client, stream, topic) =>
@@ -160,19 +160,19 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         }
 
         await (find()?.UseAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
-        _ = await RequestAsync(async (backend, client) =>
+        _ = await DiscoverAndRequestAsync(async (backend, client) =>
         {
             _ = await backend.Link.PartitionsAsync(channel, (ulong)retention.TotalMicroseconds, cancellationToken).ConfigureAwait(false); // creates a missing channel, with small segments
             await ChannelMaker.RetainAsync(client, backend.Link.Stream, channel, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
             return true;
-        }).ConfigureAwait(false);
+        }, cancellationToken).ConfigureAwait(false);
     }
 
     public Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken)
     {
         CheckName(channel, "channel");
         CheckName(reader, "reader");
-        return RequestAsync(async (backend, client) =>
+        return DiscoverAndRequestAsync(async (backend, client) =>
         {
             var topic = await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
             if (await GroupProbe.IsRunningAsync(client, backend.Link.Stream, channel, reader, cancellationToken).ConfigureAwait(false))
@@ -182,7 +182,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
 
             var records = await ReaderRecords.LoadAsync(client, backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false);
             return await records.RemoveAsync(reader, topic.Partitions.Count, cancellationToken).ConfigureAwait(false);
-        });
+        }, cancellationToken);
     }
 
     public Task<int> ResendAsync(string channel, int? limit, CancellationToken cancellationToken)
@@ -190,7 +190,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         CheckName(channel, "channel");
         ArgumentOutOfRangeException.ThrowIfLessThan(limit ?? 1, 1, nameof(limit));
         return channel.EndsWith(DurableChannels.DeadLetterSuffix, StringComparison.Ordinal)
-            ? RequestAsync((backend, client) => DeadLetterSender.ResendAsync(backend, client, channel, limit ?? int.MaxValue, cancellationToken))
+            ? DiscoverAndRequestAsync((backend, client) => DeadLetterSender.ResendAsync(backend, client, channel, limit ?? int.MaxValue, cancellationToken), cancellationToken)
             : throw new ArgumentException($"channel: the name of a dead-letter channel must end with {DurableChannels.DeadLetterSuffix}");
     }
 
@@ -252,13 +252,13 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     {
         CheckName(channel, "channel");
         CheckNotOwn(channel);
-        _ = await RequestAsync(async (backend, client) =>
+        _ = await DiscoverAndRequestAsync(async (backend, client) =>
         {
             var topic = await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
             await change(client, backend.Link.Stream, topic).ConfigureAwait(false);
-            backend.Link.Forget(channel);
+            await backend.Deleted.AnnounceAsync(channel).ConfigureAwait(false);
             return true;
-        }).ConfigureAwait(false);
+        }, cancellationToken).ConfigureAwait(false);
     }
 
     private static IEnumerable<IggyConsumer> Readers(IggyBackend backend)
@@ -306,6 +306,17 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         }
 
         return new ConsumerLag(consumer.Id.Name!, consumer.IsGroup, partitions.Aggregate(0ul, (sum, partition) => sum + partition.Lag), partitions);
+    }
+
+    /// <summary>Runs a request. A node that has just started must first learn whether the mesh has a server, and where.</summary>
+    private async Task<T> DiscoverAndRequestAsync<T>(Func<IggyBackend, IggyClient, Task<T>> request, CancellationToken cancellationToken, Func<T>? ifUnused = null)
+    {
+        if (!await (find() ?? throw NoRoute()).DiscoverAsync(cancellationToken).ConfigureAwait(false))
+        {
+            throw NoServer();
+        }
+
+        return ifUnused is not null && IsUnused ? ifUnused() : await RequestAsync(request).ConfigureAwait(false);
     }
 
     private async Task<T> RequestAsync<T>(Func<IggyBackend, IggyClient, Task<T>> request)

@@ -162,9 +162,9 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
     internal async ValueTask<int> PartitionsAsync(string channel, ulong? expiry, CancellationToken cancellationToken)
     {
         var server = _server ?? throw IggyException.NotConnected("No durable server is known.");
-        if (server.Partitions.TryGetValue(channel, out var known) && _time.GetElapsedTime(known.AskedAt) < CacheTime)
+        if (CachedPartitions(server, channel) is { } cached)
         {
-            return known.Count;
+            return cached;
         }
 
         var layout = Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.Partitions, Options.Retention, ReplacesRetention: false);
@@ -250,6 +250,9 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
 
     /// <inheritdoc/>
     void IChannelServer.Forget(string channel) => Forget(channel);
+
+    /// <inheritdoc/>
+    bool IChannelServer.IsOutdated(string channel, int partitions) => CachedPartitions(_server, channel) != partitions;
 
     /// <summary>Uses the server that this node hosts.</summary>
     internal void Use(AnnouncedServer own)
@@ -341,6 +344,9 @@ public sealed partial class IggyLink : IChannelServer, IAsyncDisposable
         { IsCluster: true, ProtocolVersion: VsrDialect.ProtocolVersion } => "a cluster of Iggy 0.9 can lose a few of the newest ones if all its servers fail at once",
         _ => null,
     };
+
+    private int? CachedPartitions(Server? server, string channel)
+        => server is not null && server.Partitions.TryGetValue(channel, out var known) && _time.GetElapsedTime(known.AskedAt) < CacheTime ? known.Count : null;
 
     private void RecordRefusal(Server server, string channel, IggyException failure)
     {

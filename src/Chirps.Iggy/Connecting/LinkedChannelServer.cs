@@ -35,6 +35,9 @@ public sealed class LinkedChannelServer(IggyBackendFactory backends) : IChannelS
     public void Forget(string channel) => backends.Link?.Forget(channel);
 
     /// <inheritdoc/>
+    bool IChannelServer.IsOutdated(string channel, int partitions) => backends.Link is IChannelServer link && link.IsOutdated(channel, partitions);
+
+    /// <inheritdoc/>
     public IDisposable? Use(string channel, string reader) => Names.Use(channel, reader);
 
     /// <inheritdoc/>

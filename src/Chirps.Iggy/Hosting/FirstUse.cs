@@ -35,12 +35,27 @@ internal sealed class FirstUse(INodeContext node, TimeProvider time)
         }
     }
 
+    /// <summary>Whether a member uses durable messages, or this node cannot know that yet.</summary>
+    public static bool IsPossible(INodeContext node, DateTimeOffset now)
+    {
+        if (!node.Joined.IsCompleted)
+        {
+            return true;
+        }
+
+        var view = node.Membership;
+        var isAwaited = MeshHosting.Of(node).Users.Any(user => !user.HasPublished && view.TryGet(user.Member, out var member) && now - view.Since(member) < _stateTimeout);
+        return isAwaited || IsAnnounced(node);
+    }
+
+    private static bool IsAnnounced(INodeContext node) => MeshHosting.StatesOf(node).Any(state => AnnouncedServer.Read(state) is not null
+        || (state.Owner != node.Self && state.Find(ServerUser.Key) is { } published && Encoding.UTF8.GetString(published.Value.Span) != ServerUser.None));
+
     private bool IsUsed()
     {
         var view = node.Membership;
         var states = MeshHosting.StatesOf(node).ToDictionary(static state => state.Owner);
-        if (states.Values.Any(state => AnnouncedServer.Read(state) is not null
-            || (state.Owner != view.Self.Id && state.Find(ServerUser.Key) is { } published && Encoding.UTF8.GetString(published.Value.Span) != ServerUser.None)))
+        if (IsAnnounced(node))
         {
             return true;
         }

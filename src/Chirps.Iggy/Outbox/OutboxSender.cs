@@ -259,18 +259,18 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         var sends = messages.GroupBy(message => DurableChannels.PartitionOf(channel, message.OrderingKey, partitions))
             .Select(group => !isTrial && _held.Contains(channel, group.Key)
                 ? Task.FromResult<IReadOnlyList<SentPart>>([new SentPart(null, [.. group], Failure: null) { Partition = group.Key }])
-                : SendAsync(group.Key, [.. group]));
+                : SendAsync(group.Key, partitions, [.. group]));
         return [.. (await Task.WhenAll(sends).ConfigureAwait(false)).SelectMany(parts => parts)];
     }
 
-    private async Task<IReadOnlyList<SentPart>> SendAsync(uint partition, OutboxMessage[] messages)
+    private async Task<IReadOnlyList<SentPart>> SendAsync(uint partition, int partitions, OutboxMessage[] messages)
     {
         if (_maybeSent.Count > 0)
         {
             _metrics.Resent(messages.Count(message => _maybeSent.Contains(message.Position)));
         }
 
-        var result = await _writer.WriteAsync(messages[0].Channel, partition, messages.Select(message => message.Message).ToArray(), _stopping.Token).ConfigureAwait(false);
+        var result = await _writer.WriteAsync(messages[0].Channel, partition, messages.Select(message => message.Message).ToArray(), partitions, _stopping.Token).ConfigureAwait(false);
         var parts = result.Parts.Select(part => new SentPart(part.Refusal is null ? OutboxChangeKind.Delivered : OutboxChangeKind.Refused, messages[part.Start..(part.Start + part.Count)], null)
         {
             Partition = partition,

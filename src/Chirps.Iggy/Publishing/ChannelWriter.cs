@@ -45,13 +45,18 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
     public static bool IsFinal(IggyException exception)
         => exception is { Failure: IggyFailure.Refused, MayHaveTakenEffect: false, Status: IggyStatus.PayloadTooBig or IggyStatus.HeadersTooBig or IggyStatus.TooSmallMessage };
 
+    /// <summary>Sends messages in order to a fixed partition. Does not throw.</summary>
+    public ValueTask<WriteResult> WriteAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, CancellationToken cancellationToken = default)
+        => WriteAsync(channel, partition, messages, chosenAmong: 0, cancellationToken);
+
     /// <summary>Sends messages in order. Does not throw.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="partition">The partition.</param>
     /// <param name="messages">The messages, at least one.</param>
+    /// <param name="chosenAmong">The number of partitions among which the keys have selected this one; 0 if that does not matter.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
-    public async ValueTask<WriteResult> WriteAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, CancellationToken cancellationToken = default)
+    public async ValueTask<WriteResult> WriteAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, int chosenAmong, CancellationToken cancellationToken = default)
     {
         try
         {
@@ -63,7 +68,13 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
             catch (IggyException exception) when (IsMissing(exception))
             {
                 server.Forget(channel);
-                await server.PartitionsAsync(channel, cancellationToken).ConfigureAwait(false);
+                var partitions = await server.PartitionsAsync(channel, cancellationToken).ConfigureAwait(false);
+                if (chosenAmong != 0 && partitions != chosenAmong)
+                {
+                    // The keys belong to other partitions in the new channel.
+                    return new WriteResult([], IggyException.Refused(IggyCommand.SendMessages, IggyStatus.PartitionNotFound));
+                }
+
                 place = await SendAsync(channel, partition, messages, cancellationToken).ConfigureAwait(false);
             }
 
@@ -75,7 +86,7 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
         }
         catch (IggyException refusal) when (IsFinal(refusal))
         {
-            return await WriteHalvesAsync(channel, partition, messages, cancellationToken).ConfigureAwait(false);
+            return await WriteHalvesAsync(channel, partition, messages, chosenAmong, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
@@ -90,16 +101,16 @@ internal sealed class ChannelWriter(IChannelServer server, TimeSpan? timeout = n
     }
 
     /// <summary>Splits a batch to find the message that the server rejects, so that the others are stored.</summary>
-    private async Task<WriteResult> WriteHalvesAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, CancellationToken cancellationToken)
+    private async Task<WriteResult> WriteHalvesAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, int chosenAmong, CancellationToken cancellationToken)
     {
         var half = messages.Length / 2;
-        var first = await WriteAsync(channel, partition, messages[..half], cancellationToken).ConfigureAwait(false);
+        var first = await WriteAsync(channel, partition, messages[..half], chosenAmong, cancellationToken).ConfigureAwait(false);
         if (first.Failure is not null)
         {
             return first;
         }
 
-        var second = await WriteAsync(channel, partition, messages[half..], cancellationToken).ConfigureAwait(false);
+        var second = await WriteAsync(channel, partition, messages[half..], chosenAmong, cancellationToken).ConfigureAwait(false);
         return new WriteResult([.. first.Parts, .. second.Parts.Select(part => part with { Start = half + part.Start })], second.Failure);
     }
 

@@ -89,7 +89,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
     /// <summary>An inbox has one partition on every server. For other channels, another server can have a different number, and operators can add some.</summary>
     private bool KnowsPartitions(ChannelQueue channel)
         => DurableChannels.IsInbox(channel.Name)
-            || (channel.Known is { Client: { } client } known && client == server.Client && time.GetElapsedTime(known.At) < IggyLink.CacheTime);
+            || (channel.Known is { Client: { } client } known && client == server.Client && time.GetElapsedTime(known.At) < IggyLink.CacheTime && !server.IsOutdated(channel.Name, known.Partitions));
 
     /// <summary>Requests the number of partitions of a channel, and routes the messages that wait for it.</summary>
     private async Task ResolveAsync(ChannelQueue channel)
@@ -151,7 +151,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
     {
         while (TakeBatch(channel, partition))
         {
-            if (await SendAsync(channel.Name, partition.Number, partition.Batch).ConfigureAwait(false) is not { } failure)
+            if (await SendAsync(channel.Name, partition.Number, partition.ChosenAmong, partition.Batch).ConfigureAwait(false) is not { } failure)
             {
                 continue;
             }
@@ -209,7 +209,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
     /// <summary>Sends a batch and completes its messages.</summary>
     /// <returns>An error if the messages after the batch must not be sent now.</returns>
     [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
-    private async ValueTask<Exception?> SendAsync(string channel, uint partition, List<OutgoingMessage> batch)
+    private async ValueTask<Exception?> SendAsync(string channel, uint partition, int chosenAmong, List<OutgoingMessage> batch)
     {
         var encoded = ArrayPool<IggyMessage>.Shared.Rent(batch.Count);
         try
@@ -226,7 +226,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
             }
 
             var client = server.Client;
-            var result = await writer.WriteAsync(channel, partition, encoded.AsMemory(0, batch.Count)).ConfigureAwait(false);
+            var result = await writer.WriteAsync(channel, partition, encoded.AsMemory(0, batch.Count), chosenAmong).ConfigureAwait(false);
             foreach (var part in result.Parts)
             {
                 var messages = part.Count == batch.Count ? batch : batch[part.Start..(part.Start + part.Count)];
@@ -313,6 +313,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
             }
 
             partition.IsSending = true;
+            partition.ChosenAmong = Known.Partitions;
             Sending++;
             return partition;
         }
@@ -321,6 +322,9 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
     private sealed class PartitionQueue(uint number)
     {
         public uint Number { get; } = number;
+
+        /// <summary>The number of partitions with which the messages were routed.</summary>
+        public int ChosenAmong { get; set; }
 
         public Queue<OutgoingMessage> Waiting { get; } = new();
 
