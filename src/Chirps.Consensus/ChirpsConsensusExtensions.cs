@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Chirps.Consensus.Classes;
 using Chirps.Consensus.Http;
@@ -45,17 +46,17 @@ public static class ChirpsConsensusExtensions
             return new ConsensusClient(provider.GetRequiredService<ConsensusNode>());
         });
         services.AddSingleton(static provider => new SessionHolder(provider.GetRequiredService<ConsensusClient>()));
-        services.AddSingleton<LeaseService>();
+        services.AddPart<LeaseService>();
         services.AddSingleton<ILeases>(static provider => provider.GetRequiredService<LeaseService>());
-        services.AddSingleton<IAgreedValues, ValueService>();
-        services.AddSingleton<IOwners, OwnerService>();
-        services.AddSingleton<RunStore>();
+        services.AddPart<IAgreedValues, ValueService>();
+        services.AddPart<IOwners, OwnerService>();
+        services.AddPart<RunStore>();
         services.GuardLogger<Scheduler>();
-        services.AddSingleton<Scheduler>();
+        services.AddPart<Scheduler>();
         services.GuardLogger<ClassRunner>();
-        services.AddSingleton<ClassRunner>();
-        services.AddSingleton<HeldLeases>();
-        services.AddSingleton<IMeshEndpoints, LeaseEndpoints>();
+        services.AddPart<ClassRunner>();
+        services.AddPart<HeldLeases>();
+        services.AddPart<IMeshEndpoints, LeaseEndpoints>();
         services.AddHostedService<ConsensusHostedService>();
         services.AddHostedService<HeldLeasesLifecycle>();
         return services;
@@ -63,16 +64,28 @@ public static class ChirpsConsensusExtensions
 
     private static void AddVoter(IServiceCollection services) => services
         .AddSingleton(new InitialKeyValue(ReservedKeys.Voter, Encoding.UTF8.GetBytes(VoterView.Starting)))
+        .AddSingleton(static provider => new InitialKeyValue(SharedSettings.Consensus, provider.GetRequiredService<ConsensusOptions>().EncodeShared()))
         .AddSingleton(static provider => new ConsensusLog(provider.GetRequiredService<RepeatedWarnings>().CreateLogger("Chirps.Consensus").Guarded()))
         .AddSingleton(static provider => new RequestQuotas(provider.GetRequiredService<INodeContext>().Options.Raft.Requests))
         .AddSingleton(static provider => new VoterDisk(DirectoryOf(provider.GetRequiredService<ConsensusOptions>(), provider.GetRequiredService<INodeContext>())))
-        .AddSingleton<LocalReplica>()
-        .AddSingleton<MeshObserver>()
-        .AddSingleton<KnownGroup>()
+        .AddPart<LocalReplica>()
+        .AddPart<MeshObserver>()
+        .AddPart<KnownGroup>()
         .AddSingleton(CreateMetrics)
-        .AddSingleton<VoterChannel>()
-        .AddSingleton<ConsensusNode>()
-        .AddSingleton<VoterNode>();
+        .AddPart<VoterChannel>()
+        .AddPart<ConsensusNode>()
+        .AddPart<VoterNode>();
+
+    private static IServiceCollection AddPart<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(this IServiceCollection services)
+        where T : class => services.AddPart<T, T>();
+
+    /// <summary>Adds a singleton that needs the node. It has a factory, because the container would report a missing node as a list of internal types.</summary>
+    private static IServiceCollection AddPart<TService, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(this IServiceCollection services)
+        where TService : class
+        where T : TService
+        => services.AddSingleton<TService>(static provider => provider.GetService<IServiceProviderIsService>()?.IsService(typeof(INodeContext)) == false
+            ? throw new InvalidOperationException("Leases, locks and agreed values need a mesh node. Also call builder.Services.AddChirps(builder.Configuration).")
+            : ActivatorUtilities.CreateInstance<T>(provider));
 
     private static ConsensusMetrics CreateMetrics(IServiceProvider provider)
     {

@@ -10,6 +10,8 @@ public sealed class ConsensusOptions
     /// <summary>The name of the section below <c>Chirps</c>.</summary>
     internal const string Name = "Consensus";
 
+    internal const string VotersKey = "Consensus:Voters";
+
     /// <summary>The names of the nodes that vote. Must be the same on every node.</summary>
     /// <remarks>
     /// Name three or five nodes if their names and disks are permanent.
@@ -42,6 +44,12 @@ public sealed class ConsensusOptions
     /// <remarks>If empty, it is <c>consensus/&lt;node&gt;</c> in the node's data directory.</remarks>
     /// <value>Empty by default.</value>
     public string DataDirectory { get; set; } = "";
+
+    /// <summary>Returns the value of the key <see cref="SharedSettings.Consensus"/>.</summary>
+    internal byte[] EncodeShared() => SharedSettings.Encode(
+        this,
+        (VotersKey, static one => string.Join(',', one.Voters.Order(StringComparer.Ordinal))),
+        ("Consensus:StoredValueBytes", static one => one.StoredValueBytes));
 
     /// <summary>Returns the invalid options.</summary>
     internal static IEnumerable<(string Key, string Problem)> Problems(ConsensusOptions options)

@@ -4,7 +4,7 @@ using Chirps.Node;
 namespace Chirps.Consensus.Voting;
 
 /// <summary>Reports why leases and values are not available: in the health check, the log and the HTTP API.</summary>
-internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Founding founding, bool isNamed, string dataDirectory, TimeProvider time, ConsensusLog log)
+internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Founding founding, bool isNamed, INodeContext node, TimeProvider time, ConsensusLog log)
 {
     private const string CheckName = "voter";
 
@@ -30,7 +30,7 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
         {
             if (replica.Running is null && founding.Waiting is { } waiting)
             {
-                return waiting;
+                return DifferingLists is { } lists ? $"{lists}. Until then: {waiting}" : waiting;
             }
 
             var (voters, mesh) = (group.Voters, group.Mesh);
@@ -40,12 +40,16 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
             }
 
             var works = group.IsVoter ? group.HasLeader : voters.Count == 0 || mesh.HasMajority(voters);
-            return works ? null : RecoveryPlan.Explain(voters, mesh) + SharedFolderHint.For(dataDirectory, voters, mesh);
+            return works ? null : RecoveryPlan.Explain(voters, mesh) + SharedFolderHint.For(node.Options.Mesh.DataDirectory, voters, mesh);
         }
     }
 
     /// <inheritdoc cref="DiskRules.Advise" />
     public string? Advice => isNamed ? null : DiskRules.Advise(group.Voters, group.Mesh);
+
+    private string? DifferingLists => node.DifferingSettings.FirstOrDefault(static one => one.Name == ConsensusOptions.VotersKey) is { } difference
+        ? $"{difference}. Only the list of the leader counts, so give all nodes the same one"
+        : null;
 
     /// <summary>Explains why a request was not answered in time.</summary>
     public string ExplainTimeout()
@@ -89,7 +93,7 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
             return new(CheckName, !isAffected, problem);
         }
 
-        return lacksReplica ? new(CheckName, false, "waiting to be added to the voters again") : new(CheckName, true, Advice ?? "ok");
+        return lacksReplica ? new(CheckName, false, DifferingLists ?? "waiting to be added to the voters again") : new(CheckName, true, Advice ?? "ok");
     }
 
     /// <summary>Logs a problem that lasts, and its end. Called by the steering loop.</summary>

@@ -37,7 +37,7 @@ internal sealed class VoterNode : IAsyncDisposable
         }
 
         replica.OpenStored();
-        Health = new VoterHealth(node.Group, replica, _core.Founding, isNamed: named.Contains(replica.Self.Node), mesh.Options.Mesh.DataDirectory, time, node.Log);
+        Health = new VoterHealth(node.Group, replica, _core.Founding, isNamed: named.Contains(replica.Self.Node), mesh, time, node.Log);
 
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
         node.Channel.Open(AnswerAsync);
