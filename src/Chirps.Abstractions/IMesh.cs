@@ -274,6 +274,7 @@ public interface IMesh
     Task JoinAsync(IReadOnlyList<string> seeds, CancellationToken cancellationToken = default);
 
     /// <summary>Leaves the mesh: tells the other members, waits for a limited time until enough of them know, and then rejects all sends. The host keeps running.</summary>
+    /// <remarks>The node cannot join again. Its consumers and leases end, and requests, new streams and agreed values fail. It can still publish to channels, and replay them.</remarks>
     /// <param name="cancellationToken">Stops waiting for the other members.</param>
     Task LeaveAsync(CancellationToken cancellationToken = default);
 }

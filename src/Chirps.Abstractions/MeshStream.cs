@@ -1,7 +1,9 @@
 namespace Chirps;
 
 /// <summary>A bidirectional byte stream between two nodes. Supports one reader and one writer at a time.</summary>
-/// <remarks>Writes wait while the other node does not read. Disposing the stream completes the writes: data already written is delivered.</remarks>
+/// <remarks>
+/// Writes wait while the other node does not read. Disposing the stream completes the writes: data already written is delivered. If the last write is unfinished, it aborts instead.
+/// </remarks>
 public abstract class MeshStream : Stream
 {
     /// <summary>The node at the other end, authenticated by its certificate.</summary>

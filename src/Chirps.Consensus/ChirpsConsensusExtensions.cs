@@ -45,7 +45,7 @@ public static class ChirpsConsensusExtensions
             _ = provider.GetRequiredService<VoterNode>();
             return new ConsensusClient(provider.GetRequiredService<ConsensusNode>());
         });
-        services.AddSingleton(static provider => new SessionHolder(provider.GetRequiredService<ConsensusClient>()));
+        services.AddSingleton(CreateHolder);
         services.AddPart<LeaseService>();
         services.AddSingleton<ILeases>(static provider => provider.GetRequiredService<LeaseService>());
         services.AddPart<IAgreedValues, ValueService>();
@@ -86,6 +86,14 @@ public static class ChirpsConsensusExtensions
         => services.AddSingleton<TService>(static provider => provider.GetService<IServiceProviderIsService>()?.IsService(typeof(INodeContext)) == false
             ? throw new InvalidOperationException("Leases, locks and agreed values need a mesh node. Also call builder.Services.AddChirps(builder.Configuration).")
             : ActivatorUtilities.CreateInstance<T>(provider));
+
+    private static SessionHolder CreateHolder(IServiceProvider provider)
+    {
+        // A node that has left can renew nothing, so its holders learn of the loss at once.
+        var holder = new SessionHolder(provider.GetRequiredService<ConsensusClient>());
+        provider.GetRequiredService<INodeContext>().Ended.UnsafeRegister(_ => holder.StopAsync(new CancellationToken(canceled: true)), null);
+        return holder;
+    }
 
     private static ConsensusMetrics CreateMetrics(IServiceProvider provider)
     {

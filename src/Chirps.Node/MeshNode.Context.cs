@@ -50,6 +50,8 @@ public sealed partial class MeshNode : INodeContext
 
     IPEndPoint INodeContext.LocalEndPoint => _endpoint.LocalEndPoint;
 
+    CancellationToken INodeContext.Ended => Ended;
+
     ILogger INodeContext.Log => _logger;
 
     Task<bool> INodeContext.KnowsOlderMemberAsync(CancellationToken cancellationToken) => _loop.RunAsync((engine, _) => !engine.OlderMember.IsDefault, cancellationToken);

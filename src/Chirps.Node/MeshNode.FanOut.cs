@@ -49,6 +49,7 @@ public sealed partial class MeshNode
     private async ValueTask<BroadcastResult> BroadcastStoredAsync(ReadOnlyMemory<byte> payload, string topic, SendSettings options, CancellationToken cancellationToken)
     {
         Topics.Check(topic);
+        cancellationToken.ThrowIfCancellationRequested();
         return new BroadcastResult([], await StoreTraced(payload, topic, options, cancellationToken).ConfigureAwait(false));
     }
 
@@ -65,6 +66,7 @@ public sealed partial class MeshNode
         var copies = FanOut.Rent(options.MessageId ?? NextId(), others.Ids, keepsResults: !isEmit);
         try
         {
+            cancellationToken.ThrowIfCancellationRequested();
             if (isEmit)
             {
                 SendToSubscribers(copies, others, payload, profile, topic, options, cancellationToken);
@@ -98,7 +100,6 @@ public sealed partial class MeshNode
             throw new ArgumentException($"The topic '{topic}' is reserved for the nodes.", nameof(topic));
         }
 
-        cancellationToken.ThrowIfCancellationRequested();
         var (self, selfIndex) = (_claim.Self, others.Present.Length);
         var refusal = RefusalOf(self, payload.Length, profile, topic, options);
         if (refusal != FailureReason.None)

@@ -76,6 +76,11 @@ public sealed partial class MeshNode
 
     private ValueTask<SendResult> SendChecked(MemberId target, ReadOnlyMemory<byte> payload, Profile profile, string topic, in SendSettings options, CancellationToken cancellationToken)
     {
+        if (cancellationToken.IsCancellationRequested)
+        {
+            return ValueTask.FromCanceled<SendResult>(cancellationToken);
+        }
+
         if (!IsTraced(topic, options))
         {
             return Route(target, payload, profile, topic, options, cancellationToken);

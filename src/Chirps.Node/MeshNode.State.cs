@@ -23,8 +23,9 @@ public sealed partial class MeshNode
     {
         ArgumentException.ThrowIfNullOrEmpty(key);
         RefuseReserved(key);
+        var copy = value.ToArray(); // a canceled call returns before the loop has read the value
         return _loop.RunAsync(
-            (engine, now) => lifetime is { } time ? engine.SetWithTtl(now, key, value.Span, time) : engine.Set(now, key, value.Span),
+            (engine, now) => lifetime is { } time ? engine.SetWithTtl(now, key, copy, time) : engine.Set(now, key, copy),
             cancellationToken);
     }
 

@@ -47,6 +47,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private readonly StaleSenders _staleSenders;
     private readonly OptionsReloader _reloader;
     private readonly SettingsWatch _settings;
+    private readonly CancellationTokenSource _ended = new();
+    private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private AddressWatch? _addresses;
     private SeedRedial? _seedRedial;
     private IncarnationKeeper? _keeper;
@@ -138,6 +140,12 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <summary>The metrics of this node.</summary>
     public MetricTable Metrics => _metrics.Table;
 
+    /// <inheritdoc cref="INodeContext.Ended" />
+    internal CancellationToken Ended => _ended.Token;
+
+    /// <summary>Whether <see cref="DisposeAsync"/> was called.</summary>
+    internal bool IsStopped => Volatile.Read(ref _stopped) != 0;
+
     /// <summary>The links to the peers.</summary>
     internal PeerConnections Connections => _connections;
 
@@ -203,6 +211,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <inheritdoc />
     public async Task JoinAsync(IReadOnlyList<string> seeds, CancellationToken cancellationToken = default)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         var (addresses, problem) = await new SeedNames(seeds, Dns.GetHostAddressesAsync, _wallClock).ResolveAsync(cancellationToken).ConfigureAwait(false);
         if (addresses.Count == 0 && problem is not null)
         {
@@ -220,6 +229,11 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <inheritdoc />
     public async Task LeaveAsync(CancellationToken cancellationToken = default)
     {
+        if (IsStopped)
+        {
+            return; // the data directory may belong to another process by now
+        }
+
         await Task.WhenAll(_handovers.Select(handOver => handOver(cancellationToken))).ConfigureAwait(false);
         _leaving = true;
         _bootstrap.Save(Membership);
@@ -228,8 +242,14 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
             await Task.Delay(_retryPause, cancellationToken).ConfigureAwait(false);
         }
 
-        await _loop.Left.WaitAsync(cancellationToken).ConfigureAwait(false);
-        _connections.Stop();
+        await EndWhenLeftAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+
+        async Task EndWhenLeftAsync()
+        {
+            await _loop.Left.ConfigureAwait(false);
+            _ended.CancelGuarded();
+            _connections.Stop();
+        }
     }
 
     /// <inheritdoc />
@@ -264,10 +284,12 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _stopped, 1) != 0)
         {
+            await _disposed.Task.ConfigureAwait(false); // the caller may need the port and the data directory next
             return;
         }
 
         _leaving = true;
+        _ended.CancelGuarded();
 
         // Users stop before what they use: the backend and the loop send until they have ended, so the sockets close after them.
         await Cleanup.RunAsync(_logger, () => _router.StoringBackend?.DisposeAsync() ?? default, _ticker.DisposeAsync, Certificates.DisposeAsync).ConfigureAwait(false);
@@ -288,6 +310,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
             _state.Close,
             _metrics.Dispose,
             _claim.Dispose);
+        _disposed.SetResult();
         LogStopped(Membership.Self.Id.ToString());
     }
 

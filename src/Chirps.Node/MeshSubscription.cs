@@ -54,13 +54,15 @@ public sealed class MeshSubscription : IDisposable
     /// <summary>
     /// Reads the messages as they arrive. Each one counts as processed, and is disposed, when the next one is requested. If the loop is left or throws, its current message has not been processed.
     /// </summary>
-    /// <param name="cancellationToken">Cancels the wait for the next message.</param>
+    /// <param name="cancellationToken">Ends the enumeration, even while messages wait.</param>
     public async IAsyncEnumerable<InboundMessage> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         await foreach (var message in Messages.ReadAllAsync(cancellationToken).ConfigureAwait(false))
         {
             yield return message;
             message.Dispose();
+            cancellationToken.ThrowIfCancellationRequested(); // a channel checks its token only while it is empty
         }
     }
 

@@ -21,6 +21,7 @@ internal static class RequestAll
             {
                 if (await answered.ConfigureAwait(false) is { } answer)
                 {
+                    cancellationToken.ThrowIfCancellationRequested();
                     yield return answer;
                 }
             }

@@ -109,9 +109,9 @@ internal sealed class HeldLeases(LeaseService leases, ConsensusClient client, Co
             // The first attempt may have failed only because the voters were founding their group or electing a leader.
             return (await remote.TryAcquireAsync(request.Name, TimeSpan.Zero, cancellationToken).ConfigureAwait(false), new SseItem<HeldEvent>(default, HeldEvent.Busy));
         }
-        catch (ConsensusLimitException limit)
+        catch (Exception refusal) when (refusal is ConsensusLimitException or ObjectDisposedException)
         {
-            return (null, new SseItem<HeldEvent>(new HeldEvent { Error = limit.Message }, HeldEvent.Refused));
+            return (null, new SseItem<HeldEvent>(new HeldEvent { Error = refusal.Message }, HeldEvent.Refused));
         }
     }
 

@@ -48,9 +48,9 @@ internal static class HoldEndpoints
         {
             return NotStored("no majority of the voters answers");
         }
-        catch (ConsensusLimitException limit)
+        catch (Exception refusal) when (refusal is ConsensusLimitException or ObjectDisposedException)
         {
-            return NotStored(limit.Message);
+            return NotStored(refusal.Message);
         }
         finally
         {

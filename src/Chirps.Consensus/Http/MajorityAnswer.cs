@@ -12,7 +12,7 @@ internal static class MajorityAnswer
         {
             return await ask(timer.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException && !cancellationToken.IsCancellationRequested)
         {
             return default;
         }

@@ -50,7 +50,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         {
             return await AcquireAsync(name, patience, either.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !holder.Stopping.IsCancellationRequested)
+        catch (OperationCanceledException) when (either.IsCancellationRequested && !cancellationToken.IsCancellationRequested && !holder.Stopping.IsCancellationRequested)
         {
             return null; // no majority of the voters could be reached in time
         }
@@ -165,6 +165,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     private async Task<Lease?> AcquireAsync(string name, TimeSpan timeout, CancellationToken cancellationToken)
     {
         client.CheckName(name);
+        client.ThrowIfEnded(cancellationToken);
         using var use = holder.Use(_kind);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
         while (true)

@@ -9,28 +9,28 @@ namespace Chirps.Consensus;
 /// <summary>Starts the voter with the host. When the host stops, it releases all leases, hands over the seat and stops the voter, before the node leaves the mesh.</summary>
 internal sealed class ConsensusHostedService(IServiceProvider services, IHostApplicationLifetime lifetime) : IHostedService
 {
+    // The stop resolves no services, because the host may be disposed at the same time.
+    private readonly TimeSpan _shutdownTime = services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
     private VoterNode? _node;
+    private SessionHolder? _holder;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         _node = await Task.Run(services.GetRequiredService<VoterNode>, cancellationToken).ConfigureAwait(false);
+        _holder = services.GetRequiredService<SessionHolder>();
         lifetime.ApplicationStopping.Register(_node.BeginStop);
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        if (_node is { } node)
+        if (_node is { } node && _holder is { } holder)
         {
             // The users of leases get half of the shutdown time. The voter needs the rest.
-            var shutdownTime = services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
             using var users = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            users.CancelAfter(shutdownTime > TimeSpan.Zero ? shutdownTime / 2 : shutdownTime);
-            await services.GetRequiredService<SessionHolder>().StopAsync(users.Token).ConfigureAwait(false);
+            users.CancelAfter(_shutdownTime > TimeSpan.Zero ? _shutdownTime / 2 : _shutdownTime);
+            await holder.StopAsync(users.Token).ConfigureAwait(false);
             await node.HandOverAsync(cancellationToken).ConfigureAwait(false);
             await node.DisposeAsync().ConfigureAwait(false);
-
-            // WebApplicationFactory stops a host twice at once. The slower call can arrive when the services are disposed.
-            _node = null;
         }
     }
 }

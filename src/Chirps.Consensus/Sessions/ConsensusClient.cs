@@ -11,6 +11,7 @@ namespace Chirps.Consensus.Sessions;
 [SuppressMessage("Reliability", "CA1001", Justification = "Requests can outlive the host, and a semaphore without a wait handle has nothing to release.")]
 internal sealed class ConsensusClient(ConsensusNode node)
 {
+    private const string EndedText = "This node has stopped or left the mesh, so it cannot use leases and agreed values.";
     private const int MediumValueBytes = 4 * 1024;
     private const int LargeValueBytes = 128 * 1024;
 
@@ -42,8 +43,11 @@ internal sealed class ConsensusClient(ConsensusNode node)
 
     /// <summary>Sends a request to the leader until it is answered or refused.</summary>
     /// <returns>The reply, and whether an earlier copy of the request may have been processed.</returns>
+    /// <exception cref="ObjectDisposedException">The node has stopped or left. A call that already waits then is canceled.</exception>
     public async Task<(Reply Reply, bool WasRepeated)> SendToLeaderAsync(VoterRequest request, CancellationToken cancellationToken)
     {
+        ThrowIfEnded(cancellationToken);
+
         // An operator who lists the leases during an outage must not take the node out of its load balancer.
         if (request is not ListPageRequest)
         {
@@ -61,7 +65,13 @@ internal sealed class ConsensusClient(ConsensusNode node)
         await (slots?.WaitAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
-            return await RepeatAsync(request, time + _replyTimeout, cancellationToken).ConfigureAwait(false);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, node.Channel.Closed);
+            return await RepeatAsync(request, time + _replyTimeout, either.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException exception)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new OperationCanceledException(EndedText, exception, node.Channel.Closed);
         }
         finally
         {
@@ -97,6 +107,16 @@ internal sealed class ConsensusClient(ConsensusNode node)
         }
 
         return reply;
+    }
+
+    /// <summary>Refuses a call that is canceled, or that no voter can answer any more.</summary>
+    public void ThrowIfEnded(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        if (node.Channel.Closed.IsCancellationRequested)
+        {
+            throw new ObjectDisposedException(objectName: null, EndedText);
+        }
     }
 
     /// <summary>Takes one of this node's waits. Return it to <see cref="RequestQuotas.Waits"/>.</summary>

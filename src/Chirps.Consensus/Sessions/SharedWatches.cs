@@ -25,6 +25,7 @@ internal sealed class SharedWatches<T>(ConsensusClient client, Func<string, Vote
     /// <exception cref="ConsensusLimitException">The node watches too many names.</exception>
     public async IAsyncEnumerable<T> WatchAsync(string name, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        client.ThrowIfEnded(cancellationToken);
         var (feed, firstRead) = Join(name);
         try
         {
@@ -35,6 +36,7 @@ internal sealed class SharedWatches<T>(ConsensusClient client, Func<string, Vote
                 if (revisionOf(current) != known)
                 {
                     known = revisionOf(current);
+                    cancellationToken.ThrowIfCancellationRequested();
                     yield return current;
                 }
 
@@ -86,6 +88,7 @@ internal sealed class SharedWatches<T>(ConsensusClient client, Func<string, Vote
 
     private async Task RunAsync(string name, Feed feed)
     {
+        using var closing = client.Node.Channel.Closed.UnsafeRegister(_ => feed.Stop.CancelGuarded(), null);
         var stop = feed.Stop.Token;
         (Task<T> Reply, long Known)? poll = null;
         for (var (mustRead, misses) = (true, 0); ;)

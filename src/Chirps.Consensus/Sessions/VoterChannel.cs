@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Chirps.Consensus.Wire;
 using Chirps.Engine.Membership;
 using Chirps.Node;
@@ -6,6 +7,7 @@ using Chirps.Node.Raft;
 namespace Chirps.Consensus.Sessions;
 
 /// <summary>Carries requests to the voters and their replies. It knows nothing of replicas or groups. Thread-safe.</summary>
+[SuppressMessage("Reliability", "CA1001", Justification = "Requests can outlive the host, and a token source without a timer has nothing to release.")]
 internal sealed class VoterChannel(INodeContext mesh, IRaftTransport transport, ConsensusMetrics metrics, ConsensusLog log)
 {
     /// <summary>The transport number for requests. The group uses the next one.</summary>
@@ -21,8 +23,12 @@ internal sealed class VoterChannel(INodeContext mesh, IRaftTransport transport, 
     private const int UrgentBacklogBytes = 512 * 1024;
 
     private readonly TaskCompletionSource _allAnswered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _closed = CancellationTokenSource.CreateLinkedTokenSource(mesh.Ended);
     private int _unanswered = 1; // requests in progress, plus one until the node shuts down
     private IRaftGroup _requests = null!;
+
+    /// <summary>Canceled when no more replies can arrive: the channel is closed, or the node has left or stopped.</summary>
+    public CancellationToken Closed => mesh.Ended.IsCancellationRequested ? mesh.Ended : _closed.Token; // a linked token follows a moment later
 
     /// <summary>The size of the largest message that the transport carries.</summary>
     public int MessageBytes => MessageBytesOf(mesh.Options);
@@ -39,6 +45,7 @@ internal sealed class VoterChannel(INodeContext mesh, IRaftTransport transport, 
     {
         Answered();
         await _allAnswered.Task.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _closed.CancelGuarded();
         _requests.Dispose();
     }
 

@@ -20,11 +20,13 @@ internal sealed class VoterNode : IAsyncDisposable
     private readonly LeaseServer _server;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _steering;
-    private int _isDisposed;
+    private readonly Lazy<Task> _disposal;
+    private volatile bool _isDisposed;
 
     public VoterNode(INodeContext mesh, ConsensusNode node, LocalReplica replica, MeshObserver observer, TimeProvider time)
     {
         (_node, _replica, _observer) = (node, replica, observer);
+        _disposal = new(StopAsync);
         var named = node.Options.Voters.Select(MemberId.Parse).ToArray();
         var seeds = new SeedElectors(mesh.Options.Mesh, Dns.GetHostAddressesAsync, time);
         Electorate FindElectors() => seeds.Find(mesh.Membership, _stopping.Token) with { Signer = observer.Signer };
@@ -94,13 +96,12 @@ internal sealed class VoterNode : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (Interlocked.Exchange(ref _isDisposed, 1) != 0)
-        {
-            return;
-        }
+    /// <summary>Every call waits until the voter's files are closed.</summary>
+    public ValueTask DisposeAsync() => new(_disposal.Value);
 
+    private async Task StopAsync()
+    {
+        _isDisposed = true;
         await ResignAsync().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _node.Channel.CloseAsync(_closeTimeout).ConfigureAwait(false);
@@ -110,7 +111,7 @@ internal sealed class VoterNode : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private bool TryAdvance(StopPhase phase) => Volatile.Read(ref _isDisposed) == 0 && _observer.TryAdvance(phase);
+    private bool TryAdvance(StopPhase phase) => !_isDisposed && _observer.TryAdvance(phase);
 
     private async Task SteerAsync()
     {

@@ -111,14 +111,14 @@ internal sealed class HandlerLifeCycle : IDisposable
         }
     }
 
-    /// <summary>Cancels the classes.</summary>
+    /// <summary>Cancels all handlers.</summary>
     public void Dispose()
     {
         _overdue.Dispose();
         lock (_gate)
         {
             CancelUnstarted();
-            _classes.ForEach(static handler => handler.Dispose());
+            CancelStarted();
         }
     }
 

@@ -49,6 +49,7 @@ internal sealed partial class Mesh
     internal ConsumerHandler CreateConsumer<T>(string channel, string group, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, ConsumeOptions? options)
     {
         options ??= new ConsumeOptions();
+        ObjectDisposedException.ThrowIf(_node.Ended.IsCancellationRequested, _node);
         ArgumentNullException.ThrowIfNull(handler);
         ArgumentException.ThrowIfNullOrEmpty(channel);
         ArgumentException.ThrowIfNullOrEmpty(group);
@@ -196,6 +197,13 @@ internal sealed partial class Mesh
         await consumer.DisposeAsync().ConfigureAwait(false);
         _consumers.TryRemove(consumer, out _);
         ListConsumedChannels();
+    }
+
+    /// <summary>On a node that has left, handlers that use the mesh would turn each message into a dead letter. Does not wait, because a handler may be the one that leaves.</summary>
+    private Task BeginEndConsumers()
+    {
+        _ = Task.WhenAll(_consumers.Keys.Select(EndConsumerAsync));
+        return Task.CompletedTask;
     }
 
     /// <summary>Stops all consumers while the server can still be reached, so that their progress is stored and no message is handled again.</summary>

@@ -60,6 +60,7 @@ internal sealed partial class Mesh
 
     public IMeshSubscription SubscribeMatching<T>(string pattern, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, SubscribeOptions? options)
     {
+        ThrowIfStopped();
         ArgumentNullException.ThrowIfNull(handler);
         var chosen = Check(options);
         _usage.Ignore(chosen.Retry, nameof(chosen.Retry), "pattern subscriber", pattern);
@@ -95,6 +96,7 @@ internal sealed partial class Mesh
     /// <summary>Subscribes to a topic. Its messages wait until the handler is started.</summary>
     internal MessageHandler<T> CreateSubscriber<T>(string topic, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, SubscribeOptions? options, bool isClass)
     {
+        ThrowIfStopped();
         ArgumentNullException.ThrowIfNull(handler);
         var chosen = Check(options);
         return new MessageHandler<T>(_node.Subscribe(topic, chosen.Capacity ?? 0), handler, chosen, _handlerServices) { IsClass = isClass };

@@ -23,6 +23,7 @@ internal sealed partial class Mesh
             if (known is null || !known.SequenceEqual(current))
             {
                 known = current;
+                cancellationToken.ThrowIfCancellationRequested();
                 yield return current;
             }
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Chirps.Engine.Membership;
+using Chirps.Node;
 using Chirps.Node.Requests;
 
 namespace Chirps.Hosting;
@@ -19,6 +20,7 @@ internal sealed partial class Mesh
         string topic, Func<TRequest, MeshMessage<TRequest>, CancellationToken, ValueTask<TReply>> handler, Func<TReply, EncodedValue?> write, SubscribeOptions? options)
     {
         CheckRequestTopic(topic);
+        ThrowIfStopped();
         ArgumentNullException.ThrowIfNull(handler);
         var chosen = Check(options);
         _usage.Ignore(chosen.Retry, nameof(chosen.Retry), "responder", topic);
@@ -44,12 +46,14 @@ internal sealed partial class Mesh
         ArgumentNullException.ThrowIfNull(options);
         var (start, deadline) = (Stopwatch.GetTimestamp(), options.Deadline ?? _requestDeadline);
         NodeRequests.CheckDeadline(deadline);
+        cancellationToken.ThrowIfCancellationRequested();
         using var encoded = _values.Write(topic, request);
         var responders = await _requests.RespondersAsync(topic, deadline, cancellationToken).ConfigureAwait(false);
         var left = deadline - Stopwatch.GetElapsedTime(start);
         if (responders.Count == 0 || left <= TimeSpan.Zero)
         {
-            throw new MeshRequestException($"No live member answers requests for topic '{topic}'.", MeshRequestFailure.NoHandler, mayHaveBeenHandled: false, default, topic);
+            var message = _requests.HasEnded ? ExplainOwnEnd(topic) : $"No live member answers requests for topic '{topic}'.";
+            throw new MeshRequestException(message, MeshRequestFailure.NoHandler, mayHaveBeenHandled: false, default, topic);
         }
 
         var members = new ResponderChoice(_node, _requests, _members).InTurn(topic, responders);
@@ -91,7 +95,9 @@ internal sealed partial class Mesh
         }
     }
 
-    private static MeshRequestException Explain(in RequestAnswer answer, MemberId target, string topic)
+    private static string ExplainOwnEnd(string topic) => $"This node has stopped or left the mesh, so it gets no answer to a request for topic '{topic}'.";
+
+    private MeshRequestException Explain(in RequestAnswer answer, MemberId target, string topic)
     {
         var text = Encoding.UTF8.GetString(answer.Body.Span);
         var (failure, message) = answer.Outcome switch
@@ -107,7 +113,7 @@ internal sealed partial class Mesh
             _ => (MeshRequestFailure.NotSent, $"{target} did not accept a request for topic '{topic}': {answer.Reason}."),
         };
         return new MeshRequestException(
-            message,
+            answer.Reason == FailureReason.Stopping && _requests.HasEnded ? ExplainOwnEnd(topic) : message,
             failure,
             answer.MayHaveBeenHandled,
             target.ToNodeId(),

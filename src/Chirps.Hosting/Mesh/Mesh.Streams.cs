@@ -12,6 +12,7 @@ internal sealed partial class Mesh
 
     public IDisposable AcceptStreams(string service, Func<MeshStream, CancellationToken, Task> handler)
     {
+        ThrowIfStopped();
         ArgumentNullException.ThrowIfNull(handler);
         return _node.Streams.Listen(service, stream =>
         {

@@ -32,6 +32,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
         _usage = new UsageWarnings(node.Subscribers, durable.Channels, logger);
         host.Stopping = stopping => FinishWorkAsync(hostOptions.Value, stopping);
         _requests = ((INodeContext)node).Requests;
+        ((INodeContext)node).OnLeaving(_ => BeginEndConsumers());
         node.Streams.Error = ErrorOf;
         AnswerReach();
         AnswerKeys();
@@ -91,12 +92,14 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
             var items = _node.ClusterState.SelectMany(static state => state.ToItems().Select(item => (state.Owner, item)));
             foreach (var (owner, item) in items.Where(one => one.item.Key.StartsWith(prefix, StringComparison.Ordinal)))
             {
+                cancellationToken.ThrowIfCancellationRequested();
                 yield return new StateEvent(0, StateEventKind.Set, owner.ToNodeId(), item.Key, item.Value, item.Version, now, MissedBefore: false) { Observer = _node.Membership.Self.Id.ToNodeId() };
             }
         }
 
         await foreach (var change in feed.Changes.ReadAllAsync(cancellationToken).ConfigureAwait(false))
         {
+            cancellationToken.ThrowIfCancellationRequested();
             yield return change.ToEvent() with { Observer = _node.Membership.Self.Id.ToNodeId() };
         }
     }
@@ -113,6 +116,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
             known = view.Version;
             foreach (var member in view.Members.Where(static member => member.IsPresent))
             {
+                cancellationToken.ThrowIfCancellationRequested();
                 yield return new MemberJoined(known, _node.InfoOf(member, view), view.Since(member)) { Observer = view.Self.Id.ToNodeId() };
             }
         }
@@ -121,6 +125,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
         {
             if (change.Change.Version > known)
             {
+                cancellationToken.ThrowIfCancellationRequested();
                 yield return change.ToEvent(_node) with { Observer = _node.Membership.Self.Id.ToNodeId() };
             }
         }
@@ -128,7 +133,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
 
     public Task JoinAsync(IReadOnlyList<string> seeds, CancellationToken cancellationToken) => _node.JoinAsync(seeds, cancellationToken);
 
-    public Task LeaveAsync(CancellationToken cancellationToken) => _node.LeaveAsync(cancellationToken);
+    public Task LeaveAsync(CancellationToken cancellationToken) => cancellationToken.IsCancellationRequested ? Task.FromCanceled(cancellationToken) : _node.LeaveAsync(cancellationToken);
 
     public async ValueTask DisposeAsync()
     {
@@ -144,4 +149,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
         // A caller that learns of the leave first would give up its request.
         await _requests.Answers.WaitAsync(ShutdownTime.ForShortStep(host), cancellationToken).ConfigureAwait(false);
     }
+
+    /// <summary>Refuses a handler that would never be called.</summary>
+    private void ThrowIfStopped() => ObjectDisposedException.ThrowIf(_node.IsStopped, typeof(MeshNode));
 }

@@ -118,6 +118,11 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                     isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Unreadable, attempt).ConfigureAwait(false);
                     break;
                 }
+                catch (ObjectDisposedException) when (message.Profile == Profile.Durable && (_services.LifeCycle.IsStopping || _services.Node.Ended.IsCancellationRequested))
+                {
+                    _ending.CancelGuarded(); // a service has stopped before the handler, which is no reason for a dead letter
+                    return;
+                }
                 catch (Exception) when (_ending.IsCancellationRequested && message.Profile == Profile.Durable)
                 {
                     return; // not processed, so it is delivered again to the next subscription

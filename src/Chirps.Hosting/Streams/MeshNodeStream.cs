@@ -9,9 +9,9 @@ internal sealed class MeshNodeStream(NodeStream stream) : MeshStream
 
     public override string Service => stream.Service;
 
-    public override bool CanRead => true;
+    public override bool CanRead => stream.CanRead;
 
-    public override bool CanWrite => true;
+    public override bool CanWrite => stream.CanWrite;
 
     public override bool CanSeek => false;
 
@@ -29,11 +29,12 @@ internal sealed class MeshNodeStream(NodeStream stream) : MeshStream
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => stream.ReadAsync(buffer, cancellationToken);
 
-    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) => stream.WriteAsync(buffer, cancellationToken);
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        => cancellationToken.IsCancellationRequested ? ValueTask.FromCanceled(cancellationToken) : stream.WriteAsync(buffer, cancellationToken);
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => stream.ReadAsync(buffer, offset, count, cancellationToken);
 
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => stream.WriteAsync(buffer, offset, count, cancellationToken);
+    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     public override int Read(byte[] buffer, int offset, int count) => stream.Read(buffer, offset, count);
 

@@ -110,6 +110,9 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     /// <summary>Whether durable messages are used, as far as this node knows. Until then, it does not look for a server and writes nothing to its disk.</summary>
     internal bool IsOpen => _publisher is not null;
 
+    /// <summary>Whether its disposal has begun.</summary>
+    internal bool IsStopping => _stopping.IsCancellationRequested;
+
     /// <summary>The host of the embedded server; <see langword="null"/> if this node may not host, or durable messages are not used.</summary>
     internal IggyHost? Host => _host;
 
@@ -118,7 +121,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
         ? link.Client is null && (link.IsBeginning || time.GetElapsedTime(_startedAt) < IggyLink.HostTimeout)
         : FirstUse.IsPossible(node, time.GetUtcNow());
 
-    private static ValueTask<SendResult> Stopped => ValueTask.FromResult(SendResult.Rejected(FailureReason.NotConnected));
+    private static ValueTask<SendResult> Stopped => ValueTask.FromResult(SendResult.Rejected(FailureReason.Stopping));
 
     public void Start()
     {
@@ -179,8 +182,9 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     /// <summary>Starts the backend and waits until there is a server, or as long as a send would.</summary>
     internal async Task UseAsync(CancellationToken cancellationToken)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         Use();
-        for (var changed = link.Changed.Next; link.IsBeginning && !link.IsConnected; changed = link.Changed.Next)
+        for (var changed = link.Changed.Next; link.IsBeginning && !link.IsConnected && !IsStopping; changed = link.Changed.Next)
         {
             await changed.WaitAsync(RequestTimeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
@@ -191,7 +195,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     /// <returns><see langword="false"/> if the time has passed.</returns>
     internal async Task<bool> DiscoverAsync(CancellationToken cancellationToken)
     {
-        for (var waited = TimeSpan.Zero; IsDiscovering; waited += _discoveryPause)
+        for (var waited = TimeSpan.Zero; !IsStopping && IsDiscovering; waited += _discoveryPause)
         {
             if (waited >= RequestTimeout || _stopping.IsCancellationRequested)
             {

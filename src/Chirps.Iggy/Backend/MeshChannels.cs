@@ -66,6 +66,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         CheckName(settings.Key ?? channel, "key");
         CheckName(settings.Topic ?? channel, "topic");
         CheckNotOwn(channel);
+        cancellationToken.ThrowIfCancellationRequested();
 
         var backend = find() ?? throw NoRoute();
         return MeshTracing.Source.HasListeners() ? SendTracedAsync(backend, channel, payload, settings, cancellationToken) : SendCheckedAsync(backend, channel, payload, settings, cancellationToken);
@@ -202,6 +203,14 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     internal async Task<IReadOnlyList<TopicInfo>> ListTopicsAsync(CancellationToken cancellationToken)
         => IsUnused ? [] : (await RequestAsync((backend, client) => client.GetStreamAsync(backend.Link.Stream, cancellationToken).AsTask()).ConfigureAwait(false))?.Topics ?? [];
 
+    internal static void ThrowIfStopping(IggyBackend backend)
+    {
+        if (backend.IsStopping)
+        {
+            throw new ChannelException(ChannelFault.NoServer, "this node has stopped");
+        }
+    }
+
     internal static ChannelException UnknownChannel(string channel) => new(ChannelFault.UnknownChannel, $"channel '{channel}' does not exist");
 
     /// <summary>Converts the error of a request to a <see cref="ChannelException"/>.</summary>
@@ -322,6 +331,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     private async Task<T> RequestAsync<T>(Func<IggyBackend, IggyClient, Task<T>> request)
     {
         var backend = find() ?? throw NoRoute();
+        ThrowIfStopping(backend);
         if (!backend.IsOpen)
         {
             throw new ChannelException(ChannelFault.UnknownChannel, "there are no channels, because no node of this mesh has used durable messages");

@@ -65,6 +65,8 @@ internal sealed class Replay(IggyBackend backend, IggyClient client, string chan
     {
         for (var left = settings.Limit ?? long.MaxValue; left > 0;)
         {
+            cancellationToken.ThrowIfCancellationRequested();
+
             // The oldest message is known only when each partition has returned a message or has no more.
             await FillAsync(cancellationToken).ConfigureAwait(false);
             if (Oldest() is { } cursor)
@@ -76,7 +78,6 @@ internal sealed class Replay(IggyBackend backend, IggyClient client, string chan
             else if (settings.Follow)
             {
                 await backend.Reading.PauseAsync(backend.Options.PollInterval, [], cancellationToken).ConfigureAwait(false);
-                cancellationToken.ThrowIfCancellationRequested();
                 _cursors.ForEach(one => one.IsAtEnd = false);
             }
             else
@@ -99,6 +100,7 @@ internal sealed class Replay(IggyBackend backend, IggyClient client, string chan
             return;
         }
 
+        MeshChannels.ThrowIfStopping(backend);
         if (backend.Link.Host != _host)
         {
             throw MeshChannels.Explain(new ObjectDisposedException(nameof(IggyClient)));

@@ -90,6 +90,9 @@ internal interface INodeContext : IMeshNode
 
     // Health and leaving
 
+    /// <summary>Canceled when the node has left the mesh, or is disposed. No answer arrives afterwards. Callbacks run on the thread pool.</summary>
+    CancellationToken Ended { get; }
+
     /// <summary>The node's log, for failures of timers and of work on the thread pool.</summary>
     ILogger Log { get; }
 

@@ -143,9 +143,11 @@ internal sealed partial class MeshLoop : IDisposable
     public bool TryPost(Action<SwimEngine, MeshInstant> command) => _inbox.TryPost(command);
 
     /// <summary>Runs a function on the loop's thread and returns its result, once everything that it changed is published; waits while the inbox is full.</summary>
+    /// <remarks>The function can still run after a canceled call has returned, so it must not use memory of the caller.</remarks>
     /// <exception cref="ObjectDisposedException">The node has stopped.</exception>
     public async Task<T> RunAsync<T>(Func<SwimEngine, MeshInstant, T> command, CancellationToken cancellationToken)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         void Run(SwimEngine engine, MeshInstant now)
         {
@@ -162,12 +164,12 @@ internal sealed partial class MeshLoop : IDisposable
 
         while (!TryPost(Run))
         {
-            ObjectDisposedException.ThrowIf(_inbox.IsClosed, this);
+            ObjectDisposedException.ThrowIf(_inbox.IsClosed, typeof(MeshNode));
             await Task.Delay(_retry, cancellationToken).ConfigureAwait(false);
         }
 
         var first = await Task.WhenAny(answer.Task, _ended.Task).WaitAsync(cancellationToken).ConfigureAwait(false);
-        ObjectDisposedException.ThrowIf(first != answer.Task, this);
+        ObjectDisposedException.ThrowIf(first != answer.Task, typeof(MeshNode));
         return await answer.Task.ConfigureAwait(false);
     }
 

@@ -54,12 +54,16 @@ internal sealed class NodeRequests : IAsyncDisposable
         {
             SendResultMilliseconds = 200,
         };
+        node.Ended.UnsafeRegister(_ => _pending.Dispose(), null);
         _asks = node.Subscribers.Take(RequestFrame.AskTopic, TakeAsk);
         _answers = node.Subscribers.Take(RequestFrame.AnswerTopic, TakeAnswer);
         _changes = node.WatchMembership();
         _watching = Task.Run(() => LoopGuard.RunAsync("Ending requests to dead members", _ => WatchAsync(), _node.Log, TimeProvider.System, CancellationToken.None));
         _ = AnnounceAsync("", isAnswered: true);
     }
+
+    /// <summary>Whether no more answers can arrive, because the node has left or stops.</summary>
+    public bool HasEnded => _pending.IsDisposed || _node.Ended.IsCancellationRequested;
 
     /// <summary>The answers that are on their way to their requesters.</summary>
     public UnsettledAnswers Answers { get; } = new();
@@ -320,7 +324,7 @@ internal sealed class NodeRequests : IAsyncDisposable
             reason = member.IsPresent ? FailureReason.NoSubscriber : FailureReason.NodeDead;
         }
 
-        request.Complete(RequestAnswer.OfFailedSend(SendResult.Rejected(_pending.IsDisposed ? FailureReason.Stopping : reason)));
+        request.Complete(RequestAnswer.OfFailedSend(SendResult.Rejected(HasEnded ? FailureReason.Stopping : reason)));
     }
 
     /// <summary>Frames use the lane of the user's topic, so that requests of one topic do not wait for those of another.</summary>
@@ -350,7 +354,7 @@ internal sealed class NodeRequests : IAsyncDisposable
     private async Task WaitForAnnouncementAsync(Func<bool> isKnown, IEnumerable<Member> members, TimeSpan deadline, CancellationToken cancellationToken)
     {
         var view = _node.Membership;
-        if (!members.Any(member => member.IsPresent && _node.WallClock.GetUtcNow() - view.Since(member) < _newFor))
+        if (HasEnded || !members.Any(member => member.IsPresent && _node.WallClock.GetUtcNow() - view.Since(member) < _newFor))
         {
             return;
         }

@@ -46,6 +46,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
     private int _isFlushDue;
     private int _disposed;
     private volatile bool _areWritesComplete;
+    private volatile bool _isWriteUnfinished; // the last write still waits, or was canceled
     private volatile IOException? _lostConnection; // thrown after the bytes that had arrived before
     private long _received;
     private long _consumed;
@@ -100,9 +101,9 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
 
     public PipeWriter Output { get; }
 
-    public override bool CanRead => true;
+    public override bool CanRead => !IsDisposed;
 
-    public override bool CanWrite => true;
+    public override bool CanWrite => !IsDisposed;
 
     public override bool CanSeek => false;
 
@@ -110,9 +111,18 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
 
     public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
+    private bool IsDisposed => Volatile.Read(ref _disposed) != 0;
+
     /// <summary>Ends this side's direction. The peer reads to the end, and can continue to write.</summary>
     public void CompleteWrites()
     {
+        if (_isWriteUnfinished && !_areWritesComplete)
+        {
+            Close(StreamFailure.Closed); // the peer must not take a part of the write for the whole
+            BecameWritable();
+            return;
+        }
+
         _areWritesComplete = true;
         _stream.Complete();
     }
@@ -126,6 +136,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
+        ObjectDisposedException.ThrowIf(IsDisposed, this);
         var result = await _arrived.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
         if (result.IsCanceled)
         {
@@ -163,6 +174,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
             GuardedWork.Queue(this);
         }
 
+        _isWriteUnfinished = false;
         Sent(buffer.Length);
         return default;
     }
@@ -204,7 +216,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
         Volatile.Write(ref _received, _received + data.Length);
 
         // Nothing reads a disposed stream. Its bytes are dropped without credit, so that the peer soon stops, and can still read what was written before.
-        if (Volatile.Read(ref _disposed) == 0)
+        if (!IsDisposed)
         {
             _metrics.StreamReceived(data.Length);
             _arrived.Writer.Write(data);
@@ -295,6 +307,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
 
     private async ValueTask WriteSlowAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
+        _isWriteUnfinished = true;
         while (data.Length > 0)
         {
             // Prepares the wait before the attempt, so that room that becomes free in between is not missed.
@@ -318,9 +331,11 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
             }
             else
             {
-                throw _connection.ErrorOf(_stream, Service);
+                throw IsDisposed ? _connection.ErrorOfDisposed(Service) : _connection.ErrorOf(_stream, Service);
             }
         }
+
+        _isWriteUnfinished = false;
     }
 
     private void Sent(int bytes)

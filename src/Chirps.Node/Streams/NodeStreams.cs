@@ -129,6 +129,12 @@ internal sealed partial class NodeStreams : IDisposable
         {
             while (true)
             {
+                cancellationToken.ThrowIfCancellationRequested();
+                if (_node.Ended.IsCancellationRequested)
+                {
+                    throw Error(StreamFailure.NodeGone, $"This node has stopped or left the mesh, so the stream '{service}' to {target} was not opened.");
+                }
+
                 var connection = await ConnectAsync(target, mayAsk: true, isAnswer).WaitAsync(timeout.Token).ConfigureAwait(false);
                 if (await TryOpenAsync(connection, opening, service, timeout.Token).ConfigureAwait(false) is { } stream)
                 {

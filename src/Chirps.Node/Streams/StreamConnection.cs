@@ -165,6 +165,9 @@ internal sealed class StreamConnection(ITransportConnection transport, MemberId 
         lost!.ForEach(static stream => stream.Gone());
     }
 
+    /// <summary>Returns the error of a write to a stream that this side has disposed.</summary>
+    public IOException ErrorOfDisposed(string service) => error(StreamFailure.Closed, $"This node has closed the stream '{service}' to {peer}.");
+
     /// <summary>Returns the reason why a stream of this connection cannot be used.</summary>
     public IOException ErrorOf(ITransportStream stream, string service) => stream.PeerReset switch
     {
