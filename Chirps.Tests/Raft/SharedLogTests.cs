@@ -320,6 +320,32 @@ public sealed class SharedLogTests : IDisposable
         Assert.Equal("mine", File.ReadAllText(Path.Combine(_directory, "notes.log")));
     }
 
+    [Fact]
+    [NeedsLinux]
+    public void Nothing_is_confirmed_from_a_deleted_file()
+    {
+        Exception? failure = null;
+        using (var log = new SharedLog(_directory, [], batch => _stored.Enqueue(batch[0]), exception => failure = exception))
+        {
+            File.Delete(Newest());
+            log.Post(1, new PersistRequest { Entries = [Entry(1, 1)] });
+        }
+
+        Assert.IsType<IOException>(failure);
+        Assert.Empty(_stored);
+    }
+
+    [Fact]
+    [NeedsLinux]
+    public void A_file_that_cannot_be_examined_is_not_taken_for_a_missing_one()
+    {
+        // Unlike permissions, a cycle of links also stops root.
+        var cycle = File.CreateSymbolicLink(Path.Combine(_directory, "cycle"), "cycle").FullName;
+
+        Assert.Throws<IOException>(() => LogMark.Read(cycle));
+        Assert.Throws<IOException>(() => SnapshotFile.Read(SnapshotFile.PathOf(cycle, 1), out _));
+    }
+
     private static LogEntry Entry(ulong term, ulong index, int size = 8) => new(term, index, EntryKind.Command, new byte[size]);
 
     private static void Wait(Func<bool> condition) => Assert.True(SpinWait.SpinUntil(condition, TimeSpan.FromSeconds(30)));

@@ -52,7 +52,17 @@ internal static partial class DiskSync
     }
 
     /// <summary>As <see cref="File(SafeFileHandle)"/>, but skips the modification time, and thereby a write to the journal of the file system.</summary>
-    public static void Content(SafeFileHandle file) => Sync(file, withTimes: false);
+    /// <exception cref="IOException">The sync failed, or another program has deleted the file, so that its content ends with this process.</exception>
+    public static void Content(SafeFileHandle file)
+    {
+        Sync(file, withTimes: false);
+
+        // The path confirms it, because some network file systems do not count names.
+        if (FileStatus.Of(file) is { Links: 0 } && PathOf(file).EndsWith(" (deleted)", StringComparison.Ordinal))
+        {
+            throw new IOException($"Another program has deleted or replaced a file that is in use: {PathOf(file)}");
+        }
+    }
 
     /// <summary>Creates a directory and its missing parents. Their entries are on stable storage when this returns.</summary>
     /// <param name="path">The directory.</param>

@@ -28,7 +28,7 @@ internal static class SnapshotFile
     public static FileDamage? Read(string path, out ReadOnlyMemory<byte> state)
     {
         state = default;
-        if (!File.Exists(path))
+        if (FileIdentity.IsMissing(path))
         {
             return FileDamage.Missing(path);
         }
