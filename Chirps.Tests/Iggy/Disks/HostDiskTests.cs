@@ -1,4 +1,5 @@
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Iggy.Embedded;
@@ -39,6 +40,32 @@ public sealed class HostDiskTests : IAsyncLifetime
         disk.Fault = static _ => null;
         Assert.Equal(Outcome.Persisted, (await channels.PublishAsync("orders", new byte[1])).Outcome);
         Assert.Equal(1, _mesh.Warnings.Count(logged));
+    }
+
+    [Fact]
+    [Expects(LogEvent.StoreFileLost, LogEvent.StoreMoveFailed)]
+    public async Task A_host_that_has_lost_a_segment_refuses_a_backup_and_a_move()
+    {
+        var nodes = await _mesh.StartAsync("a", "b");
+        await _mesh.PublishAsync(nodes[0], 1);
+        var host = _mesh.Host(nodes[0]);
+
+        Array.ForEach(Directory.GetFiles(Path.Combine(_mesh.Directory, "iggy", "a", "topics"), "*.log", SearchOption.AllDirectories), File.Delete);
+
+        var move = await Assert.ThrowsAsync<ChannelException>(() => host.MoveAsync(nodes[1].Membership.Self.Id, CancellationToken.None));
+        string?[] texts = [move.Message, Assert.Throws<ChannelException>(() => host.PrepareBackup()).Message, _mesh.Channels(nodes[0]).Status.Problem];
+        Assert.All(texts, static text => Assert.Contains("another program has deleted", text, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_replay_creates_no_files()
+    {
+        var node = (await _mesh.StartAsync("a"))[0];
+        await _mesh.PublishAsync(node, 1);
+
+        Assert.Equal(["1"], await _mesh.ReadAsync(node, 1));
+
+        Assert.Single(Directory.GetFiles(Path.Combine(_mesh.Directory, "iggy", "a", "topics"), "*.log", SearchOption.AllDirectories));
     }
 
     [Fact]

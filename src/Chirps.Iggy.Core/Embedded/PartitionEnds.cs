@@ -38,15 +38,17 @@ internal sealed class PartitionEnds
     }
 
     /// <summary>The state of the file itself.</summary>
-    public FileFinding[] Check() => _content.State == FileState.Missing ? [] : [_content.ToFinding(_disk.At(Name), FileVerdict.Repairable, "The server writes it again when it stops")];
+    public FileFinding[] Check() => _content.State == FileState.Missing ? [] : [_content.ToFinding(_disk.At(Name), FileVerdict.Repairable, "The server writes it again")];
 
     /// <summary>Returns the folder and the next offset of each partition that had messages, and has neither a segment nor an end mark.</summary>
     public Dictionary<string, ulong> FindLost() => _ends.Where(end => end.Value > 0 && IsGone(end.Key)).ToDictionary();
 
-    /// <summary>Updates the file, after the logs were closed.</summary>
-    public void Save()
+    /// <summary>Updates the file.</summary>
+    /// <param name="reached">The next offset of each partition, by its folder.</param>
+    public void Save(Dictionary<string, ulong> reached)
     {
-        var ends = _ends.Select(end => (Path: end.Key, Next: Math.Max(end.Value, MarkOf(end.Key)))).Where(static end => end.Next > 0).ToList();
+        _disk.ThrowIfLost();
+        var ends = _ends.Select(end => (Path: end.Key, Next: Math.Max(end.Value, reached.GetValueOrDefault(end.Key)))).Where(static end => end.Next > 0).ToList();
         var text = string.Join('\n', ends.Select(static end => string.Create(CultureInfo.InvariantCulture, $"{end.Path} {end.Next}")).Prepend(_store));
         if (text != _content.Text && (ends.Count > 0 || _content.State != FileState.Missing))
         {

@@ -7,9 +7,26 @@ internal sealed class ServerDisk(string root, OpenFiles? limit = null)
 {
     public const string RemovedSuffix = ".removed";
 
+    /// <summary>The lock file of the server that uses the directory. If it is lost, the path leads to another directory, or another server can open it.</summary>
+    public FileIdentity? LockFile { get; set; }
+
     /// <summary>Opens a directory, creating it if necessary.</summary>
     /// <exception cref="DiskFullException">The directory does not exist, and the disk is full.</exception>
-    public DiskDirectory Open(string path) => new(At(path), limit);
+    /// <exception cref="IOException">The store was deleted or replaced.</exception>
+    public DiskDirectory Open(string path)
+    {
+        ThrowIfLost();
+        return new DiskDirectory(At(path), limit);
+    }
+
+    /// <exception cref="IOException">The store was deleted or replaced, so nothing may be changed at its path.</exception>
+    public void ThrowIfLost()
+    {
+        if (LockFile is { IsLost: true })
+        {
+            throw new IOException($"Another program has deleted or replaced {LockFile.Path} or its directory. Restart the process");
+        }
+    }
 
     public bool Exists(string path) => Directory.Exists(At(path));
 
@@ -19,6 +36,7 @@ internal sealed class ServerDisk(string root, OpenFiles? limit = null)
     /// <summary>Deletes a directory with its content. The directory is marked first, so that an interrupted removal can be recognized and completed.</summary>
     public void Remove(string path)
     {
+        ThrowIfLost();
         var full = At(path);
         if (!Directory.Exists(full))
         {

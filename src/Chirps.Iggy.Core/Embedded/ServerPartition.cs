@@ -7,14 +7,17 @@ namespace Chirps.Iggy.Embedded;
 /// <summary>A partition of a running server. Its log is opened on demand and can be closed while it is unused. Thread-safe.</summary>
 /// <param name="id">Its number in the topic.</param>
 /// <param name="key">Its <see cref="PartitionState.Key"/>.</param>
-/// <param name="open">Opens the log.</param>
+/// <param name="found">The files that it has; <see langword="null"/> if there are none.</param>
+/// <param name="open">Opens the log. If files are lost, it gets the offset that the log had reached, and otherwise 0.</param>
 /// <param name="readExtent">Reads the extent of the log without opening it; <see langword="null"/> if it must be opened.</param>
-internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open, Func<LogExtent?> readExtent)
+internal sealed class ServerPartition(uint id, uint key, LogInventory? found, Func<ulong, PartitionLog> open, Func<LogExtent?> readExtent)
 {
     // Held while the log is opened or closed, so that its files are never opened twice.
     private readonly Lock _gate = new();
     private volatile PartitionLog? _log;
     private LogExtent? _extent; // while the log is closed
+    private volatile LogInventory? _inventory = found; // while the log is closed
+    private string? _lost;
     private bool _isRemoved;
     private long _usedAt;
 
@@ -34,6 +37,12 @@ internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open
         }
     }
 
+    /// <summary>As <see cref="Log"/>, but <see langword="null"/> if it has no files yet. Reads must not create them, because the disk may be full.</summary>
+    public PartitionLog? ExistingLog => _log is null && _inventory is null ? null : Log;
+
+    /// <summary>How far the log is known to reach, without reading the disk.</summary>
+    public ulong KnownEnd => _log?.NextOffset ?? _inventory?.NextOffset ?? 0;
+
     /// <summary>The log if it is open. Reading this property does not count as a use.</summary>
     public PartitionLog? OpenLog => _log;
 
@@ -52,16 +61,15 @@ internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open
 
             lock (_gate)
             {
-                if (_log is not null || _isRemoved)
+                if (_log is not null || _isRemoved || _inventory is null)
                 {
                     return ExtentOfOpen();
                 }
 
-                _extent ??= readExtent();
+                _extent ??= FindLost() is null ? readExtent() : null;
                 if (_extent is null)
                 {
-                    _log = open();
-                    _extent = LogExtent.Of(_log);
+                    _extent = LogExtent.Of(Open());
                 }
 
                 return _extent.Value;
@@ -87,6 +95,20 @@ internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open
         return new PartitionInfo(Id, created, (uint)extent.Segments, extent.NextOffset == 0 ? 0 : extent.NextOffset - 1, (ulong)extent.SizeBytes, extent.NextOffset - extent.StartOffset);
     }
 
+    /// <summary>Returns a segment that another program has deleted or cut since the server started; <see langword="null"/> if there is none.</summary>
+    public string? FindLost()
+    {
+        lock (_gate)
+        {
+            if (!_isRemoved)
+            {
+                _lost ??= (_log?.FindLost() ?? _inventory?.FindLost())?.FirstOrDefault();
+            }
+
+            return _lost;
+        }
+    }
+
     /// <summary>Closes the log if it has not been used recently. The next use opens it again.</summary>
     /// <param name="unusedSince">
     /// Only a log that was last used at or before this time is closed, in milliseconds of <see cref="Environment.TickCount64"/>.
@@ -98,9 +120,12 @@ internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open
         {
             if (_log is { } log && UsedAt <= unusedSince)
             {
+                _inventory = log.Inventory(); // first, so that no reader takes the partition for unused
                 _log = null;
+
                 // Blocks under the gate: the files must be closed before they are opened again.
                 log.CloseAsync().GetAwaiter().GetResult();
+                _inventory = log.Inventory();
                 _extent = LogExtent.Of(log);
             }
         }
@@ -114,6 +139,7 @@ internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open
             _isRemoved = true;
             var log = _log;
             _extent = LogExtent.Empty;
+            _inventory = new LogInventory(KnownEnd, []);
             _log = null;
             return log is null ? Task.CompletedTask : log.CloseAsync();
         }
@@ -124,7 +150,7 @@ internal sealed class ServerPartition(uint id, uint key, Func<PartitionLog> open
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isRemoved, this);
-            return _log ??= open();
+            return _log ??= open(FindLost() is null ? 0 : KnownEnd);
         }
     }
 

@@ -65,6 +65,8 @@ internal sealed partial class Storage : IAsyncDisposable
     private volatile CatalogState _state = new();
     private ulong _trimmed;
     private long _quietUntil;
+    private string? _loss;
+    private volatile bool _isClosed;
 
     private Storage(EmbeddedIggyOptions options, ServerDisk disk, FileStream heldLock, LogCounters? counters, TimeProvider time, ILogger log)
     {
@@ -96,6 +98,12 @@ internal sealed partial class Storage : IAsyncDisposable
 
     public IEnumerable<KeyValuePair<ulong, ServerTopic>> Topics => _topics;
 
+    /// <summary>The last result of <see cref="FindLoss"/>.</summary>
+    public string? Loss => Volatile.Read(ref _loss);
+
+    /// <summary>Whether the server has stopped, so that its files may have moved.</summary>
+    public bool IsClosed => _isClosed;
+
     private IEnumerable<ServerPartition> Partitions => _topics.Values.SelectMany(static topic => topic.Partitions);
 
     private IEnumerable<PartitionLog> OpenLogs => Partitions.Select(static partition => partition.OpenLog).OfType<PartitionLog>();
@@ -107,6 +115,7 @@ internal sealed partial class Storage : IAsyncDisposable
     {
         var root = disk.Open("");
         var held = Lock(options.DataDirectory);
+        disk.LockFile = new FileIdentity(held.Name);
         Storage storage;
         StoredCatalog stored;
         try
@@ -171,6 +180,20 @@ internal sealed partial class Storage : IAsyncDisposable
         }
     }
 
+    /// <summary>Looks for files that another program has deleted since the server started, and logs the first one.</summary>
+    /// <returns>A text for the operator; <see langword="null"/> if nothing is lost.</returns>
+    public string? FindLoss()
+    {
+        var path = _disk.LockFile is { IsLost: true } held ? held.Path : Partitions.Select(static partition => partition.FindLost()).OfType<string>().FirstOrDefault();
+        var loss = $"another program has deleted or changed {path}, so stored messages may be lost. Keep your earlier backups, and restart the node";
+        if (path is not null && Interlocked.CompareExchange(ref _loss, loss, null) is null)
+        {
+            LogFileLost(_log, path);
+        }
+
+        return Loss;
+    }
+
     /// <summary>Changes the catalog.</summary>
     /// <param name="decide">Validates the change.</param>
     /// <returns>The status, and the catalog after the change.</returns>
@@ -214,9 +237,21 @@ internal sealed partial class Storage : IAsyncDisposable
         return (IggyStatus.Ok, after);
     }
 
-    /// <summary>Applies retention, and compacts the catalog and the stored offsets.</summary>
+    /// <summary>Looks for lost files, applies retention, and compacts the catalog and the stored offsets.</summary>
     public async Task MaintainAsync()
     {
+        if (FindLoss() is not null)
+        {
+            // A log notices only at a sync that it writes to a deleted file, and not every durability has syncs.
+            await SyncAsync().ConfigureAwait(false);
+        }
+
+        if (_disk.LockFile is { IsLost: true })
+        {
+            return;
+        }
+
+        await IgnoreFailures(SaveEnds).ConfigureAwait(false);
         var now = _retention.Read(_time.GetUtcNow(), _time.GetElapsedTime(_started));
         foreach (var log in OpenLogs)
         {
@@ -276,11 +311,14 @@ internal sealed partial class Storage : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _isClosed = true;
+        _ = FindLoss();
         await Task.WhenAll(Partitions.Select(static partition => partition.RemoveAsync())).ConfigureAwait(false);
         await IgnoreFailures(() => Offsets.DisposeAsync().AsTask()).ConfigureAwait(false);
         if (_catalog is not null)
         {
             await IgnoreFailures(SaveEnds).ConfigureAwait(false);
+            await IgnoreFailures(() => _catalog.RepairAsync(_state)).ConfigureAwait(false);
             await _catalog.DisposeAsync().ConfigureAwait(false);
         }
 
@@ -317,7 +355,7 @@ internal sealed partial class Storage : IAsyncDisposable
     {
         var running = _topics.GetOrAdd(topic.Key, static _ => new ServerTopic());
         var former = running.Partitions.ToDictionary(static partition => partition.Key);
-        running.Use(topic, [.. topic.Partitions.Select((partition, index) => former.Remove(partition.Key, out var same) ? same : Partition(running, (uint)index, partition.Key))]);
+        running.Use(topic, [.. topic.Partitions.Select((partition, index) => former.Remove(partition.Key, out var same) ? same : Partition(running, topic, (uint)index, partition.Key))]);
         foreach (var log in running.Partitions.Select(static partition => partition.OpenLog).OfType<PartitionLog>())
         {
             log.Settings = Retention(topic, log.Settings);
@@ -326,22 +364,36 @@ internal sealed partial class Storage : IAsyncDisposable
         return former.Values;
     }
 
-    private ServerPartition Partition(ServerTopic topic, uint id, uint key)
+    private ServerPartition Partition(ServerTopic topic, TopicState state, uint id, uint key)
     {
-        return new ServerPartition(
-            id,
-            key,
-            () =>
+        var path = PathOf(state, key);
+        return new ServerPartition(id, key, LogInventory.Read(_disk.At(path)), lostEnd => OpenPartition(topic.State, path, lostEnd), () => LogExtent.Read(_disk.Open(path)));
+    }
+
+    private PartitionLog OpenPartition(TopicState topic, string path, ulong lostEnd)
+    {
+        var settings = new LogSettings
+        {
+            Durability = _options.Durability,
+            SegmentBytes = Math.Min(_options.SegmentBytes, topic.SegmentBytes),
+            DeduplicationWindow = _options.DeduplicationWindow,
+        };
+        try
+        {
+            var directory = _disk.Open(path);
+            if (lostEnd > 0)
             {
-                var settings = new LogSettings
-                {
-                    Durability = _options.Durability,
-                    SegmentBytes = Math.Min(_options.SegmentBytes, topic.State.SegmentBytes),
-                    DeduplicationWindow = _options.DeduplicationWindow,
-                };
-                return OpenLog(_disk.Open(PathOf(topic.State, key)), Retention(topic.State, settings));
-            },
-            () => _disk.Exists(PathOf(topic.State, key)) ? LogExtent.Read(_disk.Open(PathOf(topic.State, key))) : LogExtent.Empty);
+                CleanShutdownMarker.Write(directory, lostEnd, position: 0);
+            }
+
+            return OpenLog(directory, Retention(topic, settings));
+        }
+        catch (DiskFullException exception)
+        {
+            // There is no log yet that would report it.
+            Report(exception);
+            throw;
+        }
     }
 
     /// <summary>Closes and deletes what a change removed from the catalog.</summary>
@@ -462,7 +514,9 @@ internal sealed partial class Storage : IAsyncDisposable
 
     private Task SaveEnds()
     {
-        new PartitionEnds(_disk, State).Save();
+        var state = State;
+        var reached = state.Topics.SelectMany(topic => (Find(topic)?.Partitions ?? []).Select(partition => (PathOf(topic, partition.Key), partition.KnownEnd)));
+        new PartitionEnds(_disk, state).Save(reached.ToDictionary());
         return Task.CompletedTask;
     }
 
@@ -485,6 +539,9 @@ internal sealed partial class Storage : IAsyncDisposable
 
     [LoggerMessage(3125, LogLevel.Error, "The messages in {Path} are missing from the catalog of the embedded Iggy server: they are not served, and were moved to {Aside}")]
     private static partial void LogMovedAside(ILogger logger, string path, string aside);
+
+    [LoggerMessage(3131, LogLevel.Error, "Another program has deleted or changed {Path}, so stored messages may be lost. Backups are refused until the process restarts")]
+    private static partial void LogFileLost(ILogger logger, string path);
 
     [LoggerMessage(3130, LogLevel.Error, "A request failed, because a file of the store in {Directory} cannot be opened or read")]
     private static partial void LogRequestFailed(ILogger logger, string directory, Exception failure);

@@ -101,7 +101,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
                 outbox = outbox with { Refused = kept, RefusedDirectory = refused.Directory };
             }
 
-            var problems = string.Join("; ", new[] { ExplainSending(outbox), reading.Health.Text }.OfType<string>());
+            var problems = string.Join("; ", new[] { ExplainSending(outbox), _host?.Loss, reading.Health.Text }.OfType<string>());
             var caveat = link.Caveat ?? _temporary.RiskOf(link.Host);
             return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox) { Problem = problems.Length > 0 ? problems : null, Caveat = caveat };
         }
@@ -135,7 +135,10 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             () => _reader?.Waiting ?? 0,
             () => _reader?.Bytes ?? 0);
         node.Metrics.Gauge(
-            "chirps.durable.problems", "{problem}", "Problems that stop durable messages on this node. /readyz names them.", () => (IsOpen && link.Problem is not null ? 1 : 0) + reading.Health.Count);
+            "chirps.durable.problems",
+            "{problem}",
+            "Problems that stop durable messages on this node. /readyz names them.",
+            () => (IsOpen && (link.Problem ?? _host?.Loss) is not null ? 1 : 0) + reading.Health.Count);
         _hostMetrics = new Lazy<HostMetrics>(() => new HostMetrics(node.Metrics, () => _host?.Connections ?? 0));
         if (IggyHost.IsAllowed(node.Options) && IggyHost.IsFirstOf(node.Options))
         {

@@ -6,17 +6,22 @@ namespace Chirps.Iggy.Backup;
 /// <summary>Looks for damaged messages in a backup. Unlike <see cref="ExtractedStore"/>, it needs no disk space, and does not tell which messages they are.</summary>
 internal static class ArchiveScan
 {
-    /// <summary>Whether the intact frames of a segment end before the next segment, or before the end mark.</summary>
+    /// <summary>Whether the intact frames of a segment end before the next segment, or before the end mark, or whether an index lacks its segment.</summary>
     public static async Task<bool> HasDamageAsync(Stream archive, CancellationToken cancellationToken)
     {
         var parts = new List<(string? Log, ulong Offset, ulong NextOffset)>();
         var marks = new List<(string? Log, ulong End)>();
+        var indexed = new List<(string? Log, ulong Offset)>();
         await foreach (var (name, entry) in RepackedArchive.ReadAsync(archive, cancellationToken).ConfigureAwait(false))
         {
             var content = entry.DataStream ?? Stream.Null;
             if (Path.GetFileName(name) == CleanShutdownMarker.Name)
             {
                 marks.Add((Path.GetDirectoryName(name), CleanShutdownMarker.Read(content)));
+            }
+            else if (Path.GetExtension(name) == ".index" && ulong.TryParse(Path.GetFileNameWithoutExtension(name), CultureInfo.InvariantCulture, out var first))
+            {
+                indexed.Add((Path.GetDirectoryName(name), first));
             }
             else if (Path.GetExtension(name) == ".log" && ulong.TryParse(Path.GetFileNameWithoutExtension(name), CultureInfo.InvariantCulture, out var offset))
             {
@@ -26,6 +31,7 @@ internal static class ArchiveScan
 
         var logs = parts.OrderBy(static part => part.Offset).ToLookup(static part => part.Log);
         return marks.Exists(mark => logs[mark.Log].LastOrDefault().NextOffset < mark.End)
+            || indexed.Exists(index => logs[index.Log].All(part => part.Offset > index.Offset))
             || logs.Any(static log => log.Zip(log.Skip(1)).Any(static pair => pair.First.NextOffset < pair.Second.Offset));
     }
 

@@ -47,7 +47,7 @@ internal sealed class ArchiveWriter(TarWriter tar, string directory)
     }
 
     /// <summary>Writes the store, and completes the archive.</summary>
-    /// <exception cref="IOException">A file cannot be read, or the archive cannot be written.</exception>
+    /// <exception cref="IOException">A file is lost or cannot be read, or the archive cannot be written.</exception>
     public async Task WriteStoreAsync(Storage store, CancellationToken cancellationToken)
     {
         var offsets = store.Offsets.All();
@@ -58,6 +58,12 @@ internal sealed class ArchiveWriter(TarWriter tar, string directory)
         }
 
         var names = await WriteMessagesAsync(catalog, cancellationToken).ConfigureAwait(false);
+
+        // Only the running store knows whether the files that were not found were deleted on purpose.
+        if (store.FindLoss() is not null || store.IsClosed)
+        {
+            throw new IOException(store.Loss ?? "the server has stopped during the backup");
+        }
 
         // A partition that was deleted or emptied meanwhile may be missing, and start at offset 0 again.
         var kept = store.State.Topics.SelectMany(static topic => topic.Partitions.Select(partition => (topic.Key, partition.Key))).ToHashSet();

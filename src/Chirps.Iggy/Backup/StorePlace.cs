@@ -27,12 +27,23 @@ internal static partial class StorePlace
         return !StoreSwap.HasStore(full) && StoresIn(DataDirectoryOf(full)) is [var only] && only != full ? only : path;
     }
 
-    /// <summary>Says which node will serve a restored store; <see langword="null"/> if the directory belongs to one.</summary>
+    /// <summary>Says what a node needs to serve a restored store; <see langword="null"/> if it only has to start.</summary>
     public static string? Advice(string directory)
     {
         var full = FullPath(directory);
         var data = DataDirectoryOf(full);
-        return StoresIn(data).Contains(full) ? null : $"No node is known to use this directory. A node serves the store only if it starts with Mesh:DataDirectory = {data}, and has no other store.";
+        var advice = new List<string>();
+        if (!StoresIn(data).Contains(full))
+        {
+            advice.Add($"No node is known to use this directory. A node serves the store if it has Backends:Iggy:DataDirectory = {full}, or Mesh:DataDirectory = {data} and no other store.");
+        }
+
+        if (FileStatus.Of(data) is { Owner: not 0 and var owner } && FileStatus.Of(Path.Combine(full, StoreFiles.CatalogName))?.Owner != owner)
+        {
+            advice.Add($"The owner of {data} cannot open the restored files. Before you start the node, run: chown -R {owner} '{data}'");
+        }
+
+        return advice.Count > 0 ? string.Join(' ', advice) : null;
     }
 
     /// <summary>Prepares the store of a starting node that may host.</summary>
@@ -43,10 +54,15 @@ internal static partial class StorePlace
         try
         {
             Prepare(node.Options.Backends.Iggy.DataDirectory.Length > 0 ? null : node.Options.Mesh.DataDirectory, directory, log);
+            var usual = DataDirectory.FolderOf(node.Options.Mesh.DataDirectory, Kind, node.Self);
+            if (FullPath(usual) != FullPath(directory) && File.Exists(Path.Combine(usual, StoreSwap.RestoredName)))
+            {
+                LogNotServed(log, usual, directory);
+            }
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new MeshConfigurationException("Chirps:Mesh:DataDirectory", $"the restore or move of the store in {directory} cannot be completed: {exception.Message}", exception);
+            throw new MeshConfigurationException("Chirps:Mesh:DataDirectory", $"the store in {directory} cannot be read or prepared: {exception.Message}", exception);
         }
     }
 

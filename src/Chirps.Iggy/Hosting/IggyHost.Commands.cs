@@ -20,11 +20,19 @@ internal sealed partial class IggyHost
     private volatile bool _isReceiving;
     private string? _lastMoveRequest;
 
+    /// <summary>Says that the store that this node serves has lost files; <see langword="null"/> if that is not known.</summary>
+    public string? Loss => _served?.Loss;
+
     /// <summary>Returns a function that writes a backup of the store.</summary>
-    /// <exception cref="ChannelException">This node is not the host.</exception>
+    /// <exception cref="ChannelException">This node is not the host, or its store has lost files.</exception>
     public Func<Stream, CancellationToken, Task> PrepareBackup()
     {
         var store = _served ?? throw NotHost();
+        if (store.FindLoss() is { } loss)
+        {
+            throw Refused(loss);
+        }
+
         return async (output, cancellationToken) =>
         {
             var tar = new TarWriter(output, leaveOpen: true);
@@ -118,6 +126,12 @@ internal sealed partial class IggyHost
             var move = await StoreMove.RequestAsync(_node, request.Target, request.IsAutomatic, directory, stopping).ConfigureAwait(false);
             await using var closed = move.ConfigureAwait(false);
             await move.SendMessagesAsync(server.Storage, stopping).ConfigureAwait(false);
+
+            // An automatic move saves the rest from a disk that is about to go.
+            if (!request.IsAutomatic && server.Storage.FindLoss() is { } loss)
+            {
+                throw new IOException(loss);
+            }
 
             isStopped = true;
             var store = await StopServingAsync(server).ConfigureAwait(false);

@@ -189,7 +189,6 @@ internal sealed partial class Outbox : IAsyncDisposable
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // Confirmed messages are on stable storage, and are read completely at the next start.
             LogNotClosed(_log, exception);
         }
 
@@ -402,7 +401,7 @@ internal sealed partial class Outbox : IAsyncDisposable
     [LoggerMessage(3222, LogLevel.Warning, "Recording which messages have left the outbox failed. After a restart, some of them are sent again")]
     private static partial void LogNotNoted(ILogger logger, Exception exception);
 
-    [LoggerMessage(3223, LogLevel.Warning, "Closing the outbox failed. No message is lost")]
+    [LoggerMessage(3223, LogLevel.Warning, "Closing the outbox failed. The next start sends the messages that its files still have")]
     private static partial void LogNotClosed(ILogger logger, Exception exception);
 
     [LoggerMessage(3224, LogLevel.Warning, "Freeing the disk space of messages that have left the outbox failed. It will be retried")]

@@ -14,6 +14,9 @@ internal static class LogEvent
     public const int NameHasNoAddress = 2030;
     public const int LoopFailed = 2040;
     public const int FileDamaged = 2060;
+    public const int DataDirectoryLost = 2061;
+    public const int DataOfOtherNode = 2062;
+    public const int DiskHangs = 2063;
     public const int PeerRefused = 2102;
     public const int InvalidDataFromPeer = 2104;
     public const int PeerHasSameName = 2107;
@@ -60,6 +63,8 @@ internal static class LogEvent
     public const int ClientVersionRejected = 3126;
     public const int InboxAccessDenied = 3127;
     public const int CatalogRepaired = 3128;
+    public const int StoreRequestFailed = 3130;
+    public const int StoreFileLost = 3131;
     public const int NoDurableServer = 3201;
     public const int ServerStreamMissing = 3204;
     public const int ChannelAcceptsNothing = 3206;

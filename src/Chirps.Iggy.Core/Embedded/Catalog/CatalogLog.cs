@@ -88,6 +88,9 @@ internal sealed partial class CatalogLog : IAsyncDisposable
         }
     }
 
+    /// <summary>Writes the logs again of which another program has deleted a file.</summary>
+    public Task RepairAsync(CatalogState state) => _logs.Values.Any(static log => log.FindLost().Length > 0) ? CompleteAsync(state) : Task.CompletedTask;
+
     public async ValueTask DisposeAsync() => await Task.WhenAll(_logs.Values.Select(static log => log.CloseAsync())).ConfigureAwait(false);
 
     private static Task<AppendResult> AppendAsync(PartitionLog log, IEnumerable<CatalogRecord> records)
@@ -129,10 +132,18 @@ internal sealed partial class CatalogLog : IAsyncDisposable
     /// <summary>Writes the logs that are missing or behind, and only then the format file: until then, the store keeps its former format.</summary>
     private async Task CompleteAsync(CatalogState state)
     {
+        _disk.ThrowIfLost();
         if (_logs.Values is [var first, var second] && first.NextOffset != second.NextOffset)
         {
             _logs.RemoveAt(1);
             await second.CloseAsync().ConfigureAwait(false);
+        }
+
+        foreach (var (folder, log) in _logs.Where(static copy => copy.Value.FindLost().Length > 0).ToArray())
+        {
+            LogRepaired(_logger, _disk.At(folder), "another program has deleted or cut a segment", "The server writes it again");
+            _logs.Remove(folder);
+            await log.CloseAsync().ConfigureAwait(false);
         }
 
         foreach (var folder in Folders.Where(folder => !_logs.ContainsKey(folder)))

@@ -84,7 +84,7 @@ internal static class CleanShutdownMarker
 
     private static int Read(DiskDirectory directory, Span<byte> mark)
     {
-        if (!File.Exists(directory.PathOf(Name)))
+        if (FileIdentity.IsMissing(directory.PathOf(Name)))
         {
             return 0;
         }

@@ -12,6 +12,22 @@ internal sealed partial class PartitionLog
     // Whether a failure was logged since the last successful commit.
     private bool _isFailing;
 
+    /// <summary>Returns the files that the log must have now.</summary>
+    public LogInventory Inventory()
+    {
+        var view = _view;
+        var segments = view.Segments.Select((segment, index) => (Path: _directory.PathOf(LogSegment.NameOf(segment.BaseOffset)), Bytes: view.SummaryOf(index).EndPosition));
+        return new LogInventory(view.NextOffset, [.. segments.Where(static segment => segment.Bytes > 0)]);
+    }
+
+    /// <summary>Returns the paths of the segments that another program has deleted or cut.</summary>
+    public string[] FindLost()
+    {
+        // Retention removes a segment from the view before it deletes the file, so the second look excludes those.
+        var lost = Inventory().FindLost();
+        return lost.Length == 0 ? lost : [.. lost.Intersect(Inventory().FindLost())];
+    }
+
     private void ReportDamage(ulong offset, ulong nextOffset)
     {
         bool isNew;

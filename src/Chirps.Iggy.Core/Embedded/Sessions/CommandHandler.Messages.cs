@@ -118,12 +118,12 @@ internal sealed partial class CommandHandler
     /// <summary>Returns the offset at which a poll starts.</summary>
     private ulong StartOf(PollingStrategy strategy, uint count, in OffsetPlace place)
     {
-        var log = place.Partition.Log;
+        var log = place.Partition.ExistingLog;
         return strategy.Kind switch
         {
             PollingKind.Offset => strategy.Value,
-            PollingKind.Timestamp => log.OffsetAt(strategy.Value),
-            PollingKind.Last => log.NextOffset - Math.Min(log.NextOffset, count),
+            PollingKind.Timestamp when log is not null => log.OffsetAt(strategy.Value),
+            PollingKind.Last when log is not null => log.NextOffset - Math.Min(log.NextOffset, count),
             PollingKind.Next => Storage.Offsets.Find(place.Key) + 1 ?? 0UL,
             _ => 0UL,
         };
@@ -157,10 +157,10 @@ internal sealed partial class CommandHandler
 
     private static LogRead Read(Request request, in OffsetPlace place, ulong offset, uint count, int bytesMax, WireBuffer reply)
     {
-        var log = place.Partition.Log;
+        var log = place.Partition.ExistingLog;
         var messages = request.Client.Dialect.Messages;
         var writer = new PollReplyWriter(reply, messages.Layout, place.Partition.Id, place.Partition.CurrentOffset, messages.HasContext ? place.Context : null);
-        var read = log.Read(offset, count, bytesMax, ref writer);
+        var read = log?.Read(offset, count, bytesMax, ref writer) ?? default;
         writer.Finish();
         return read;
     }

@@ -1,3 +1,4 @@
+using Chirps.Iggy.Embedded.Log;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Requests;
@@ -100,14 +101,14 @@ internal sealed partial class CommandHandler
                 return true;
             }
 
-            var log = place.Partition.Log;
-            var start = Math.Max(log.StartOffset, StartOf(target.Strategy, fetch.Count, place));
-            if (isWoken && start > log.NextOffset)
+            var extent = place.Partition.ExistingLog is { } log ? LogExtent.Of(log) : LogExtent.Empty;
+            var start = Math.Max(extent.StartOffset, StartOf(target.Strategy, fetch.Count, place));
+            if (isWoken && start > extent.NextOffset)
             {
                 return true;
             }
 
-            found += log.NextOffset - Math.Min(log.NextOffset, start);
+            found += extent.NextOffset - Math.Min(extent.NextOffset, start);
         }
 
         return found >= fetch.Limits.CountMin;
