@@ -54,6 +54,21 @@ public sealed class DataCommandTests : IDisposable
         Assert.Contains(atStart, found["atStart"], StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("iggy")]
+    [InlineData("outbox/a")]
+    [NeedsLinux]
+    public async Task A_link_to_a_missing_disk_blocks(string link)
+    {
+        Directory.CreateDirectory(Path.Combine(_directory, "outbox"));
+        File.CreateSymbolicLink(Path.Combine(_directory, link), Path.Combine(_directory, "unmounted"));
+
+        var (code, output, _) = await RunningSilo.TypeAsync(CancellationToken.None, ["data", "check", _directory]);
+
+        Assert.Equal(ExitCode.Negative, code);
+        Assert.Contains("unmounted, which does not exist", output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Queued_messages_in_a_missing_segment_are_a_loss()
     {

@@ -59,7 +59,11 @@ public sealed partial class MeshNode
 
         checks.AddRange(Certificates.Health());
         checks.AddRange(_addedChecks.Select(static check => check()));
-        if (!DataDirectory.HasRoom(_options.Mesh.DataDirectory))
+        if (_diskWatch.Health is { } disk)
+        {
+            checks.Add(disk);
+        }
+        else if (!DataDirectory.HasRoom(_options.Mesh.DataDirectory))
         {
             // The check passes: the node still serves what is stored.
             checks.Add(new("disk", true, $"no space left on the disk of {Path.GetFullPath(_options.Mesh.DataDirectory)}: nothing more can be stored"));

@@ -41,6 +41,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
 
     private readonly NodeClaim _claim;
     private readonly DiskKind _disk;
+    private readonly DiskWatch _diskWatch;
+    private readonly OtherNodesData _otherNodes;
     private readonly Bootstrap _bootstrap;
     private readonly AddressDiagnostics _addressDiagnostics;
     private readonly MissedEmits _missedEmits;
@@ -74,6 +76,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _bootstrap = new Bootstrap(options, self, loggers) { Signer = credentials.Issued?.Provider.Signer };
         Certificates = new NodeCertificates(this, options, credentials, wallClock, loggers);
         _logger = loggers.CreateLogger<MeshNode>();
+        _diskWatch = new DiskWatch(_claim.Identity, TickDisk, TimeProvider.System, _logger);
+        _otherNodes = new OtherNodesData(options.Mesh.DataDirectory, self, _logger);
         _metrics = new MeshMetrics(meters, options.Mesh.Cluster, self.ToString());
         _wallClock = wallClock;
         Interest = new InterestAnnouncer(this, _metrics);
@@ -292,7 +296,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _ended.CancelGuarded();
 
         // Users stop before what they use: the backend and the loop send until they have ended, so the sockets close after them.
-        await Cleanup.RunAsync(_logger, () => _router.StoringBackend?.DisposeAsync() ?? default, _ticker.DisposeAsync, Certificates.DisposeAsync).ConfigureAwait(false);
+        await Cleanup.RunAsync(_logger, () => _router.StoringBackend?.DisposeAsync() ?? default, _ticker.DisposeAsync, _diskWatch.DisposeAsync, Certificates.DisposeAsync).ConfigureAwait(false);
         Cleanup.Run(
             _logger,
             _bootstrap.Dispose,
@@ -389,7 +393,14 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _settings.Tick();
         _bootstrap.Families.Tick(Membership);
         DiskSync.WarnIfUnsupported(_logger);
+        _diskWatch.Tick();
+    }
+
+    private void TickDisk()
+    {
+        _bootstrap.SaveIfDue(Membership);
         PendingRewrites.Retry();
+        _otherNodes.Check(Membership);
     }
 
     [LoggerMessage(2010, LogLevel.Information, "Node {Node} of cluster {Cluster} listens on {Address} ({Transport})")]

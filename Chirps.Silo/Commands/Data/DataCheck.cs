@@ -19,6 +19,7 @@ internal sealed class DataCheck
 
     private readonly List<FileFinding> _findings = [];
     private readonly List<string> _skipped = [];
+    private readonly List<string> _notes = [];
     private readonly CancellationToken _interrupted;
 
     private DataCheck(CancellationToken interrupted) => _interrupted = interrupted;
@@ -47,7 +48,7 @@ internal sealed class DataCheck
 
         var problem = Path.Exists(full) ? "contains no data of Chirps" : "does not exist";
         return check._findings.Count > 0
-            ? new DataReport(check._findings, check._skipped)
+            ? new DataReport(check._findings, check._skipped, check._notes)
             : throw new CommandException(ExitCode.Usage, $"{path} {problem}. Name the Mesh:DataDirectory of a node, or a backup");
     }
 
@@ -110,6 +111,15 @@ internal sealed class DataCheck
         string[] files = [.. Directory.GetFiles(folder).Order(StringComparer.Ordinal)];
         RefuseIfHeld(files.Where(NodeFileCheck.IsLock));
 
+        // A link whose target is missing is listed as a file.
+        var dangling = Array.FindAll(files, static file => File.ResolveLinkTarget(file, returnFinalTarget: true) is { Exists: false });
+        const string Remedy = "The node cannot use the data behind it. Mount its disk, or correct the link";
+        _findings.AddRange(dangling.Select(static link => new FileFinding(link, FileVerdict.Blocked, $"it is a link to {new FileInfo(link).LinkTarget}, which does not exist", Remedy)));
+        if (OtherNodesData.OwnersIn(folder) is { Length: > 1 } owners)
+        {
+            _notes.Add($"{folder} has the data of several nodes: {string.Join(", ", owners)}. Unless they share it on purpose, volumes or names were mixed up");
+        }
+
         // A part can share its folder with the node's own files, such as an authority in the data directory.
         var part = CheckPart(folder);
         _findings.AddRange(part ?? []);
@@ -119,7 +129,7 @@ internal sealed class DataCheck
         }
 
         _findings.AddRange(NodeFileCheck.Missing(folder));
-        foreach (var file in files)
+        foreach (var file in files.Except(dangling))
         {
             if (NodeFileCheck.OfFile(file) is { } finding)
             {

@@ -56,6 +56,11 @@ internal static class DataCommand
             output.WriteLine(DisplayFormat.Line($"            {finding.AtStart.TrimEnd('.')}."));
         }
 
+        foreach (var note in report.Notes)
+        {
+            output.WriteLine(DisplayFormat.Line($"note        {note}."));
+        }
+
         var outcome = report.Worst switch
         {
             FileVerdict.Intact => "The data can be used as it is.",

@@ -15,16 +15,22 @@ internal sealed class NodeClaim : IDisposable
     /// <summary>How many processes without a configured name may share a data directory.</summary>
     private const int GeneratedNamesMax = 64;
 
+    private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(100);
+
     private readonly FileStream _lock;
 
     private NodeClaim(MemberId self, FileStream held)
     {
         Self = self;
         _lock = held;
+        Identity = new FileIdentity(held.Name);
     }
 
     /// <summary>The claimed name.</summary>
     public MemberId Self { get; }
+
+    /// <summary>The locked file.</summary>
+    public FileIdentity Identity { get; }
 
     /// <summary>Returns the lock file of a configured name.</summary>
     public static string PathOf(string directory, MemberId node) => Path.Combine(directory, Prefix + node);
@@ -34,7 +40,7 @@ internal sealed class NodeClaim : IDisposable
     /// <exception cref="IOException">The directory cannot be written.</exception>
     public static NodeClaim Take(string directory, MemberId self)
     {
-        var held = TryHold(PathOf(directory, self)) ?? throw new MeshConfigurationException(
+        var held = TryHold(PathOf(directory, self)) ?? TryHoldLater(PathOf(directory, self)) ?? throw new MeshConfigurationException(
             "Chirps:Mesh:NodeId",
             $"another process runs node '{self}' with the data directory {Path.GetFullPath(directory)}; give each node its own name, or its own Chirps:Mesh:DataDirectory");
 
@@ -92,6 +98,13 @@ internal sealed class NodeClaim : IDisposable
     {
         DiskSync.MakeDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         return LockFile.TryOpen(path, AtomicFile.OwnerOnly);
+    }
+
+    /// <summary>A process that checks whether this node runs holds the lock for a moment.</summary>
+    private static FileStream? TryHoldLater(string path)
+    {
+        Thread.Sleep(_retryPause);
+        return TryHold(path);
     }
 
     private static void TryWriteOwner(FileStream file, string name)

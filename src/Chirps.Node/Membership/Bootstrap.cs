@@ -63,7 +63,7 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
         }
     }
 
-    /// <summary>Stores changed addresses, and contacts the former members when the seeds are overdue. Called periodically.</summary>
+    /// <summary>Contacts the former members when the seeds are overdue. Called periodically.</summary>
     public void Tick(MeshLoop loop, IReadOnlyList<NodeStateView> states)
     {
         if (AwaitsSigner && states.Of(Signer!.Id)?.Find(Signers.Key) is not null)
@@ -71,7 +71,6 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
             _hasSignerAnswered = true;
         }
 
-        _known.SaveIfDue(loop.View);
         if (_former.Count == 0 || Stopwatch.GetElapsedTime(_started) <= _seedsTimeout)
         {
             return;
@@ -85,6 +84,9 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
 
     /// <summary>Stores the addresses of the members for the next start.</summary>
     public void Save(MembershipView view) => _known.Save(view);
+
+    /// <inheritdoc cref="KnownAddresses.SaveIfDue" />
+    public void SaveIfDue(MembershipView view) => _known.SaveIfDue(view);
 
     public void Dispose() => _seeds?.Dispose();
 }

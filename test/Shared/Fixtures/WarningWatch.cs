@@ -16,6 +16,7 @@ public sealed partial class WarningWatch : ILoggerProvider
     [
         // The setup of the tests.
         "2013", // the development authority
+        "2062", // the nodes of a fixture share a data directory, and start in any order
         "2070", // a test changes a setting only on the node that it examines
         "2012", "2548", // no QUIC library
         "Orleans.Runtime.Silo.100405", // no server GC
@@ -27,6 +28,7 @@ public sealed partial class WarningWatch : ILoggerProvider
 
         // An overloaded machine.
         "2014", // the others did not confirm a leave in time
+        "2063", // a slow disk
         "2704", // a slow handler
         "4123", // the mesh declared a stalled silo dead
         "6020", "6023", // an election, or the handover of a voter's seat, takes long
