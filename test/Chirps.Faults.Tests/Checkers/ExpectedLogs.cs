@@ -57,7 +57,11 @@ internal static partial class ExpectedLogs
         FaultKind.Join => [LogEvent.RevocationApplied, LogEvent.IdleConsumers], // a new node learns of the revocation, and a fifth consumer gets none of four partitions
         FaultKind.Stop => [LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.NoDurableServer], // the host of the embedded server is away
         FaultKind.Revocation => [LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer],
-        FaultKind.DiskFull => [LogEvent.DiskFull, LogEvent.StoreDiskFull, LogEvent.HostingFailed, LogEvent.OutboxWriteFailed, LogEvent.VoterWorkFailed, LogEvent.ReplicaFailed, LogEvent.VoterDiskFull],
+        FaultKind.DiskFull =>
+        [
+            LogEvent.DiskFull, LogEvent.StoreDiskFull, LogEvent.StoreRequestFailed, LogEvent.HostingFailed, LogEvent.OutboxWriteFailed,
+            LogEvent.VoterWorkFailed, LogEvent.ReplicaFailed, LogEvent.VoterDiskFull,
+        ],
         FaultKind.DiskFailed => [.. Listed(FaultKind.DiskFull), LogEvent.StoreWriteFailed, LogEvent.StoreNotWritten], // the kernel reports a full pool as a full disk, or as an I/O error
         FaultKind.DiskDamaged => [LogEvent.VoterDamaged],
         FaultKind.Clone => [LogEvent.TwoProcessesClaimName, LogEvent.RejectedByMembers],

@@ -207,7 +207,7 @@ public sealed class EmbeddedServerTests
 
         Assert.Empty(await ServerKit.PollAsync(client, PollingStrategy.First));
         Assert.Null(await client.GetOffsetAsync(IggyConsumer.Of("reader"), "s", "t", 0));
-        Assert.Single(Directory.GetDirectories(Path.Combine(kit.Options.DataDirectory, "topics")));
+        Assert.Empty(Directory.GetDirectories(Path.Combine(kit.Options.DataDirectory, "topics")));
     }
 
     [Fact]
