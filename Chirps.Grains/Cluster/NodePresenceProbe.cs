@@ -1,3 +1,4 @@
+using Chirps.Node;
 using Orleans.Runtime.Placement;
 
 namespace Chirps.Grains.Cluster;
@@ -25,8 +26,9 @@ internal sealed class NodePresenceProbe(IGrainFactory grains, IClusterManifestPr
             _ = await grains.GetGrain<INodeGrain>($"question-{Guid.NewGuid():N}").Info().WaitAsync(timeout);
             return false;
         }
-        catch (InvalidOperationException)
+        catch (InvalidOperationException exception) when (exception.ToString().Contains(nameof(IMeshNode), StringComparison.Ordinal))
         {
+            // A call filter may throw this type too, but does not name the missing service.
             return true;
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)

@@ -1,22 +1,29 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Chirps.Grains.Cluster;
 using Chirps.Grains.Networking;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Grains.Failover;
 
 /// <summary>Checks whether a silo is alive: with a call over Orleans' own connection, and at its port. Any thread.</summary>
 /// <param name="grains">Calls the silo.</param>
+/// <param name="services">The services of the silo.</param>
 /// <param name="self">This silo.</param>
 /// <param name="addresses">The addresses that are served over the mesh; <see langword="null"/> when Orleans does not use it.</param>
-internal sealed class SiloProbe(IGrainFactory grains, ILocalSiloDetails self, SiloAddresses? addresses = null)
+internal sealed class SiloProbe(IGrainFactory grains, IServiceProvider services, ILocalSiloDetails self, SiloAddresses? addresses = null)
 {
     /// <summary>Returns at the first certain result, or when the time is over.</summary>
     public async Task<SiloProbeResult> ProbeAsync(SiloAddress silo, TimeSpan time, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(time);
-        var answer = AnswersAsync(silo, limit.Token);
+
+        // A call filter may refuse the first call, and an older silo lacks the second. The management grain is a stateless worker, so it runs on this silo.
+        var answer = Task.WhenAny(
+            AnswersAsync(() => grains.GetGrain<IManagementGrain>(0).GetRuntimeStatistics([silo]), limit.Token),
+            AnswersAsync(() => services.GetRequiredService<ClusterServiceClient>().At(silo).Published([]), limit.Token)).Unwrap();
         var refusal = RefusesAsync(silo.Endpoint, limit.Token);
         // Each returns true once it is certain, and false only when the time is over.
         var isFirst = await await Task.WhenAny(answer, refusal);
@@ -48,12 +55,11 @@ internal sealed class SiloProbe(IGrainFactory grains, ILocalSiloDetails self, Si
         return false;
     }
 
-    /// <summary>Calls the silo through the management grain, a stateless worker, which therefore runs on this silo.</summary>
-    private async Task<bool> AnswersAsync(SiloAddress silo, CancellationToken cancellationToken)
+    private static async Task<bool> AnswersAsync(Func<Task> call, CancellationToken cancellationToken)
     {
         try
         {
-            _ = await grains.GetGrain<IManagementGrain>(0).GetRuntimeStatistics([silo]).WaitAsync(cancellationToken);
+            await call().WaitAsync(cancellationToken);
             return true;
         }
         catch (Exception)

@@ -13,7 +13,6 @@ internal sealed class MeshNodeService(MeshNodeHost host, IServiceProvider servic
     private static readonly TimeSpan _stopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly IDisposable _hiddenSpans = OwnSpans.Hide();
     private ClusterLink? _link;
     private Task _publishers = Task.CompletedTask;
 
@@ -25,11 +24,7 @@ internal sealed class MeshNodeService(MeshNodeHost host, IServiceProvider servic
     }
 
     /// <summary>Stops the background work. If a silo is disposed without being stopped, its stop runs only after its services are gone.</summary>
-    public void Dispose()
-    {
-        _stopping.Cancel();
-        _hiddenSpans.Dispose();
-    }
+    public void Dispose() => _stopping.Cancel();
 
     // The node reads files and binds ports when it starts, which must not block the thread that starts the silo's other parts.
     private Task StartNode(CancellationToken cancellationToken) => Task.Run(() => _ = services.GetRequiredService<Mesh>(), cancellationToken);

@@ -10,5 +10,5 @@ internal static class OrleansProxies
     public static ConstructorInvoker ConstructorOf(GrainReference example)
         => example.GetType().GetConstructor(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic, [typeof(GrainReferenceShared), typeof(IdSpan)]) is { } constructor
             ? ConstructorInvoker.Create(constructor)
-            : throw new NotSupportedException($"AddChirpsClusters does not support this version of Orleans: {example.GetType()} lacks the expected constructor.");
+            : throw new NotSupportedException($"Chirps does not support this version of Orleans: {example.GetType()} lacks the expected constructor.");
 }

@@ -70,8 +70,7 @@ public sealed class GrainTracingTests : IAsyncLifetime
         await _a.SiloServices.GetRequiredService<ClusterServiceClient>().At(silo).Published([]);
         await _a.Mesh.Members();
 
-        Assert.False((await Stopped("IClusterService/Published", ActivityKind.Client, caller)).Recorded);
-        Assert.False((await Stopped("IClusterService/Published", ActivityKind.Server, caller)).Recorded);
+        Assert.DoesNotContain(_stopped, static one => one.OperationName.StartsWith(nameof(IClusterService), StringComparison.Ordinal));
         Assert.True((await Stopped("IMeshGrain/Members", ActivityKind.Server, caller)).Recorded);
     }
 
