@@ -34,6 +34,27 @@ public sealed class SerialOrderReaderGrain : OrderReaderGrain;
 [Reentrant]
 public sealed class ReentrantOrderReaderGrain : OrderReaderGrain;
 
+/// <summary>Deactivates after each order, and resumes as the reader or group of its key.</summary>
+public sealed class ShortLivedOrderReaderGrain : Grain, IOrderReaderGrain
+{
+    public Task Subscribe() => Task.CompletedTask;
+
+    public override async Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        var key = this.GetPrimaryKeyString();
+        var position = key == "group" ? DurableToken.Share(key) : DurableToken.Resume(key);
+        var orders = this.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable(DurableCluster.Channel));
+        var handles = await orders.GetAllSubscriptionHandles();
+        await (handles.Count > 0 ? handles[0].ResumeAsync(HandleAsync, position) : orders.SubscribeAsync(HandleAsync, position));
+
+        Task HandleAsync(DurableEntry entry, StreamSequenceToken? token)
+        {
+            DeactivateOnIdle();
+            return OrderReaderGrain.Handlers[key](DurableObserver.Number(entry), null!);
+        }
+    }
+}
+
 [Trait(TestServer.Trait, "Iggy")]
 public sealed class DurableGrainTests
 {
@@ -62,6 +83,25 @@ public sealed class DurableGrainTests
         await MeshFixture.Eventually("the last one is handled, or one again", () => _handled.Count >= 4);
         Assert.Equal([0, 1, 2, 3], _handled);
         Assert.Equal(0, cluster.Metrics.DeadLetters);
+    }
+
+    [Theory]
+    [InlineData("reader")]
+    [InlineData("group")]
+    public async Task A_grain_that_is_activated_again_gets_no_finished_message(string key)
+    {
+        await using var cluster = await DurableCluster.StartAsync();
+        OrderReaderGrain.Handlers[key] = (number, _) =>
+        {
+            _handled.Enqueue(number);
+            return Task.CompletedTask;
+        };
+        await cluster.PublishAsync(0, 5);
+
+        await cluster.Silo.GetRequiredService<IGrainFactory>().GetGrain<IOrderReaderGrain>(key, typeof(ShortLivedOrderReaderGrain).FullName).Subscribe();
+
+        await MeshFixture.Eventually("five are handled", () => _handled.Count >= 5);
+        Assert.Equal([0, 1, 2, 3, 4], _handled);
     }
 
     [Fact]
