@@ -163,20 +163,11 @@ internal sealed partial class MessagePublisher(
     private async Task SweepAllAsync(CancellationToken stopping)
     {
         using var timer = new PeriodicTimer(_sweepPeriod);
-
-        // Takes up to seconds in a cluster that has just changed. Messages are accepted meanwhile, and their senders wait for the result.
-        await RefreshAsync();
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            await RefreshAsync();
+            announcements.SetAll(streams.MayWantAnyTopic);
             await SweepAsync();
         }
-    }
-
-    private async Task RefreshAsync()
-    {
-        await streams.RefreshAsync();
-        announcements.SetAll(streams.MayWantAnyTopic);
     }
 
     /// <summary>

@@ -90,19 +90,6 @@ public sealed class DurableMistakeTests
         await cluster.InitializeAsync();
         return cluster;
     }
-
-    /// <summary>In place of the attribute, which would apply to the silos of all tests.</summary>
-    private sealed class ImplicitBinding<TGrain>(IServiceProvider services) : IGrainPropertiesProvider
-    {
-        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
-        {
-            var binding = new ImplicitStreamSubscriptionAttribute(ChirpsStreams.DurableNamespace).GetBindings(services, grainClass, grainType).Single();
-            foreach (var (key, value) in grainClass == typeof(TGrain) ? binding : [])
-            {
-                properties[$"{WellKnownGrainTypeProperties.BindingPrefix}.test.{key}"] = value!;
-            }
-        }
-    }
 }
 
 public sealed class GuidListener(Ledger ledger) : Grain, IGrainWithGuidKey, IStreamSubscriptionObserver

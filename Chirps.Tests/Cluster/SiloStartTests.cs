@@ -1,4 +1,11 @@
 using Chirps.Node;
+using Chirps.Tests.Node;
+using Chirps.Tests.StreamProvider;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Metadata;
+using Orleans.Streams;
+using Orleans.Streams.Core;
 
 namespace Chirps.Tests.Cluster;
 
@@ -6,59 +13,42 @@ namespace Chirps.Tests.Cluster;
 public sealed class SiloStartTests
 {
     [Fact]
-    public async Task A_silo_accepts_the_topics_of_its_cluster_as_soon_as_it_has_started()
+    [Expects("message_drops:no_subscriber")]
+    public async Task A_silo_accepts_exactly_the_topics_of_its_cluster_as_soon_as_it_has_started()
     {
-        var delay = new DelayedQueries();
-        await using var cluster = await SiloCluster.StartAsync(silos: 1, after: silo => silo.AddOutgoingGrainCallFilter(delay.InvokeAsync));
+        await using var cluster = await SiloCluster.StartAsync(silos: 1);
         var heard = await cluster.SubscribeAsync<MeshMessage>(ChirpsStreams.Messages("orders"));
-        delay.Begin();
 
         var node = SiloCluster.Node(await cluster.StartSiloAsync());
         var wanted = await node.SendAsync(node.Membership.Self.Id, new byte[1], Profile.Control, "orders");
-        delay.End();
+        var other = await node.SendAsync(node.Membership.Self.Id, new byte[1], Profile.Control, "others");
 
-        Assert.Equal(Outcome.Delivered, wanted.Outcome);
+        Assert.Equal((Outcome.Delivered, FailureReason.NoSubscriber), (wanted.Outcome, other.Reason));
         await heard.Until("the message has arrived", static messages => messages.Length == 1);
     }
 
-    /// <summary>The outcome is <see cref="Outcome.Unknown"/> if Orleans needs more than two seconds for the queries.</summary>
-    [Collection(TimingGroup.Name)]
-    public sealed class WithQuickAnswers
+    [Fact]
+    public async Task Other_silos_accept_messages_for_the_implicit_subscribers_of_a_new_one()
     {
-        [Fact]
-        [Expects("message_drops:no_subscriber")]
-        public async Task A_silo_refuses_other_topics_as_soon_as_it_has_started()
-        {
-            var delay = new DelayedQueries();
-            await using var cluster = await SiloCluster.StartAsync(silos: 1, after: silo => silo.AddOutgoingGrainCallFilter(delay.InvokeAsync));
-            await cluster.SubscribeAsync<MeshMessage>(ChirpsStreams.Messages("orders"));
-            delay.Begin();
+        var (ledger, hasClass) = (new Ledger(), false);
+        await using var cluster = await SiloCluster.StartAsync(silos: 1, after: silo => silo.Services
+            .AddSingleton(ledger)
+            .AddSingleton<IGrainPropertiesProvider>(static services => new ImplicitBinding<TopicListener>(services, ChirpsStreams.MessagesNamespace))
+            .PostConfigure<GrainTypeOptions>(grains => grains.Classes.RemoveWhere(type => !hasClass && type == typeof(TopicListener))));
+        var first = cluster.Silos[0];
 
-            var node = SiloCluster.Node(await cluster.StartSiloAsync());
-            var sending = node.SendAsync(node.Membership.Self.Id, new byte[1], Profile.Control, "others").AsTask();
-            delay.End();
+        hasClass = true;
+        var added = await cluster.AddAsync();
+        await MeshFixture.Eventually("Orleans knows the class", () => first.ServiceProvider.GetRequiredService<IClusterManifestProvider>().Current.Silos.ContainsKey(added.SiloAddress));
+        var result = await cluster.Outside.SendAsync(SiloCluster.Node(first).Membership.Self.Id, new byte[7], Profile.Control, "orders");
 
-            Assert.Equal(FailureReason.NoSubscriber, (await sending).Reason);
-        }
+        Assert.Equal(Outcome.Delivered, result.Outcome);
+        await ledger.Of("orders").AssertGetsAsync(7);
     }
+}
 
-    /// <summary>Holds back the queries for implicit subscriptions, as a cluster that has just changed does.</summary>
-    private sealed class DelayedQueries
-    {
-        private volatile TaskCompletionSource? _ended;
-
-        public void Begin() => _ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public void End() => _ended!.SetResult();
-
-        public async Task InvokeAsync(IOutgoingGrainCallContext context)
-        {
-            if (context.MethodName == "GetAllSubscriptions" && _ended is { } ended)
-            {
-                await ended.Task;
-            }
-
-            await context.Invoke();
-        }
-    }
+public sealed class TopicListener(Ledger ledger) : Grain, IGrainWithStringKey, IStreamSubscriptionObserver
+{
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory)
+        => handleFactory.Create<MeshMessage>().ResumeAsync((message, token) => ledger.Of(handleFactory.StreamId).OnNextAsync(message.Payload.Length, token));
 }
