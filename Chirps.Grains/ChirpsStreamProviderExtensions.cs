@@ -34,6 +34,7 @@ public static class ChirpsStreamProviderExtensions
             .Validate(static options => options.Retention?.TotalDays is null or (>= 0 and <= 36500), $"Stream provider '{name}': Retention must be from zero, which keeps everything, to 100 years.");
         silo.Services.AddOptions<StreamPubSubOptions>(name).Configure<IOptionsMonitor<ChirpsStreamProviderOptions>>((pubSub, own) => pubSub.PubSubType = own.Get(name).PubSubType);
 
+        SubscriptionStart.AddTo(silo.Services);
         silo.Services.AddKeyedSingleton(name, (services, _) => new EventChannel(name, services));
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredKeyedService<EventChannel>(name));
 

@@ -31,7 +31,7 @@ internal sealed class SubscriptionFilter(IServiceProvider services) : IIncomingG
         if (services.GetKeyedService<EventChannel>(stream.ProviderName) is { } channel)
         {
             // First, so that a failure changes nothing. The reader of the notice asks this grain, which answers only after this call.
-            await channel.Adapter.AnnounceAsync(stream.StreamId, SubscriptionOf(context));
+            await channel.Adapter.AnnounceAsync(stream.StreamId, SubscriptionOf(context), SubscriptionStart.Take());
         }
 
         await context.Invoke();

@@ -53,7 +53,7 @@ internal sealed class ActiveStream(DeliveryServices services, PartitionHistory h
     /// <summary>Tells the subscribers that have failed that their message is a dead letter now.</summary>
     public void GiveUp(ulong offset, Exception cause)
     {
-        Array.ForEach(Failed, subscriber => subscriber.ReportSkipped(cause));
+        Array.ForEach(Failed, subscriber => subscriber.Skip(offset, cause));
         EndRunAhead(offset);
     }
 
@@ -87,7 +87,7 @@ internal sealed class ActiveStream(DeliveryServices services, PartitionHistory h
 
     private async ValueTask<Subscriber[]> LookUpAsync(MajorMinorVersion cluster, int lookup, CancellationToken cancellationToken)
     {
-        var subscriptions = await services.SubscriptionsAsync(id).WaitAsync(cancellationToken);
+        var subscriptions = await services.SubscriptionsAsync(id, cancellationToken);
         lock (_gate)
         {
             if (lookup > _lookupApplied)

@@ -13,10 +13,9 @@ using Orleans.Streams.Filtering;
 namespace Chirps.Grains.EventStream;
 
 /// <summary>What the streams of one provider share in a silo. Any thread.</summary>
-internal sealed class DeliveryServices(string provider, string channel, ChirpsStreamProviderOptions options, RetryRule retry, IServiceProvider services)
+internal sealed class DeliveryServices(string provider, string channel, ChirpsStreamProviderOptions options, RetryRule retry, ImplicitClasses classes, IServiceProvider services)
 {
-    private readonly IClusterManifestProvider _manifests = services.GetRequiredService<IClusterManifestProvider>();
-    private readonly IStreamPubSub _implicit = OrleansStreams.PubSub(services, StreamPubSubType.ImplicitOnly);
+    private readonly IStreamPubSub _implicit = OrleansStreams.ImplicitPubSub(services, classes);
 
     public string Provider => provider;
 
@@ -44,19 +43,21 @@ internal sealed class DeliveryServices(string provider, string channel, ChirpsSt
     public ILogger Log { get; } = services.GetRequiredService<RepeatedWarnings>().CreateLogger<EventReader>();
 
     /// <summary>Changes when silos come or go. They may bring other classes with implicit subscriptions.</summary>
-    public MajorMinorVersion ClusterVersion => _manifests.Current.Version;
+    public MajorMinorVersion ClusterVersion => classes.Current.Version;
 
     /// <summary>Returns the explicit and implicit subscriptions of a stream.</summary>
-    public async Task<List<PubSubSubscriptionState>> SubscriptionsAsync(QualifiedStreamId stream)
+    public async Task<List<PubSubSubscriptionState>> SubscriptionsAsync(QualifiedStreamId stream, CancellationToken cancellationToken)
     {
         List<PubSubSubscriptionState> found = [];
         if (options.PubSubType != StreamPubSubType.ImplicitOnly)
         {
-            found.AddRange(await Orleans.ExplicitSubscriptionsAsync(stream));
+            found.AddRange(await Orleans.ExplicitSubscriptionsAsync(stream).WaitAsync(cancellationToken));
         }
 
         if (options.PubSubType != StreamPubSubType.ExplicitGrainBasedOnly)
         {
+            await classes.KnownAsync(cancellationToken);
+
             // For implicit subscriptions, this registers nothing.
             found.AddRange(await _implicit.RegisterProducer(stream, default));
         }

@@ -12,7 +12,7 @@ namespace Chirps.Grains.EventStream;
 /// The channel of one stream provider in a silo. The silos read it as a consumer group, with the stream as the key of each message. So order, retries, dead letters, progress and the
 /// moving of partitions are those of groups; see <c>docs/decisions/0017-a-group-reads-for-the-stream-provider.md</c>.
 /// </summary>
-internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>
+internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private const string Group = "orleans";
 
@@ -21,6 +21,10 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>
     /// <summary>All streams of a moving partition wait for its slowest subscriber, so this is short. The next owner asks that subscriber how far it came.</summary>
     private static readonly TimeSpan _handoverTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long reading waits for the startup tasks of the silo. One of them may itself wait for an event.</summary>
+    private static readonly TimeSpan _startupTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly CancellationTokenSource _stopping = new();
     private readonly IServiceProvider _services;
     private readonly ChirpsStreamProviderOptions _options;
     private readonly IggyBackendFactory _backends;
@@ -59,14 +63,37 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        lifecycle.Subscribe<EventChannel>(ServiceLifecycleStage.Active, cancellationToken => Task.Run(Start, cancellationToken));
+        // Startup tasks run beside everything else of stage Active.
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var starting = Task.CompletedTask;
+        lifecycle.Subscribe<EventChannel>(ServiceLifecycleStage.Active, Begin, _ => _stopping.CancelAsync());
+        lifecycle.Subscribe<EventChannel>(ServiceLifecycleStage.Active + 1, Finish);
         _services.GetRequiredService<StreamStop>().AddBefore(StopAsync);
+
+        Task Begin(CancellationToken cancellationToken)
+        {
+            starting = Task.Run(() => StartAsync(started.Task), cancellationToken);
+            return Task.CompletedTask;
+        }
+
+        Task Finish(CancellationToken cancellationToken)
+        {
+            started.TrySetResult();
+            return starting.WaitAsync(cancellationToken);
+        }
     }
 
-    private void Start()
+    /// <inheritdoc cref="MeshNodeService.Dispose" />
+    public void Dispose() => _stopping.Cancel();
+
+    private async Task StartAsync(Task startupTasks)
     {
         var retry = _options.Retry?.ToRule() ?? _durable.RetryRule;
-        var reader = new EventReader(new DeliveryServices(Adapter.Name, _name, _options, retry, _services));
+        var classes = new ImplicitClasses(Adapter.Name, retry.Duration, _services);
+        classes.WatchAsync(_stopping.Token).Ignore();
+        await startupTasks.WaitAsync(_startupTimeout, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _stopping.Token.ThrowIfCancellationRequested();
+        var reader = new EventReader(new DeliveryServices(Adapter.Name, _name, _options, retry, classes, _services));
 
         // No limit of concurrency, because slow grains would use it up. Each partition limits its open messages.
         var settings = new ConsumerSettings(_name, Group, int.MaxValue, retry, (message, _, stop) => reader.HandleAsync(message, stop), reader.GivenUp)

@@ -66,7 +66,7 @@ internal sealed partial class Subscriber
 
                 LogRewindSkipped(Services.Log, Grain, stream.Id, message.Offset, exception);
                 _next = EventPosition.After(message);
-                ReportSkipped(exception);
+                Skip(message.Offset, exception);
                 await _report.WaitAsync(cancellationToken);
                 return null;
             }

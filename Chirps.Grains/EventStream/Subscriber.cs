@@ -23,6 +23,13 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
     /// <summary>The last event that the subscriber has accepted.</summary>
     private (long Sequence, int Index)? _accepted;
 
+    /// <summary>Whether the subscriber has asked for a position, by a handshake or in its notice.</summary>
+    private bool _hasPosition;
+
+    /// <summary>The offsets of the messages that were given up, until a later one is accepted. The token of the subscriber's last handled event leads to them again.</summary>
+    private (ulong First, ulong Last)? _skipped;
+    private ulong? _offered;
+
     // Of the current delivery.
     private bool _hasAccepted;
     private int _rewinds;
@@ -51,8 +58,7 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
             (_hasAccepted, _rewinds) = (false, 0);
             if (message.Stored.Subscription == Id.Guid && !_isGone)
             {
-                // A new subscription with a token must not wait for the next event.
-                Follow(await AnswerAsync(Services.Orleans.Ask(_consumer, Id), cancellationToken));
+                await BeginAsync(message.Stored.Start, cancellationToken);
             }
 
             while (!_isGone && _next.FirstIndexIn(message) != EventPosition.End)
@@ -79,11 +85,40 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
         }
     }
 
-    /// <summary>Calls <c>OnErrorAsync</c> for an event that is no longer retried. The next delivery waits for that.</summary>
-    public void ReportSkipped(Exception cause)
-        => _report = ReportAsync(new StreamEventDeliveryFailureException($"An event of stream {stream.Id} was skipped after its last attempt: {cause.Readable().Message}"));
+    /// <summary>Gives up a message, and calls <c>OnErrorAsync</c>. The next delivery waits for that.</summary>
+    public void Skip(ulong offset, Exception cause)
+    {
+        // An unfinished rewind has not offered the messages in between.
+        var first = _skipped is { } earlier && earlier.Last < offset && offset == _offered ? earlier.First : offset;
+        _skipped = (first, offset);
+        _report = ReportAsync(new StreamEventDeliveryFailureException($"An event of stream {stream.Id} was skipped after its last attempt: {cause.Readable().Message}"));
+    }
 
-    private async Task ReportAsync(Exception error) => await Services.Orleans.Report(_consumer, Id, error).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private async Task ReportAsync(Exception error)
+    {
+        if (!Grain.IsClient())
+        {
+            // Orleans calls OnSubscribed of a new activation only for a delivery, and drops an error that comes first.
+            await Services.Orleans.Deliver(_consumer, Id, stream.Id, EventBatch.Empty(stream.Id.StreamId, Services.Serializer), null).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await Services.Orleans.Report(_consumer, Id, error).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Finds the position of a new subscription, which must not wait for the next event. The token of its notice applies unless the subscriber names another one.</summary>
+    private async Task BeginAsync(StreamSequenceToken? start, CancellationToken cancellationToken)
+    {
+        if (start is not null && !_hasPosition)
+        {
+            (_next, _isBehind, _hasPosition) = (PositionOf(start), true, true);
+        }
+
+        var handshake = await AnswerAsync(Services.Orleans.Ask(_consumer, Id), cancellationToken);
+        if (!Equals(handshake, _handshake))
+        {
+            Follow(handshake);
+        }
+    }
 
     /// <summary>Makes one attempt to deliver what the subscriber needs of a message.</summary>
     /// <returns><see langword="null"/> if the subscriber is past the message now; otherwise the handshake that it expects.</returns>
@@ -96,9 +131,11 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
         }
 
         var batch = new EventBatch(message.Stored, new DeliveryMark(message.Sequence, message.StoredAt.UtcTicks, _isBehind), first, Services.Serializer);
-        if (first < message.Stored.Count && message.IsFor(Grain) && PassesFilter(batch))
+        var isSkipped = message.Offset >= _skipped?.First && message.Offset <= _skipped?.Last;
+        if (first < message.Stored.Count && !isSkipped && message.IsFor(Grain) && PassesFilter(batch))
         {
             cancellationToken.ThrowIfCancellationRequested();
+            _offered = message.Offset;
             batch.ImportRequestContext(); // ends with this method
             if (await AnswerAsync(Services.Orleans.Deliver(_consumer, Id, stream.Id, batch, _handshake), cancellationToken) is { } expected)
             {
@@ -107,6 +144,10 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
 
             _handshake = Services.Orleans.HandshakeAfter(batch.SequenceToken);
             (_accepted, _hasAccepted) = ((message.Sequence, message.Stored.Count - 1), true);
+            if (message.Offset > _skipped?.Last)
+            {
+                _skipped = null;
+            }
         }
 
         _next = EventPosition.After(message);
@@ -132,7 +173,7 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
 
     /// <summary>Whether an unavailable client may connect again. The client inside a silo has ended with that silo.</summary>
     private bool MayReturn()
-        => !Grain.Key.AsSpan().StartsWith("hosted-"u8) && _unansweredSince is { } since && Services.Time.GetElapsedTime(since) < Services.ClientGrace;
+        => Grain.IsExternalClient() && _unansweredSince is { } since && Services.Time.GetElapsedTime(since) < Services.ClientGrace;
 
     /// <summary>Continues at the position of a handshake, if there is one.</summary>
     private void Follow(object? handshake)
@@ -143,7 +184,7 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
         }
 
         var isNew = !handshake.Equals(_handshake);
-        _handshake = handshake;
+        (_handshake, _hasPosition) = (handshake, true);
         var token = Services.Orleans.TokenOf(handshake);
 
         // As in Orleans, an implicit subscription continues after its token, and an explicit one with it. But not twice in a row, or a grain that deactivates after each event would never advance.
@@ -162,11 +203,13 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
         (_next, _isBehind) = token switch
         {
             DeliveryMark mark => (new EventPosition(mark.SequenceNumber, EventPosition.End, mark.StoredTicks), _isBehind || mark.IsReplay),
-            not null => (new EventPosition(token.SequenceNumber, Math.Clamp(token.EventIndex, 0, EventPosition.End - 1) + (IsImplicit ? 1 : 0)), true),
+            not null => (PositionOf(token), true),
             null when OrleansStreams.WantsEarliest(handshake) => (default, true),
             null => (_next, _isBehind),
         };
     }
+
+    private EventPosition PositionOf(StreamSequenceToken token) => new(token.SequenceNumber, Math.Clamp(token.EventIndex, 0, EventPosition.End - 1) + (IsImplicit ? 1 : 0));
 
     /// <summary>As in Orleans, all events of a message are delivered if one of them passes, or if the filter throws.</summary>
     private bool PassesFilter(EventBatch batch)

@@ -2,6 +2,7 @@ using System.Linq.Expressions;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
+using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 
 namespace Chirps.Grains.OrleansInternals;
@@ -19,9 +20,10 @@ internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeRes
     private const string HandshakeClass = "Orleans.Streams.StreamHandshakeToken";
 
     private readonly GrainInterfaceType _consumer = interfaces.GetGrainInterfaceType(Find(ConsumerInterface));
-    private readonly Type _rendezvous = Find(RendezvousInterface);
     private readonly Func<object, QualifiedStreamId, Task<PubSubSubscriptionState[]>> _consumers
         = Bind<Func<object, QualifiedStreamId, Task<PubSubSubscriptionState[]>>>(Find(RendezvousInterface), "DiagGetConsumers");
+
+    public static Type Rendezvous => field ??= Find(RendezvousInterface);
 
     /// <summary>Delivers a batch with a handshake. Pass the completed task to <see cref="AnswerOf"/>.</summary>
     public Func<IAddressable, GuidId, QualifiedStreamId, IBatchContainer, object?, Task> Deliver { get; }
@@ -56,10 +58,35 @@ internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeRes
         return runtime.GetMethod("PubSub")?.Invoke(services.GetRequiredService(runtime), [type]) as IStreamPubSub ?? throw Unknown($"{runtime}.PubSub");
     }
 
+    /// <summary>Returns a registry of the implicit subscriptions of other classes than those of the running silos.</summary>
+    public static IStreamPubSub ImplicitPubSub(IServiceProvider services, IClusterManifestProvider classes)
+    {
+        var table = ActivatorUtilities.CreateInstance(services, Find("Orleans.Streams.ImplicitStreamSubscriberTable"), new GrainBindingsResolver(classes));
+        return (IStreamPubSub)ActivatorUtilities.CreateInstance(services, Find("Orleans.Streams.ImplicitStreamPubSub"), table);
+    }
+
+    /// <summary>Returns the token with which an activation of this silo is subscribing. It makes no grain call, which would wait for the activation.</summary>
+    public async Task<StreamSequenceToken?> StartOfAsync(IGrainContext grain, GuidId subscription)
+    {
+        if (grain.GetComponent(Find(ConsumerInterface)) is not IAddressable consumer)
+        {
+            return null;
+        }
+
+        var asking = Ask(consumer, subscription);
+        await asking;
+        return AnswerOf(asking) switch
+        {
+            null => null,
+            var handshake when WantsEarliest(handshake) => new EventSequenceToken(0),
+            var handshake => TokenOf(handshake),
+        };
+    }
+
     public IAddressable ConsumerOf(GrainId grain) => grains.GetGrain(grain, _consumer);
 
     /// <summary>Returns the explicit subscriptions. The public ways to get them either lack the data for filters, or write to the storage for each stream.</summary>
-    public Task<PubSubSubscriptionState[]> ExplicitSubscriptionsAsync(QualifiedStreamId stream) => _consumers(grains.GetGrain(_rendezvous, stream.ToString()), stream);
+    public Task<PubSubSubscriptionState[]> ExplicitSubscriptionsAsync(QualifiedStreamId stream) => _consumers(grains.GetGrain(Rendezvous, stream.ToString()), stream);
 
     private static Type Find(string name) => typeof(IStreamPubSub).Assembly.GetType(name) ?? throw Unknown(name);
 

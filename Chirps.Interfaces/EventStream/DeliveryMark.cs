@@ -2,7 +2,7 @@ using Orleans.Streams;
 
 namespace Chirps.Grains.EventStream;
 
-/// <summary>Names a delivered message. Orleans keeps the last one with the subscriber, which shows it to a silo that takes the stream over. Applications never see it.</summary>
+/// <summary>Names a delivered message. Orleans keeps the last one with the subscriber, which shows it to a silo that takes the stream over. Handlers never see it.</summary>
 [GenerateSerializer, Immutable, Alias("Chirps.DeliveryMark")]
 internal sealed class DeliveryMark : StreamSequenceToken
 {
@@ -28,6 +28,9 @@ internal sealed class DeliveryMark : StreamSequenceToken
     public override bool Equals(object? obj) => Equals(obj as StreamSequenceToken);
 
     public override int GetHashCode() => SequenceNumber.GetHashCode();
+
+    /// <summary>For the messages of Orleans.</summary>
+    public override string ToString() => $"[after the events with SeqNum={SequenceNumber}]";
 
     public override int CompareTo(StreamSequenceToken? other) => other is null ? 1 : SequenceNumber.CompareTo(other.SequenceNumber);
 }

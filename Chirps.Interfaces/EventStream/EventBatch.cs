@@ -31,6 +31,9 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
 
     object IDurableDelivery.Identity => _mark;
 
+    /// <summary>Returns a batch without events. It has no mark, so it does not change the position of its subscriber.</summary>
+    public static EventBatch Empty(StreamId stream, Serializer serializer) => new(new StoredEvents(stream, 0, serializer.SerializeToArray<object?[]>([]), null), null!, 0, serializer);
+
     /// <summary>Returns new copies of the events. Their tokens are of Orleans' own type, which every grain storage can keep.</summary>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {

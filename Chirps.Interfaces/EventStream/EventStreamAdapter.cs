@@ -1,5 +1,6 @@
 using Chirps.Grains.MeshStream;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Providers.Streams.Common;
 using Orleans.Serialization;
 using Orleans.Streams;
 
@@ -51,7 +52,7 @@ internal sealed class EventStreamAdapter(string name, Serializer serializer, Fun
     }
 
     /// <summary>Stores the notice that a subscription begins or ends.</summary>
-    public Task AnnounceAsync(StreamId stream, Guid subscription) => StoreAsync(new StoredEvents(stream, 0, null, null, subscription), NoticeTopic);
+    public Task AnnounceAsync(StreamId stream, Guid subscription, EventSequenceToken? start) => StoreAsync(new StoredEvents(stream, 0, null, null, subscription) { Start = start }, NoticeTopic);
 
     private Task StoreAsync(StoredEvents stored, string topic) => store(new DurableEntry(serializer.SerializeToArray(stored), StoredEvents.Shorten(topic), StoredEvents.KeyOf(stored.Stream)));
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Orleans.Providers.Streams.Common;
 
 namespace Chirps.Grains.EventStream;
 
@@ -17,6 +18,10 @@ internal sealed record StoredEvents(
 
     /// <summary>So many characters of up to three bytes leave room for a hash.</summary>
     private const int PrefixLength = 64;
+
+    /// <summary>In a notice, the token with which a grain has subscribed.</summary>
+    [Id(5)]
+    public EventSequenceToken? Start { get; init; }
 
     /// <summary>Returns the ordering key of a stream's messages. It selects the partition, so it must never change. Two streams may have the same one.</summary>
     public static string KeyOf(StreamId stream) => Shorten($"{stream.GetNamespace()}/{stream.GetKeyAsString()}");

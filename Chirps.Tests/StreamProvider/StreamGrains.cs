@@ -9,6 +9,8 @@ public interface IAuditor : IGrainWithStringKey
 {
     Task Subscribe(StreamId stream);
 
+    Task SubscribeFrom(StreamId stream, StreamSequenceToken token, bool deactivates);
+
     Task Publish(StreamId stream, int number);
 
     Task Deactivate();
@@ -26,6 +28,12 @@ public readonly record struct Closed((string Reason, double Fee) Details) : IAcc
 public sealed class Auditor(Ledger ledger) : Grain, IAuditor, IStreamSubscriptionObserver
 {
     public Task Subscribe(StreamId stream) => this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).SubscribeAsync(ledger.Of(this.GetPrimaryKeyString()));
+
+    public async Task SubscribeFrom(StreamId stream, StreamSequenceToken token, bool deactivates)
+    {
+        await this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).SubscribeAsync(ledger.Of(this.GetPrimaryKeyString()), token);
+        await (deactivates ? Deactivate() : Task.CompletedTask);
+    }
 
     public Task Publish(StreamId stream, int number) => this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).OnNextAsync(number);
 

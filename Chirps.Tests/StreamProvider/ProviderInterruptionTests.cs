@@ -1,0 +1,175 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Chirps.Tests.Cluster;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Providers.Streams.Common;
+using Orleans.Serialization;
+using Orleans.Storage;
+using Orleans.Streams;
+
+namespace Chirps.Tests.StreamProvider;
+
+/// <summary>Subscriptions whose activation, silo or class is away for a while.</summary>
+public sealed class ProviderInterruptionTests : IAsyncLifetime
+{
+    private readonly StreamId _prices = StreamId.Create("prices", "tea");
+    private readonly StreamId _account = StreamId.Create(AccountReader.Namespace, Guid.NewGuid());
+    private readonly StreamCluster _cluster = new() { Silos = 1 };
+
+    private IAuditor Auditor => _cluster.Orleans.Client.GetGrain<IAuditor>("ann");
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task A_rewind_outlives_the_activation_that_subscribed()
+    {
+        await _cluster.InitializeAsync();
+        await _cluster.PublishAsync(_prices, 1, 2, 3);
+        await _cluster.DrainAsync();
+
+        await Auditor.SubscribeFrom(_prices, new EventSequenceToken(0), deactivates: true);
+
+        await _cluster.Ledger.Of("ann").AssertGetsAsync(1, 2, 3);
+    }
+
+    [Fact]
+    [Expects(LogEvent.RewindRetried)]
+    public async Task A_rewind_begins_again_after_a_restart_if_the_grain_resumes_without_a_token()
+    {
+        ConcurrentDictionary<string, (byte[] State, string Tag)> records = new();
+        _cluster.Configure = silo => silo.Services.AddKeyedSingleton<IGrainStorage>("PubSubStore", (services, _) => new PersistentStorage(records, services.GetRequiredService<Serializer>()));
+        await _cluster.InitializeAsync();
+        await _cluster.PublishAsync(_prices, 1, 2, 3);
+        await _cluster.DrainAsync();
+        var (inbox, first) = (_cluster.Ledger.Of("ann"), _cluster.Orleans);
+        inbox.Handler = number => number == 2 && _cluster.Orleans == first ? throw new IOException("The database is away.") : Task.CompletedTask;
+        await Auditor.SubscribeFrom(_prices, new EventSequenceToken(0), deactivates: false);
+        await inbox.AssertGetsAsync(1);
+
+        await _cluster.RestartAsync();
+        await _cluster.PublishAsync(_prices, 4);
+
+        await _cluster.DrainAsync();
+        Assert.Equal([1, 1, 2, 3, 4], inbox.Items);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
+    public async Task A_grain_that_deactivates_when_it_fails_is_told_of_the_dead_letter()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 2 };
+        await _cluster.InitializeAsync();
+        var id = StreamId.Create(ShortLivedReader.Namespace, "ann");
+        var inbox = _cluster.Ledger.Of(id);
+        inbox.Handler = static number => number == 2 ? throw new IOException("The database is away.") : Task.CompletedTask;
+
+        await _cluster.PublishAsync(id, 1, 2, 3);
+
+        await inbox.AssertGetsAsync(1, 3);
+        Assert.IsType<StreamEventDeliveryFailureException>(Assert.Single(inbox.Errors));
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
+    public async Task Dead_letters_are_not_retried_again_for_a_subscriber_that_resumes_before_them()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 2 };
+        await _cluster.InitializeAsync();
+        var inbox = await _cluster.SubscribeAsync<int>(_prices);
+        inbox.Handler = static number => number is 2 or 3 ? throw new IOException("The database is away.") : Task.CompletedTask;
+        await _cluster.PublishAsync(_prices, 1, 2, 3);
+        await _cluster.DrainAsync();
+
+        await inbox.Handle.ResumeAsync(inbox, inbox.Tokens[0]);
+        await _cluster.PublishAsync(_prices, 4);
+
+        await inbox.AssertGetsAsync(1, 1, 4);
+        Assert.Equal(2, inbox.Errors.Count);
+    }
+
+    [Fact]
+    public async Task A_silo_reads_only_after_its_startup_tasks()
+    {
+        int[] numbers = [.. Enumerable.Range(0, 30)];
+        int[]? early = null;
+        _cluster.Configure = silo => silo.AddStartupTask(async (services, _) =>
+        {
+            // Another group takes many events one by one, so that of the provider would have delivered the first.
+            using var read = new SemaphoreSlim(0);
+            await using var witness = services.GetRequiredService<IMesh>().Consume<byte[]>(_cluster.Channel, "witness", (_, _, _) =>
+            {
+                read.Release();
+                return ValueTask.CompletedTask;
+            });
+            foreach (var number in numbers)
+            {
+                await services.GetRequiredService<IClusterClient>().GetStreamProvider(StreamCluster.Events).GetStream<int>(_account).OnNextAsync(number);
+                Assert.True(await read.WaitAsync(MeshFixture.WaitTimeout, CancellationToken.None));
+            }
+
+            early = _cluster.Ledger.Of(_account).Items;
+        });
+
+        await _cluster.InitializeAsync();
+
+        Assert.Empty(early!);
+        await _cluster.Ledger.Of(_account).AssertGetsAsync(numbers);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp, LogEvent.ImplicitClassGone, "Orleans", "Polly")]
+    public async Task Events_wait_for_the_class_of_their_implicit_subscriber_as_long_as_they_are_retried(bool returns)
+    {
+        _cluster.Options = options => options.Retry = new RetryOptions { Duration = TimeSpan.FromSeconds(returns ? 600 : 1), LongestPause = TimeSpan.FromSeconds(1) };
+        _cluster.Configure = static silo => silo.Services.PostConfigure<GrainTypeOptions>(static grains => grains.Classes.Remove(typeof(AccountReader)));
+        await _cluster.InitializeAsync();
+        _cluster.Configure = null;
+        var worker = await _cluster.Orleans.StartAdditionalSiloAsync();
+        var manifests = _cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterManifestProvider>();
+        await MeshFixture.Eventually("the class is known", () => manifests.Current.Silos.ContainsKey(worker.SiloAddress));
+        await _cluster.Orleans.StopSiloAsync(worker);
+
+        var witness = await _cluster.SubscribeAsync<int>(_account);
+        await _cluster.PublishAsync(_account, 1, 2);
+        await witness.AssertGetsAsync(1, 2);
+        await (returns ? _cluster.Orleans.StartAdditionalSiloAsync() : Task.CompletedTask);
+
+        await _cluster.DrainAsync();
+        Assert.Equal(returns ? [1, 2] : [], _cluster.Ledger.Of(_account).Items);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed, "Orleans")]
+    public async Task The_time_in_which_a_handler_throws_does_not_count_as_an_absence_of_its_client()
+    {
+        var (grace, failing, wasAway) = (TimeSpan.FromSeconds(1), new Stopwatch(), false);
+        _cluster.Configure = silo => silo.Configure<SiloMessagingOptions>(options => options.ClientDropTimeout = grace / 2).AddOutgoingGrainCallFilter(context =>
+        {
+            if (context.MethodName != "DeliverBatch" || failing.Elapsed <= grace || wasAway)
+            {
+                return context.Invoke();
+            }
+
+            wasAway = true;
+            return Task.FromException((Exception)RuntimeHelpers.GetUninitializedObject(typeof(ClientNotAvailableException))); // its constructors are internal
+        });
+        await _cluster.InitializeAsync();
+        var inbox = await _cluster.SubscribeAsync<int>(_prices);
+        inbox.Handler = _ =>
+        {
+            failing.Start();
+            return wasAway ? Task.CompletedTask : throw new IOException("The database is away.");
+        };
+
+        await _cluster.PublishAsync(_prices, 1);
+
+        await inbox.AssertGetsAsync(1);
+    }
+}
