@@ -43,6 +43,6 @@ internal sealed partial class ImplicitChannels(IServiceProvider services, ILogge
     [LoggerMessage(
         4113,
         LogLevel.Warning,
-        "Provider chirps-durable does not deliver channel {Channel} and others like it: a class with an implicit subscription to chirps.durable cannot have that name as its key")]
+        "Provider chirps-durable does not deliver channel {Channel} and others like it: a class with an implicit subscription to the namespace 'durable' cannot have that name as its key")]
     private static partial void LogUnfitKey(ILogger logger, string channel);
 }
