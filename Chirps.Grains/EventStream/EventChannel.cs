@@ -91,6 +91,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
         var retry = _options.Retry?.ToRule() ?? _durable.RetryRule;
         var classes = new ImplicitClasses(Adapter.Name, retry.Duration, _services);
         classes.WatchAsync(_stopping.Token).Ignore();
+        _backends.Backend?.Use(); // the server starts meanwhile, and a startup task may wait for it
         await startupTasks.WaitAsync(_startupTimeout, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopping.Token.ThrowIfCancellationRequested();
         var reader = new EventReader(new DeliveryServices(Adapter.Name, _name, _options, retry, classes, _services));
