@@ -26,7 +26,7 @@ public sealed partial class MeshNode
             return false;
         }
 
-        if (_connections.TryGetLink(member.Id, out var link) && link.FeaturesOf(member.Generation.Value) is { } features)
+        if (((INodeContext)this).FeaturesOf(member) is { } features)
         {
             return (features & PeerFeatures.Headers) == 0;
         }
