@@ -69,6 +69,7 @@ return args switch
     ["idle-host", var directory, var name, .. var seeds] => await IdleHost.RunAsync(directory, name, seeds),
     ["idle"] => await IdleBench.RunAsync(quick: false),
     ["idle", "quick"] => await IdleBench.RunAsync(quick: true),
+    ["idle", "start", .. var published] => await StartBench.RunAsync(published),
     ["idle", "traffic"] => await IdleTraffic.RunAsync(quick: false),
     ["durable"] => await DurableBench.RunAsync(quick: false),
     ["durable", "quick"] => await DurableBench.RunAsync(quick: true),
@@ -92,7 +93,7 @@ static int Usage()
             + "messages bulk ethernet connect loss1 loss3 loss10] | membership [quick] [simulator crash growth loss pause spread survivors traffic partition newcomer flood "
             + "real] | network [fault | silos] | network crowd [quick] [NODES...] | network quota [MILLICORES...] | "
             + "network halves [seconds] [shared firstsilo] | links [distance loss fairness] | durable [quick | topics | reading | groups] | "
-            + "emit [quick] [ways frozen subscriptions members] | typed | idle [quick | traffic] | leases [quick] [locks "
+            + "emit [quick] [ways frozen subscriptions members] | typed | idle [quick | traffic | start [FOLDER...]] | leases [quick] [locks "
             + "idle takeover] | leases loads [NAME...] | leases silos | clusters [quick] | raft [quick] [one many snapshot] | "
             + "streams [quick] [messages failures links silos http1 http2 grpc bulk] | streams [quick] orleans | micro [BenchmarkDotNet options]]");
     return 2;

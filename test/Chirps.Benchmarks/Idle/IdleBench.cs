@@ -28,14 +28,14 @@ internal static class IdleBench
         Array.ForEach(silos, static silo => silo.End());
 
         Console.WriteLine();
-        Console.WriteLine("An idle Orleans silo, in % of a core, context switches a second, MB in memory, and until it is ready: seconds, seconds of processor time");
-        Console.WriteLine($"  {"",-32} {"processor",16} {"switches",16} {"memory",16} {"ready after",12} {"processor",16}");
+        Console.WriteLine("An idle Orleans silo: % of a core, context switches a second, MB, seconds until it is ready, and seconds of processor time until then and in the warm-up");
+        Console.WriteLine($"  {"",-32} {"processor",16} {"switches",16} {"memory",16} {"ready after",12} {"start",16} {"warm-up",16}");
         string[] names = ["without Chirps", "AddChirps, alone", "AddChirps, first of two", "AddChirps, second of two"];
         foreach (var (what, silo) in names.Zip(silos))
         {
             Console.WriteLine(
                 $"  {what,-32} {Cell(silo.Processor, bare.Processor, "F2")} {Cell(silo.Switches, bare.Switches, "F0")} "
-                    + $"{Cell(silo.Memory, bare.Memory, "F0")} {silo.Ready,12:F1} {Cell(silo.Start, bare.Start, "F1")}");
+                    + $"{Cell(silo.Memory, bare.Memory, "F0")} {silo.Ready,12:F1} {Cell(silo.Start, bare.Start, "F1")} {Cell(silo.WarmUp, bare.WarmUp, "F1")}");
         }
 
         Directory.Delete(directory, recursive: true);
@@ -43,7 +43,7 @@ internal static class IdleBench
         return 0;
     }
 
-    private static string Cell(double value, double baseline, string format) => $"{value.ToString(format, CultureInfo.InvariantCulture),8}{value / baseline,6:F2} x";
+    public static string Cell(double value, double baseline, string format) => $"{value.ToString(format, CultureInfo.InvariantCulture),8}{value / baseline,6:F2} x";
 
     private sealed class Silo(ChildProcess process, TimeSpan ready) : IDisposable
     {
@@ -57,6 +57,8 @@ internal static class IdleBench
         public double Ready => ready.TotalSeconds;
 
         public double Start { get; private set; }
+
+        public double WarmUp => _processor - Start;
 
         public double Processor { get; private set; }
 
@@ -91,12 +93,7 @@ internal static class IdleBench
                 File.ReadLines(file).First(line => line.StartsWith(name, StringComparison.Ordinal)).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
                 CultureInfo.InvariantCulture);
 
-        /// <summary>User and system time, in the 100ths of a second that the kernel counts.</summary>
-        private double ProcessorSeconds()
-        {
-            var fields = File.ReadAllText($"{_folder}/stat").Split(')')[^1].Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            return (double.Parse(fields[11], CultureInfo.InvariantCulture) + double.Parse(fields[12], CultureInfo.InvariantCulture)) / 100;
-        }
+        private double ProcessorSeconds() => process.ProcessorTime.TotalSeconds;
 
         private Dictionary<string, double> SwitchesByThread()
             => Directory.GetDirectories($"{_folder}/task").ToDictionary(static task => task, static task => Field($"{task}/status", "voluntary_ctxt") + Field($"{task}/status", "nonvoluntary_ctxt"));

@@ -18,6 +18,9 @@ internal sealed class ChildProcess : IDisposable
     /// <summary>The fields with which the process reported that it was ready.</summary>
     public IReadOnlyList<string> Fields { get; }
 
+    /// <summary>User and system time since the start.</summary>
+    public TimeSpan ProcessorTime => _process.TotalProcessorTime;
+
     /// <summary>Starts the program with these arguments and waits until it is ready.</summary>
     public static Task<ChildProcess> StartAsync(params string[] arguments) => StartAsync([], arguments);
 
