@@ -5,6 +5,7 @@ using Chirps.Iggy.Embedded;
 using Chirps.Iggy.Embedded.Log;
 using Chirps.Node;
 using Chirps.Silo.Commands.Display;
+using Microsoft.Extensions.Logging.Console;
 
 namespace Chirps.Silo.Commands.Iggy;
 
@@ -64,7 +65,11 @@ internal static class ServeCommand
 
     private static async Task<int> RunAsync(ParseResult parsed, Func<EmbeddedIggyOptions> options, CancellationToken cancellationToken)
     {
-        using var loggers = LoggerFactory.Create(logging => logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace));
+        using var loggers = LoggerFactory.Create(logging => logging.AddConsole(console =>
+        {
+            console.LogToStandardErrorThreshold = LogLevel.Trace;
+            console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite; // a reader of the log that has stopped must not stop the server
+        }));
         try
         {
             var chosen = options();
