@@ -53,6 +53,14 @@ public sealed class JsonWritingTests
     }
 
     [Fact]
+    public void A_getter_that_throws_fails_the_message_only_if_the_declared_type_has_it()
+    {
+        Assert.Equal("[{'number':0},{'number':2,'share':5}] without Share", Write<Command[]>([new Divide(0), new Divide(2)]));
+        Assert.Equal("{'number':1,'work':{'number':0}} without Share", Write<Command>(new Run<Divide>(1, new(0))));
+        Assert.Throws<DivideByZeroException>(static () => Write(new Divide(0)));
+    }
+
+    [Fact]
     public void A_field_that_is_too_deep_fails_the_message()
         => Assert.Throws<JsonException>(static () => Write(Enumerable.Range(0, 100).Aggregate(new Tree(), static (parent, _) => new Tree { Parent = parent })));
 

@@ -153,6 +153,11 @@ internal abstract record Command(int Number);
 
 internal sealed record Run<T>(int Number, T Work) : Command(Number), IMarker;
 
+internal sealed record Divide(int Number) : Command(Number)
+{
+    public int Share => 10 / Number;
+}
+
 internal sealed record Ticket(string Seat, string Secret) : INumbered
 {
     int INumbered.Number => 7;

@@ -1,12 +1,14 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Chirps.Payloads;
 
 /// <summary>
 /// The members that System.Text.Json alone would not write: public fields, the members that a run-time type adds, and everything within them.
-/// One that JSON does not support, or that closes a cycle, is left out and reported. That is decided before any of it is written.
+/// One that JSON does not support, whose getter throws, or that closes a cycle, is left out and reported. That is decided before any of it is written.
 /// </summary>
 [RequiresUnreferencedCode(DefaultContracts.UsesReflection)]
 [RequiresDynamicCode(DefaultContracts.UsesReflection)]
@@ -19,7 +21,8 @@ internal static class OptionalMembers
     /// <param name="declared">The names of the members that System.Text.Json finds in the declared type.</param>
     public static void Guard(JsonTypeInfo draft, HashSet<string> declared)
     {
-        var guarded = draft.Properties.Where(static property => property is { Get: not null, AttributeProvider: not null } && !IsSimple(property.PropertyType.Unwrapped())).ToList();
+        var guarded = draft.Properties
+            .Where(static property => property is { Get: not null, AttributeProvider: not null } && (IsComputed(property) || !IsSimple(property.PropertyType.Unwrapped()))).ToList();
         if (guarded.Count > 0)
         {
             draft.OnSerializing += WriteSession.Enter;
@@ -34,7 +37,30 @@ internal static class OptionalMembers
     private static void Guard(JsonPropertyInfo property, Omission member, bool isAdded)
     {
         var (condition, type, hasConverter) = (property.ShouldSerialize, property.PropertyType, property.CustomConverter is not null);
-        property.ShouldSerialize = (owner, value) => condition?.Invoke(owner, value) != false && Admit(value);
+        var (get, isComputed) = (property.Get!, IsComputed(property));
+        property.ShouldSerialize = (owner, value) => !(isComputed && WriteSession.TakeSkip()) && condition?.Invoke(owner, value) != false && Admit(value);
+        if (isComputed)
+        {
+            property.Get = GetOrSkip;
+        }
+
+        object? GetOrSkip(object owner)
+        {
+            try
+            {
+                return get(owner);
+            }
+            catch (Exception exception) when (exception is not OutOfMemoryException)
+            {
+                if (!WriteSession.BeginMember(member, isAdded))
+                {
+                    throw;
+                }
+
+                WriteSession.Skip(member);
+                return Array.CreateInstance(type, 1).GetValue(0); // the default, because the serializer casts it before it asks whether to write it
+            }
+        }
 
         bool Admit(object? value)
         {
@@ -78,6 +104,13 @@ internal static class OptionalMembers
             || contract.Type == typeof(CancellationToken)
             || contract is { Type.Name: "ValueTask`1" } or { Type: { IsClass: true, IsGenericType: false }, CreateObject: null, ConstructorAttributeProvider: null };
     }
+
+    /// <summary>Returns whether the getter is code of the application.</summary>
+    private static bool IsComputed(JsonPropertyInfo property)
+        => property.AttributeProvider is PropertyInfo { GetMethod: { } getter, DeclaringType: { } owner }
+            && !getter.IsDefined(typeof(CompilerGeneratedAttribute))
+            && !owner.IsDefined(typeof(CompilerGeneratedAttribute))
+            && !owner.IsOfFramework();
 
     /// <summary>A value of such a type can always be written, and refers to nothing.</summary>
     private static bool IsSimple(Type type) => Type.GetTypeCode(type) != TypeCode.Object || type == typeof(Guid) || type == typeof(DateTimeOffset) || type == typeof(TimeSpan);

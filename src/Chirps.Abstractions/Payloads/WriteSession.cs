@@ -9,7 +9,7 @@ namespace Chirps.Payloads;
 
 /// <summary>Writes one message, and collects what its contracts leave out.</summary>
 /// <remarks>
-/// A value is written in one pass, because a getter or a sequence may give its content only once. So every exception fails the message.
+/// A value is written in one pass, because a getter or a sequence may give its content only once. So an exception after a member has begun to be written fails the message.
 /// The callbacks of contracts have no argument for state, so they find the session through the thread.
 /// </remarks>
 internal sealed class WriteSession
@@ -27,6 +27,7 @@ internal sealed class WriteSession
     /// <summary>Still refers to the last output between messages. That retains nothing, because its owner returns the array to the pool.</summary>
     private readonly Utf8JsonWriter _writer;
     private bool _isActive;
+    private bool _skips;
 
     private WriteSession(Utf8JsonWriter writer) => _writer = writer;
 
@@ -147,6 +148,26 @@ internal sealed class WriteSession
 
         session._omissions.Add(member);
         return false;
+    }
+
+    /// <summary>Reports the optional member that has begun, because its getter threw.</summary>
+    public static void Skip(Omission member)
+    {
+        var session = _current!;
+        session._omissions.Add(member);
+        session._skips = true;
+    }
+
+    /// <summary>Returns whether <see cref="Skip"/> was called for the member that was just read.</summary>
+    public static bool TakeSkip()
+    {
+        if (Active is not { _skips: true } session)
+        {
+            return false;
+        }
+
+        session._skips = false;
+        return true;
     }
 
     private Omission[] OmissionsOf(Type type, ReadOnlySpan<byte> written)
