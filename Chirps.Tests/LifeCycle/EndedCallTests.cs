@@ -117,6 +117,22 @@ public sealed class EndedCallTests : IAsyncLifetime
         Assert.Throws<ObjectDisposedException>(() => _mesh.AcceptStreams(Name, static (_, _) => Task.CompletedTask));
     }
 
+    [Theory]
+    [InlineData(Ending.Stop)]
+    [InlineData(Ending.Dispose)]
+    public async Task Leaders_shards_and_schedules_of_a_node_that_has_left_end_only_with_its_host(Ending ending)
+    {
+        await EndAsync(Ending.Leave);
+
+        var open = _calls.Where(static call => call.Method is "ILeases.LeadAsync" or "ILeases.ShareAsync" or "ILeases.ScheduleAsync")
+            .Select(static call => (call.Method, Running: call.Start(CancellationToken.None), Expected: Canceled)).ToList();
+        await PublishAsync(0);
+
+        Assert.Equal([false, false, false], open.Select(static call => call.Running.IsCompleted));
+        await EndAsync(ending);
+        await AssertResultsAsync(open);
+    }
+
     [Fact]
     public async Task A_consumer_can_leave_the_mesh_from_its_handler_and_the_others_take_its_partitions()
     {

@@ -56,40 +56,16 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         }
     }
 
-    public async Task LeadAsync(string name, Func<Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(work);
-        while (true)
-        {
-            holder.Stopping.ThrowIfCancellationRequested();
-            var lease = await AcquireAsync(name, cancellationToken).ConfigureAwait(false);
-            await using var released = lease.ConfigureAwait(false);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
-            try
-            {
-                await work(lease, either.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (lease.Lost.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
-            {
-                // Wait in line again. Work that has canceled itself by releasing its lease may do so each time.
-                await Task.Delay(lease.WasReleased ? _pauseAfterRelease : TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
-                continue;
-            }
-
-            // After a pause of the process, IsHeld is false before Lost is canceled. Work that has returned because of it is not finished.
-            if (!lease.WasLost || cancellationToken.IsCancellationRequested)
-            {
-                return;
-            }
-        }
-    }
+    public Task LeadAsync(string name, Func<Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
+        => IdleAfterLeaveAsync(KeepLeadingAsync(name, work, cancellationToken), cancellationToken);
 
     public async Task ShareAsync(string name, int shards, Func<int, Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         client.CheckName(name);
         SharedWork.Check(name, shards);
         ArgumentNullException.ThrowIfNull(work);
-        await DistributeAsync(name, shards, (shard, _, lead, _) => lead((lease, lost) => work(shard, lease, lost)), cancellationToken).ConfigureAwait(false);
+        var sharing = DistributeAsync(name, shards, (shard, _, lead, _) => lead((lease, lost) => work(shard, lease, lost)), cancellationToken);
+        await IdleAfterLeaveAsync(sharing, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Takes part in <see cref="SharedWork"/>, one call at a time: a former one withdraws this node when it ends, which may take as long as its work.</summary>
@@ -104,7 +80,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     {
         client.CheckName(name);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
-        await scheduler.RunAsync(this, scheduler.Prepare(name, schedule, work, options), stop.Token, stop.Token).ConfigureAwait(false);
+        await IdleAfterLeaveAsync(scheduler.RunAsync(this, scheduler.Prepare(name, schedule, work, options), stop.Token, stop.Token), cancellationToken).ConfigureAwait(false);
     }
 
     public async IAsyncEnumerable<LeaseHolder?> WatchAsync(string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -156,6 +132,49 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     {
         var nodes = rows.SelectMany(static row => row.Nodes).Select(static node => new NodeId(node)).ToArray();
         return new LeaseInfo(rows.Key, new LeaseHolder(nodes[0], rows.First().Fence), nodes[1..]);
+    }
+
+    private async Task KeepLeadingAsync(string name, Func<Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        while (true)
+        {
+            holder.Stopping.ThrowIfCancellationRequested();
+            var lease = await AcquireAsync(name, cancellationToken).ConfigureAwait(false);
+            await using var released = lease.ConfigureAwait(false);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
+            try
+            {
+                await work(lease, either.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (lease.Lost.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+            {
+                // Wait in line again. Work that has canceled itself by releasing its lease may do so each time.
+                await Task.Delay(lease.WasReleased ? _pauseAfterRelease : TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+                continue;
+            }
+
+            // After a pause of the process, IsHeld is false before Lost is canceled. Work that has returned because of it is not finished.
+            if (!lease.WasLost || cancellationToken.IsCancellationRequested)
+            {
+                return;
+            }
+        }
+    }
+
+    /// <summary>Keeps a call open from when its node leaves the mesh until the host stops. In a <c>BackgroundService</c>, an earlier exception would end the application.</summary>
+    private async Task IdleAfterLeaveAsync(Task call, CancellationToken cancellationToken)
+    {
+        var channel = client.Node.Channel;
+        try
+        {
+            await call.ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException && channel.Closed.IsCancellationRequested)
+        {
+            await channel.Disposed.WaitAsync(cancellationToken).ConfigureAwait(false);
+            throw;
+        }
     }
 
     /// <param name="name">The lease.</param>

@@ -23,12 +23,16 @@ internal sealed class VoterChannel(INodeContext mesh, IRaftTransport transport, 
     private const int UrgentBacklogBytes = 512 * 1024;
 
     private readonly TaskCompletionSource _allAnswered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _closed = CancellationTokenSource.CreateLinkedTokenSource(mesh.Ended);
     private int _unanswered = 1; // requests in progress, plus one until the node shuts down
     private IRaftGroup _requests = null!;
 
     /// <summary>Canceled when no more replies can arrive: the channel is closed, or the node has left or stopped.</summary>
     public CancellationToken Closed => mesh.Ended.IsCancellationRequested ? mesh.Ended : _closed.Token; // a linked token follows a moment later
+
+    /// <summary>Completes when the host stops or is disposed, which can be long after the node has left.</summary>
+    public Task Disposed => _disposed.Task;
 
     /// <summary>The size of the largest message that the transport carries.</summary>
     public int MessageBytes => MessageBytesOf(mesh.Options);
@@ -46,6 +50,7 @@ internal sealed class VoterChannel(INodeContext mesh, IRaftTransport transport, 
         Answered();
         await _allAnswered.Task.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _closed.CancelGuarded();
+        _disposed.TrySetResult();
         _requests.Dispose();
     }
 
