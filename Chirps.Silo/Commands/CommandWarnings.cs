@@ -14,7 +14,13 @@ internal static partial class CommandWarnings
     /// <summary>Writes one warning to standard error.</summary>
     public static void Warn(this TextWriter error, string warning) => error.WriteLine(DisplayFormat.Line($"chirps: warning: {warning}"));
 
-    public static IEnumerable<string> Of(ParseResult parsed) => OfArguments(parsed).Concat(OfEnvironment());
+    public static IEnumerable<string> Of(ParseResult parsed) => OfArguments(parsed).Concat(OfInvisibleCharacters(parsed)).Concat(OfEnvironment());
+
+    /// <summary>A name from a list that was saved on Windows looks like the intended one, but is another channel or lease.</summary>
+    private static IEnumerable<string> OfInvisibleCharacters(ParseResult parsed) => parsed.Tokens.TakeWhile(static token => token.Type != TokenType.DoubleDash)
+        .Where(static token => token.Value is [.., '\r'] or ['\uFEFF', ..])
+        .Select(static _ => "an argument has a carriage return or a byte order mark, which becomes a part of its value. Save the file that it comes from with LF, and without the mark")
+        .Take(1);
 
     private static IEnumerable<string> OfEnvironment() => Environment.GetEnvironmentVariables().Keys.Cast<string>()
         .Where(static name => name.StartsWith("chirps", StringComparison.OrdinalIgnoreCase) && Environment.GetEnvironmentVariable(name) is [.., '\r'])

@@ -52,6 +52,8 @@ public sealed class TypedInputTests : IAsyncLifetime
     [InlineData("--empty has no effect together with --retain", "channels", "orders", "--empty", "--retain", "30d")]
     [InlineData("'--jsno' is not an option, so it is used as <text>. Did you mean '--json'?", "publish", "orders", "--jsno")]
     [InlineData("'-x' is not an option, so it is used as <value>.", "state", "set", "k", "-x")]
+    [InlineData("a carriage return", "state", "set", "k\r", "v")]
+    [InlineData("a byte order mark", "publish", "orders", "hi", "--key", "\uFEFFk")]
     [InlineData("the header 'a' is given 2 times", "publish", "orders", "hi", "-H", "a=1", "-H", "a=2")]
     public async Task A_probable_mistake_works_with_a_warning(string warning, params string[] arguments)
     {

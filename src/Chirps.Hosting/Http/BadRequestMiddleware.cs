@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Metadata;
 
@@ -13,6 +14,7 @@ internal static class BadRequestMiddleware
     {
         try
         {
+            BodyCharset.Normalize(context.Request);
             await next(context);
         }
         catch (BadHttpRequestException exception) when (!context.Response.HasStarted)
@@ -30,10 +32,15 @@ internal static class BadRequestMiddleware
             return exception.Message.StartsWith("Implicit body", StringComparison.Ordinal) ? "the body must be a JSON object" : exception.Message;
         }
 
+        if (json.GetBaseException() is DecoderFallbackException)
+        {
+            return "the body is not valid UTF-8";
+        }
+
         var name = json.Path?.TrimStart('$', '.') ?? "";
         if (name.Length == 0)
         {
-            return $"the body is not a valid JSON object (line {json.LineNumber + 1}, byte {json.BytePositionInLine + 1})";
+            return $"the body is not a valid JSON object (line {json.LineNumber + 1}, byte {json.BytePositionInLine + 1}). It must be uncompressed UTF-8";
         }
 
         var field = Array.Find(fields, field => field.Name.Equals(name.Split('[', '.')[0], StringComparison.OrdinalIgnoreCase));
