@@ -1,4 +1,3 @@
-using Chirps.Consensus;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Tests.Consensus;
