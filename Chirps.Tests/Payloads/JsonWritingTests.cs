@@ -151,6 +151,7 @@ public sealed class JsonWritingTests
         Assert.Equal("[[]]" + Reported, Write<object[]>([new JValue(5)]));
         Assert.Equal("{}" + Reported, Write(new JObject()));
         Assert.EndsWith(Reported, Write(new Envelope<BigInteger?>(1, 7)), StringComparison.Ordinal);
+        Assert.EndsWith(Reported, Write(new Envelope<System.Text.StringBuilder>(1, new("text"))), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -72,9 +72,10 @@ internal sealed record Omission(Type Type, string Members, Loss Loss)
             return new Omission(type, nameof(IGrouping<,>.Key), Loss.Part);
         }
 
-        // A JToken is written as the list of its children, a NameValueCollection as that of its names, and a BigInteger as properties such as IsEven.
+        // A JToken is written as the list of its children, a NameValueCollection as that of its names, and a BigInteger or a StringBuilder as properties such as IsEven or Length.
         var opaque = type.WithBases()
-            .FirstOrDefault(static one => one.FullName is "Newtonsoft.Json.Linq.JToken" or "System.Collections.Specialized.NameValueCollection" or "System.Numerics.BigInteger");
+            .FirstOrDefault(static one => one.FullName is "Newtonsoft.Json.Linq.JToken" or "System.Collections.Specialized.NameValueCollection"
+                or "System.Numerics.BigInteger" or "System.Text.StringBuilder");
         return opaque is null ? null : new Omission(opaque, "their content, which needs a JsonConverter", Loss.Tolerated);
     }
 

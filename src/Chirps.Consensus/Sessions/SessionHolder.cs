@@ -102,6 +102,7 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
 
         await _stopping.CancelAsync().ConfigureAwait(false);
         Array.ForEach(leases, static lease => lease.Abandon());
+        Array.ForEach(leases, lease => client.Node.Log.LogLost(lease.Name, lease.Fence, "the node stops or leaves, and the lease is still in use"));
         await Task.WhenAll(leases.Select(static lease => lease.Disposed)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _isStopped = true;
         Wake();
