@@ -42,7 +42,7 @@ internal sealed partial class DualEndpoint
         if (attempt.GetStatistics().PacketsReceived > 0)
         {
             // UDP works. A peer of 0.3.0 does not name its provider, and this is what System.Net.Quic looks like.
-            LogProviderOnce(retry, "a provider that answers over UDP, but does not connect");
+            LogProviderOnce(retry, "a UDP port that answers, but no QUIC handshake completes");
         }
         else if (!_isSecond && !_isWarned && _overPreferred.Count == 0)
         {
