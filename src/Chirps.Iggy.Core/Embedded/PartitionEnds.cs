@@ -40,8 +40,8 @@ internal sealed class PartitionEnds
     /// <summary>The state of the file itself.</summary>
     public FileFinding[] Check() => _content.State == FileState.Missing ? [] : [_content.ToFinding(_disk.At(Name), FileVerdict.Repairable, "The server writes it again")];
 
-    /// <summary>Returns the folder and the next offset of each partition that had messages, and has neither a segment nor an end mark.</summary>
-    public Dictionary<string, ulong> FindLost() => _ends.Where(end => end.Value > 0 && IsGone(end.Key)).ToDictionary();
+    /// <summary>Returns the folder and the next offset of each partition that had messages, and whose files are gone or were overwritten with an older backup.</summary>
+    public Dictionary<string, ulong> FindLost() => _ends.Where(end => end.Value > 0 && IsLost(end.Key, end.Value)).ToDictionary();
 
     /// <summary>Updates the file.</summary>
     /// <param name="reached">The next offset of each partition, by its folder.</param>
@@ -56,11 +56,13 @@ internal sealed class PartitionEnds
         }
     }
 
-    private bool IsGone(string path)
+    private bool IsLost(string path, ulong end)
     {
         try
         {
-            return LogSegment.BasesIn(FolderOf(path)).Count == 0 && MarkOf(path) == 0;
+            var folder = DiskDirectory.ForReading(_disk.At(path));
+            var bases = LogSegment.BasesIn(folder);
+            return bases.Count == 0 ? CleanShutdownMarker.Read(folder) == 0 : IsOlderBackup(folder, bases[^1], end);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -69,7 +71,16 @@ internal sealed class PartitionEnds
         }
     }
 
-    private DiskDirectory FolderOf(string path) => DiskDirectory.ForReading(_disk.At(path));
+    private static bool IsOlderBackup(DiskDirectory folder, ulong lastBase, ulong end)
+    {
+        // Only the backup of an open log has a mark without a position. Other logs may be short after a power failure, and reading them would delay the start.
+        if (CleanShutdownMarker.ReadEnd(folder) is not { Position: < 0 } mark || mark.NextOffset >= end)
+        {
+            return false;
+        }
 
-    private ulong MarkOf(string path) => CleanShutdownMarker.Read(FolderOf(path));
+        // A restored log keeps that mark until it is closed, so it may have grown before a crash.
+        using var file = folder.Open(LogSegment.NameOf(lastBase));
+        return SegmentScan.Last(file, lastBase, mark.NextOffset, new LogSettings().IndexStrideBytes).Summary.NextOffset < end;
+    }
 }

@@ -30,8 +30,9 @@ internal sealed class ServerDisk(string root, OpenFiles? limit = null)
 
     public bool Exists(string path) => Directory.Exists(At(path));
 
-    /// <summary>Returns the names of the subdirectories; none if the directory does not exist.</summary>
-    public string[] DirectoriesIn(string path) => Exists(path) ? [.. Directory.EnumerateDirectories(At(path)).Select(static found => Path.GetFileName(found))] : [];
+    /// <summary>Returns the names of the subdirectories, except the file system's own; none if the directory does not exist.</summary>
+    public string[] DirectoriesIn(string path)
+        => Exists(path) ? [.. Directory.EnumerateDirectories(At(path)).Select(static found => Path.GetFileName(found)).Where(static name => name != "lost+found")] : [];
 
     /// <summary>Deletes a directory with its content. The directory is marked first, so that an interrupted removal can be recognized and completed.</summary>
     public void Remove(string path)

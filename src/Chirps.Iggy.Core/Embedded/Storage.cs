@@ -501,7 +501,7 @@ internal sealed partial class Storage : IAsyncDisposable
         _state = State with { NextKey = Math.Max(State.NextKey, free) };
     }
 
-    /// <summary>Gives partitions without files their end marks back. Their logs then report the loss, and continue after it.</summary>
+    /// <summary>Gives partitions with missing or older files their end marks back. Their logs then report the loss, and continue after it.</summary>
     private async Task RecoverLostPartitionsAsync()
     {
         foreach (var (path, end) in new PartitionEnds(_disk, State).FindLost())

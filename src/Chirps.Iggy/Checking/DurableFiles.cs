@@ -84,7 +84,7 @@ internal static class DurableFiles
         findings.AddRange(ends.Check());
         foreach (var (partition, end) in lost)
         {
-            findings.Add(new FileFinding(disk.At(partition), FileVerdict.Loss, $"its files are missing, with all messages before offset {end}", Skips(channels[partition])));
+            findings.Add(new FileFinding(disk.At(partition), FileVerdict.Loss, $"its files are missing or from an older backup, so messages before offset {end} are lost", Skips(channels[partition])));
         }
 
         foreach (var partition in PartitionsIn(directory).Except(lost.Keys))
