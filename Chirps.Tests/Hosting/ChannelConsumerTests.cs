@@ -144,6 +144,28 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
+    public async Task Publishes_rejections_and_dead_letters_are_counted()
+    {
+        var host = await _hosts.StartHostAsync("a");
+        var mesh = host.Services.GetRequiredService<IMesh>();
+        var metrics = host.Services.GetRequiredService<Chirps.Node.MeshNode>().Metrics;
+
+        var receipt = await PublishedAsync(mesh, 7, null);
+        await host.Services.GetRequiredService<IDurableChannels>().PublishAsync("jobs", new byte[65 << 20]);
+
+        var lines = metrics.ToPrometheusText().Split('\n');
+        Assert.Contains($"chirps_sends_total{{profile=\"durable\",outcome=\"{receipt.Outcome}\"}} 1", lines, StringComparer.OrdinalIgnoreCase);
+        Assert.Contains("chirps_messages_sent_total{profile=\"durable\"} 1", lines);
+        Assert.Contains("chirps_send_failures_total{reason=\"too_large\"} 1", lines);
+        await using var consumer = mesh.Consume<int>("jobs", "workers", static (_, _, _) => throw new TimeoutException("no database"), new ConsumeOptions
+        {
+            Retry = new RetryOptions { FirstPause = TimeSpan.FromMilliseconds(1), AttemptsMax = 2 },
+        });
+        await MeshFixture.Eventually("the dead letter is counted", () => metrics.ToPrometheusText().Contains("chirps_durable_dead_letters_total 1\n", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task A_dead_letter_has_the_sender_of_the_message_and_the_reason()
     {
         var host = await _hosts.StartHostAsync("a");

@@ -73,6 +73,14 @@ public sealed partial class MeshNode : INodeContext
 
     void INodeContext.CountHandlerFailure(HandlerFailure failure) => _metrics.HandlerFailed(failure);
 
+    void INodeContext.CountDurableSent(int payloadBytes) => _metrics.MessageSent(Profile.Durable, payloadBytes);
+
+    SendResult INodeContext.CountDurableResult(SendResult result)
+    {
+        _metrics.SendFinished(Profile.Durable, result.Outcome, result.Reason);
+        return result;
+    }
+
     void INodeContext.AddCheck(Func<HealthCheck> check) => _addedChecks.Enqueue(check);
 
     void INodeContext.OnLeaving(Func<CancellationToken, Task> handOver) => _handovers.Enqueue(handOver);

@@ -121,8 +121,6 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
         ? link.Client is null && (link.IsBeginning || time.GetElapsedTime(_startedAt) < IggyLink.HostTimeout)
         : FirstUse.IsPossible(node, time.GetUtcNow());
 
-    private static ValueTask<SendResult> Stopped => ValueTask.FromResult(SendResult.Rejected(FailureReason.Stopping));
-
     public void Start()
     {
         // Register all instruments at startup, because alerts refer to them.
@@ -139,6 +137,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             "{problem}",
             "Problems that stop durable messages on this node. /readyz names them.",
             () => (IsOpen && (link.Problem ?? _host?.Loss) is not null ? 1 : 0) + reading.Health.Count);
+        node.Metrics.ObservedCounter("chirps.durable.dead.letters", "{message}", "Messages that readers on this node gave up as dead letters.", null, [], _ => reading.Health.DeadLetters);
         _hostMetrics = new Lazy<HostMetrics>(() => new HostMetrics(node.Metrics, () => _host?.Connections ?? 0));
         if (IggyHost.IsAllowed(node.Options) && IggyHost.IsFirstOf(node.Options))
         {
@@ -219,7 +218,10 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
     /// <summary>Passes a message to the <see cref="DurablePublisher"/>. Starts the backend if this is its first use.</summary>
     internal ValueTask<SendResult> PublishAsync(string channel, MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
-        => Publisher()?.PublishAsync(channel, target, payload, topic, settings, cancellationToken) ?? Stopped;
+        => Publisher()?.PublishAsync(channel, target, payload, topic, settings, cancellationToken) ?? Reject(channel, FailureReason.Stopping);
+
+    /// <summary>Rejects and counts a message that does not reach the <see cref="DurablePublisher"/>.</summary>
+    internal ValueTask<SendResult> Reject(string channel, FailureReason reason) => ValueTask.FromResult(DurablePublisher.Count(node, channel, SendResult.Rejected(reason)));
 
     /// <summary>Moves a message that is no longer retried to the dead-letter channel; see <see cref="DeadLetterWriter.WriteAsync"/>.</summary>
     /// <returns>Whether it is stored or queued; <see langword="null"/> if the reader or the node stopped first.</returns>
@@ -237,7 +239,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
     /// <summary>Stores a message with its original sender and id.</summary>
     internal ValueTask<SendResult> StoreAsync(string channel, DurableHeader header, ReadOnlyMemory<byte> payload)
-        => Publisher()?.RepublishAsync(channel, header, payload) ?? Stopped;
+        => Publisher()?.RepublishAsync(channel, header, payload) ?? Reject(channel, FailureReason.Stopping);
 
     public async ValueTask DisposeAsync()
     {

@@ -236,7 +236,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     {
         var sending = new SendSettings(settings.Deadline, MessageId: settings.MessageId, OrderingKey: settings.Key) { Trace = MeshTracing.Current, Headers = settings.Headers };
         return payload.Length + FrameCodec.BytesOfHeaders(settings.Headers) > backend.PayloadBytesMax
-            ? ValueTask.FromResult(SendResult.Rejected(FailureReason.TooLarge))
+            ? backend.Reject(channel, FailureReason.TooLarge)
             : backend.PublishAsync(channel, target: default, payload, settings.Topic ?? channel, sending, cancellationToken);
     }
 

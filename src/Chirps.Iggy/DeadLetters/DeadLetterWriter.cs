@@ -52,6 +52,7 @@ internal static partial class DeadLetterWriter
         }
 
         problem.Clear();
+        health.CountDeadLetter();
         return true;
     }
 

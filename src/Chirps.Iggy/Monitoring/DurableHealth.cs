@@ -24,8 +24,13 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
     /// <summary>The reporters of each problem. They remove themselves when they are disposed, which bounds the table.</summary>
     private readonly OrderedDictionary<(ProblemKind Kind, string Channel, int Partition), (string Text, int Reporters)> _problems = [];
 
+    private long _deadLetters;
+
     /// <summary>Called with channel, partition and reason when a partition cannot be read, and without a reason when it can again.</summary>
     public Action<string, int, string?>? PartitionChanged { get; init; }
+
+    /// <summary>How many messages the readers have given up.</summary>
+    public long DeadLetters => Volatile.Read(ref _deadLetters);
 
     public int Count
     {
@@ -54,6 +59,8 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
             }
         }
     }
+
+    public void CountDeadLetter() => Interlocked.Increment(ref _deadLetters);
 
     /// <summary>Returns the means for one reader to report one kind of problem.</summary>
     public DurableProblem Track(ProblemKind kind, string channel = "", int partition = 0) => new(this, (kind, channel, partition), time);

@@ -50,6 +50,9 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         _batcher = new PublishBatcher(link, new ChannelWriter(link, _timeout, link.ReportCaveat), this, _timeout, time);
     }
 
+    /// <summary>Counts a result, and returns it. Sends to inboxes and broadcasts pass through the node, which counts them itself.</summary>
+    public static SendResult Count(INodeContext node, string channel, SendResult result) => DurableChannels.IsReserved(channel) ? result : node.CountDurableResult(result);
+
     /// <summary>Publishes a new message of this node. The payload is copied.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="target">The receiving node; the default value for all readers.</param>
@@ -71,6 +74,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
             Headers = settings.Headers,
         };
         var message = new OutgoingMessage(channel, header, payload.ToArray()) { HasChosenId = chosen != Guid.Empty };
+        _node.CountDurableSent(payload.Length);
         return SendAsync(message, settings.Deadline ?? _node.Options.Backends.Iggy.SendTimeout, cancellationToken);
     }
 
@@ -162,7 +166,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         if (isFull || Volatile.Read(ref _isStopped))
         {
             Release(message);
-            return SendResult.Rejected(isFull ? FailureReason.QueueFull : FailureReason.Stopping, message.Id);
+            return Count(_node, message.Channel, SendResult.Rejected(isFull ? FailureReason.QueueFull : FailureReason.Stopping, message.Id));
         }
 
         var start = Stopwatch.GetTimestamp();
@@ -175,11 +179,11 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
                 _metrics.Published(Stopwatch.GetElapsedTime(start));
             }
 
-            return result;
+            return Count(_node, message.Channel, result);
         }
         catch (TimeoutException)
         {
-            return new SendResult(Outcome.Unknown, message.Id, FailureReason.DeadlinePassed);
+            return Count(_node, message.Channel, new SendResult(Outcome.Unknown, message.Id, FailureReason.DeadlinePassed));
         }
         finally
         {

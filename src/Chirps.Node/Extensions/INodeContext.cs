@@ -102,6 +102,12 @@ internal interface INodeContext : IMeshNode
     /// <summary>Counts a failure of one of the application's handlers.</summary>
     void CountHandlerFailure(HandlerFailure failure);
 
+    /// <summary>Counts a durable message that its backend has taken.</summary>
+    void CountDurableSent(int payloadBytes);
+
+    /// <summary>Counts the result of a durable send that has not passed through the node, and returns it.</summary>
+    SendResult CountDurableResult(SendResult result);
+
     /// <summary>Adds a check to the node's health. It must be cheap and thread-safe.</summary>
     void AddCheck(Func<HealthCheck> check);
 
