@@ -38,6 +38,7 @@ public sealed class FoundingPlanTests
         => Assert.StartsWith(expected, Decide(members, isNamed: false), StringComparison.Ordinal);
 
     [Theory]
+    [InlineData("d#4", "waiting for a, b, c: a group of voters is founded when all named voters have answered that they know of none. This node reaches no other member")]
     [InlineData("a#1 b#2", "waiting for c: a group of voters is founded when all named voters have answered that they know of none. If there is no group, run chirps leases bootstrap")]
     [InlineData("a#1 b#2 c#3", "founds")]
     [InlineData("b#2 a c#3", "founds")]

@@ -18,7 +18,7 @@ public sealed class FoundingTests : IAsyncLifetime
         _mesh.LoseDisks("a");
 
         await _mesh.StartAsync("a");
-        await _mesh.WaitsAsync('a', "2 of the 3 seeds have answered that they know of none. If there is no group, run chirps leases bootstrap");
+        await _mesh.WaitsAsync('a', "2 of the 3 seeds have answered that they know of none. This node reaches no other member");
 
         Assert.Contains(_mesh.Log, static entry => entry.Contains("[6024] Leases and agreed values are not available yet: waiting for 127.0.0.1:", StringComparison.Ordinal));
         await _mesh.StartAsync("bc");

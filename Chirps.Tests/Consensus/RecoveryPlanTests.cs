@@ -49,8 +49,10 @@ public sealed class RecoveryPlanTests
 
     [Theory]
     [InlineData($"a#1,{Three} b#9", "Waiting for b, c. If their disks are lost, run chirps leases recover on a")]
-    [InlineData("d#4", "Waiting for a, b, c. If their disks are lost, run chirps leases bootstrap, which starts without the stored values")]
-    [InlineData($"a#1,{Three} b#2,{Three}", "although they are running. If this lasts, see their logs")]
+    [InlineData("d#4", $"Waiting for a, b, c. {FoundingPlan.JoinFirst}")]
+    [InlineData("d#4 e#5", "Waiting for a, b, c. If their disks are lost, run chirps leases bootstrap, which starts without the stored values")]
+    [InlineData($"a#1,{Three} b#2,{Three} c#3,dead=5", "Waiting for c. The others (a, b) are enough for a majority: if this lasts, see their /readyz and logs")]
+    [InlineData($"a#1,{Three} b#2,{Three} c#3,{Three}", "although they are running. If this lasts, see their logs")]
     public void The_advice_names_the_missing_voters_and_the_command_that_fits(string members, string advice)
         => Assert.EndsWith(advice, RecoveryPlan.Explain(MeshNotation.Voters("a#1 b#2 c#3"), MeshNotation.Parse(members)), StringComparison.Ordinal);
 

@@ -57,7 +57,7 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
         await Expect(page.Locator("#verdict")).ToHaveTextAsync("node-1 is not ready. 4 problems:");
         await Expect(page.Locator("#problems .problem")).ToHaveTextAsync(
             ["iggy: no server can be reached.", "node-3 is dead.", "node-4 is suspect.", "100 durable messages wait for their server, and new ones are rejected: the outbox is full."]);
-        await Expect(page.Locator("#problems .remedy")).ToContainTextAsync(["chirps channels", "chirps reach", "Wait", "empties by itself"]);
+        await Expect(page.Locator("#problems .remedy")).ToContainTextAsync(["chirps channels", "chirps status", "Wait", "empties by itself"]);
         await Expect(page.Locator("#detail .facts")).ToContainTextAsync("Incarnation0Phi0.4");
         await Expect(page.Locator("#detail h2")).ToContainTextAsync("node-3");
         await Expect(page.Locator(".node").Last).ToHaveAttributeAsync("data-id", "node-3");

@@ -271,6 +271,40 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations: {summary: "The connections of a keep ending and being opened again"}
+  - name: dead letters, an expired certificate, a full disk, and a node that has not joined
+    interval: 1m
+    input_series:
+      - series: 'chirps_durable_dead_letters_total{instance="a"}'
+        values: "0 88x10"
+      - series: 'chirps_durable_dead_letters_total{instance="b"}'
+        values: "0x10"
+      - series: 'chirps_tls_certificate_expiry_seconds{instance="a"}'
+        values: "0-60x10"
+      - series: 'chirps_disk_free_bytes{instance="a"}'
+        values: "0x10"
+      - series: 'swim_local_health{instance="a"}'
+        values: "8x10"
+      - series: 'chirps_node_joined{instance="a"}'
+        values: "0x10"
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ChirpsDeadLetters
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "a gave up durable messages: chirps channels lists the dead letters"}
+      - eval_time: 6m
+        alertname: ChirpsCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "The certificate of a has expired"}
+      - eval_time: 6m
+        alertname: ChirpsDiskLow
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations: {summary: "The disk of a is full: no durable message can be stored"}
+      - eval_time: 6m
+        alertname: ChirpsUnhealthyNode
+        exp_alerts: []
   - name: a slow node
     interval: 30s
     input_series:
@@ -398,7 +432,7 @@ tests:
         alertname: ChirpsOutboxFull
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
-            exp_annotations: {summary: "a rejects durable messages: its outbox is full"}
+            exp_annotations: {summary: "a rejects durable messages: its outbox or its disk is full"}
       - eval_time: 10m
         alertname: ChirpsDurableUnread
         exp_alerts: []

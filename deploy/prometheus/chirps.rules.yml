@@ -45,8 +45,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} suspects members that are alive"
+      # A node that has not joined gets no answers at all. ChirpsNodeNotReady reports it.
       - alert: ChirpsUnhealthyNode
-        expr: swim_local_health >= 3
+        expr: swim_local_health >= 3 unless chirps_node_joined == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -102,7 +103,7 @@ groups:
         expr: chirps_tls_certificate_expiry_seconds < 7 * 24 * 3600 unless chirps_tls_certificate_expiry_seconds >= 0.2 * chirps_tls_certificate_lifetime_seconds
         labels: {severity: critical}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires soon"
+          summary: "The certificate of {{ $labels.instance }} {{ if le $value 0.0 }}has expired{{ else }}expires soon{{ end }}"
       # One alert for the cluster, and a new one at 30 and at 7 days.
       - alert: ChirpsAuthorityExpires
         expr: min by (cluster) (chirps_tls_authority_expiry_seconds * on (job, instance) group_left (cluster) chirps_node_info) < 90 * 24 * 3600 >= 30 * 24 * 3600
@@ -153,12 +154,17 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is almost full: soon no durable message can be stored"
+          summary: "The disk of {{ $labels.instance }} is {{ if lt $value 1e6 }}full:{{ else }}almost full: soon{{ end }} no durable message can be stored"
       - alert: ChirpsOutboxFull
         expr: sum by (instance) (increase(chirps_send_failures_total{reason="outbox_full"}[5m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} rejects durable messages: its outbox is full"
+          summary: "{{ $labels.instance }} rejects durable messages: its outbox or its disk is full"
+      - alert: ChirpsDeadLetters
+        expr: increase(chirps_durable_dead_letters_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} gave up durable messages: chirps channels lists the dead letters"
       - alert: ChirpsDurableUnread
         expr: chirps_durable_unclaimed > 0
         for: 15m

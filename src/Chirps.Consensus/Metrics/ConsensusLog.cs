@@ -72,7 +72,7 @@ internal sealed partial class ConsensusLog(ILogger logger)
         "Continuing with the {Entries} entries that are readable in the damaged files. Any later changes of leases and values are lost. The files were moved to {Directory}")]
     public partial void LogSalvaged(ulong entries, string directory);
 
-    [LoggerMessage(6033, LogLevel.Warning, "Another process has the name of this node, so this one does not vote. Stop one of them")]
+    [LoggerMessage(6033, LogLevel.Warning, "Another process has the name of this node, so this one does not vote. Stop the one that was started by mistake, once its outbox is empty")]
     public partial void LogSuperseded();
 
     [LoggerMessage(6034, LogLevel.Information, "Leases and agreed values depend on one node: {Advice}")]

@@ -80,7 +80,7 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
 
         if (replica.IsSuspended && group.Voters.Contains(group.Self))
         {
-            return new(CheckName, false, "another process has the name of this node, so this one does not vote. Stop one of them");
+            return new(CheckName, false, "another process has the name of this node, so this one does not vote. Stop the one that was started by mistake, once its outbox is empty");
         }
 
         var isVoter = group.IsVoter;

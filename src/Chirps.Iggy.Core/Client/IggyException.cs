@@ -43,6 +43,11 @@ public sealed class IggyException : Exception
 
     internal static IggyException Refused(IggyCommand command, IggyStatus status, string? hint = null)
     {
+        if (command == IggyCommand.SendMessages && status == IggyStatus.TransientNotAccepted)
+        {
+            hint ??= "If this lasts, check whether the server's disk is full.";
+        }
+
         var isOpen = status is IggyStatus.TransientNotCommitted or IggyStatus.AlreadyApplied or IggyStatus.RequestTooOld or IggyStatus.PollTimedOut;
         return new(IggyFailure.Refused, status, isOpen, $"The server rejected {command}: {status} ({(uint)status}). {hint}".TrimEnd()) { Hint = hint };
     }

@@ -13,7 +13,8 @@ internal static class FoundingPlan
     /// <summary>How long a member must be alive without publishing anything about voters until it counts as a node without the service.</summary>
     public static readonly TimeSpan ServiceTimeout = TimeSpan.FromSeconds(5);
 
-    private const string Override = "If there is no group, run chirps leases bootstrap";
+    /// <summary>The advice for a node that <see cref="MeshSnapshot.IsAlone"/>. A bootstrap there could found a second group.</summary>
+    public const string JoinFirst = "This node reaches no other member. Start them; if they run, check its seeds, certificate and network";
 
     /// <summary>Whether the mesh has no group that exists or can return, as far as this node knows.</summary>
     public static bool HasNoGroup(MeshSnapshot mesh)
@@ -49,7 +50,7 @@ internal static class FoundingPlan
             return "no group of voters exists, and none of the named voters can found it. Call AddChirpsConsensus on them, and upgrade those of version 0.3.0";
         }
 
-        return founder == mesh.Self || BreaksCycle(mesh, founder) ? null : $"waiting for {founder.Node} to found the group of voters. Its log says what it waits for. {Override}";
+        return founder == mesh.Self || BreaksCycle(mesh, founder) ? null : $"waiting for {founder.Node} to found the group of voters. Its log says what it waits for. {Advice(mesh)}";
     }
 
     /// <summary>Returns the founder if this node waits for nothing else; otherwise the default value.</summary>
@@ -65,7 +66,7 @@ internal static class FoundingPlan
     {
         var refusing = mesh.Members.Where(member => !answers.GetValueOrDefault(member.Node, true)).ToArray();
         return refusing.Length > 0
-            ? $"waiting for the group of voters that is known to {MeshSnapshot.Names(refusing)}. {Override}"
+            ? $"waiting for the group of voters that is known to {MeshSnapshot.Names(refusing)}. {Advice(mesh)}"
             : WaitForElectors(mesh, electorate, member => member == mesh.Self || answers.ContainsKey(member.Node));
     }
 
@@ -94,7 +95,7 @@ internal static class FoundingPlan
         bool IsMissing(Elector elector) => mesh.Find(elector.Node) is not { IsAlive: true } member || !(hasAnswered(member) || LacksService(member));
         if (electorate.Signer is { } signer && IsMissing(signer))
         {
-            return $"waiting for {signer.Name}, which has signed the certificate of this node, to answer whether a group of voters exists. {Override}";
+            return $"waiting for {signer.Name}, which has signed the certificate of this node, to answer whether a group of voters exists. {Advice(mesh)}";
         }
 
         var missing = electorate.Electors.Where(IsMissing).ToArray();
@@ -104,8 +105,10 @@ internal static class FoundingPlan
         }
 
         var rule = electorate.IsNamed ? "all named voters" : $"{electorate.Needed} of the {electorate.Electors.Count} seeds";
-        return $"waiting for {string.Join(", ", missing.Select(static elector => elector.Name))}: a group of voters is founded when {rule} have answered that they know of none. {Override}";
+        return $"waiting for {string.Join(", ", missing.Select(static elector => elector.Name))}: a group of voters is founded when {rule} have answered that they know of none. {Advice(mesh)}";
     }
+
+    private static string Advice(MeshSnapshot mesh) => mesh.IsAlone ? JoinFirst : "If there is no group, run chirps leases bootstrap";
 
     private static bool LacksService(Participant member) => member is { View: null, IsStarting: false } && member.StatusFor >= ServiceTimeout;
 

@@ -26,6 +26,9 @@ internal sealed class MeshSnapshot
     /// <summary>All members, ordered by name.</summary>
     public IReadOnlyList<Participant> Members { get; }
 
+    /// <summary>Whether this node knows of no other member, so that it cannot tell whether a group works elsewhere.</summary>
+    public bool IsAlone => Members.Count == 1;
+
     /// <summary>The latest record of the group that this node has to use; <see langword="null"/> if no member knows of a group.</summary>
     public GroupRecord? Group { get; }
 

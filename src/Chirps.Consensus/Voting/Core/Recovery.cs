@@ -59,7 +59,7 @@ internal sealed class Recovery(TimeSpan sessionTimeout)
     /// <summary>Replaces the group when its leases have expired. After a wait, the command begins again.</summary>
     private Step Replace(Situation situation, string? refusal, Effect effect, Func<Situation, Step> command) => situation.Mesh.TimeUntilLeasesEnd(sessionTimeout) switch
     {
-        _ when situation.IsSuperseded => new Step.Done(Refusal: "another process has the name of this node. Stop one of them first"),
+        _ when situation.IsSuperseded => new Step.Done(Refusal: "another process has the name of this node. Stop the one that was started by mistake, once its outbox is empty"),
         _ when refusal is not null => new Step.Done(Refusal: refusal),
         { Ticks: <= 0 } => new Step.Done { Effect = effect },
         var wait when wait <= _commandWait => new Step.Wait(wait, command),

@@ -13,12 +13,20 @@ internal static class RecoveryPlan
     public static string Explain(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
     {
         var problem = $"no majority of the voters ({string.Join(", ", voters.Select(static voter => voter.Node))}) can be reached";
+        var missing = string.Join(", ", voters.Where(voter => !mesh.IsRunning(voter)).Select(static voter => voter.Node));
         if (mesh.HasMajority(voters))
         {
-            return $"{problem}, although they are running. If this lasts, see their logs";
+            var running = string.Join(", ", voters.Where(mesh.IsRunning).Select(static voter => voter.Node));
+            return missing.Length == 0
+                ? $"{problem}, although they are running. If this lasts, see their logs"
+                : $"{problem}. Waiting for {missing}. The others ({running}) are enough for a majority: if this lasts, see their /readyz and logs";
         }
 
-        var missing = string.Join(", ", voters.Where(voter => !mesh.IsRunning(voter)).Select(static voter => voter.Node));
+        if (mesh.IsAlone && !mesh.Replicas.Any())
+        {
+            return $"{problem}. Waiting for {missing}. {FoundingPlan.JoinFirst}";
+        }
+
         var command = mesh.Replicas.Any() ? $"chirps leases recover on {MeshSnapshot.Names(mesh.Replicas)}" : "chirps leases bootstrap, which starts without the stored values";
         var damaged = mesh.Replicas.Where(static member => member.IsDamaged).ToArray();
         var cause = damaged.Length > 0 ? $" The files of {MeshSnapshot.Names(damaged)} are damaged." : "";

@@ -9,7 +9,7 @@ const namedMax = 3;
 export function problemsOf({ node, members }, deadLetters) {
   return [
     ...node.troubles.map((line) => check(line, true)),
-    inState(members, "Dead", "Restart what has crashed. If a dead member still runs, find the broken network path with `chirps reach`."),
+    inState(members, "Dead", "Restart what has crashed. If a dead member still runs, run `chirps status` on it: without an answer it is frozen, otherwise check its network."),
     inState(members, "Suspect", "Wait a few seconds. If it happens often, check the member's CPU, memory and network."),
     ...node.notes.map((line) => check(line, false)),
     outbox(node.waiting),

@@ -4,8 +4,8 @@ const restart = "Restart this node, and report the exception in its log.";
 
 const remedies = [
   ["joined: no seed", "Start a seed, or correct `Mesh:Seeds:Nodes`. If a seed refuses this node, events 2102 and 2503 in the log say why."],
-  ["joined: another process", "Stop one of the two, or give it its own `Mesh:NodeId` and certificate."],
-  ["joined: the other members", "If a second process has this node's name, stop one of the two. Otherwise check the network with `chirps reach`."],
+  ["joined: another process", "Stop the one that was started by mistake, usually the newer one, once `chirps channels` on it shows an empty outbox. Keep its data directory."],
+  ["joined: the other members", "If a second process has this node's name, stop the one that was started by mistake, once its outbox is empty. Otherwise check the network with `chirps reach`."],
   ["joined: the node is leaving", "Restart it to join again."],
   ["peers", "Start the other members. If they run, check this node's certificate, clock and network."],
   ["certificate", "Event 2317 in the log says what is missing."],
