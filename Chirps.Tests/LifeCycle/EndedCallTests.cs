@@ -122,6 +122,7 @@ public sealed class EndedCallTests : IAsyncLifetime
     [InlineData(Ending.Dispose)]
     public async Task Leaders_shards_and_schedules_of_a_node_that_has_left_end_only_with_its_host(Ending ending)
     {
+        await PublishAsync(0);
         await EndAsync(Ending.Leave);
 
         var open = _calls.Where(static call => call.Method is "ILeases.LeadAsync" or "ILeases.ShareAsync" or "ILeases.ScheduleAsync")

@@ -199,7 +199,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     {
         for (var waited = TimeSpan.Zero; !IsStopping && IsDiscovering; waited += _discoveryPause)
         {
-            if (waited >= RequestTimeout || _stopping.IsCancellationRequested)
+            if (waited >= RequestTimeout)
             {
                 return false;
             }
