@@ -87,11 +87,11 @@ public sealed class EndedCallTests : IAsyncLifetime
         [
             ("open request", _mesh.RequestAsync<int, int>(_other.Self.Id, 0, "slow", TimeSpan.FromHours(1)), OwnStop),
             ("open acquire", leases.AcquireAsync("held"), Canceled),
-            ("open lease watch", await FollowAsync(leases.WatchAsync(Name)), Canceled),
-            ("open value watch", await FollowAsync(values.WatchAsync(Name)), Canceled),
         ];
         if (ending != Ending.Leave)
         {
+            open.Add(("open lease watch", await FollowAsync(leases.WatchAsync(Name)), Canceled));
+            open.Add(("open value watch", await FollowAsync(values.WatchAsync(Name)), Canceled));
             open.Add(("open replay", await FollowAsync(_mesh.ReplayAsync<int>(Name, new ReplayOptions { Follow = true })), OwnStop));
         }
 
@@ -120,18 +120,42 @@ public sealed class EndedCallTests : IAsyncLifetime
     [Theory]
     [InlineData(Ending.Stop)]
     [InlineData(Ending.Dispose)]
-    public async Task Leaders_shards_and_schedules_of_a_node_that_has_left_end_only_with_its_host(Ending ending)
+    public async Task Leaders_shards_schedules_and_watches_of_a_node_that_has_left_end_only_with_its_host(Ending ending)
     {
         await PublishAsync(0);
+        Task[] watches = [await FollowAsync(Get<ILeases>().WatchAsync(Name)), await FollowAsync(Get<IAgreedValues>().WatchAsync(Name))];
         await EndAsync(Ending.Leave);
 
         var open = _calls.Where(static call => call.Method is "ILeases.LeadAsync" or "ILeases.ShareAsync" or "ILeases.ScheduleAsync")
             .Select(static call => (call.Method, Running: call.Start(CancellationToken.None), Expected: Canceled)).ToList();
+        open.AddRange(watches.Select(static watch => ("open watch", watch, Canceled)));
         await PublishAsync(0);
 
-        Assert.Equal([false, false, false], open.Select(static call => call.Running.IsCompleted));
+        Assert.Equal([false, false, false, false, false], open.Select(static call => call.Running.IsCompleted));
         await EndAsync(ending);
         await AssertResultsAsync(open);
+    }
+
+    [Fact]
+    public async Task A_message_whose_handler_fails_because_its_node_has_left_goes_to_the_next_member()
+    {
+        var (left, taken) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new ConcurrentQueue<int>());
+        await PublishAsync(7);
+        using var leaving = _mesh.Consume<int>(Name, Name, async (_, _, token) =>
+        {
+            await _mesh.LeaveAsync(token);
+            left.TrySetResult();
+            await Get<IAgreedValues>().ReadAsync(Name, token);
+        }, new ConsumeOptions { Retry = new RetryOptions { AttemptsMax = 1 } });
+        await left.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        using var staying = _other.Consume<int>(Name, Name, (value, _, _) =>
+        {
+            taken.Enqueue(value);
+            return default;
+        });
+
+        await MeshFixture.Eventually("the other member has the message", () => taken.Contains(7));
     }
 
     [Fact]

@@ -57,7 +57,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     }
 
     public Task LeadAsync(string name, Func<Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
-        => IdleAfterLeaveAsync(KeepLeadingAsync(name, work, cancellationToken), cancellationToken);
+        => client.IdleAfterLeaveAsync(KeepLeadingAsync(name, work, cancellationToken), cancellationToken);
 
     public async Task ShareAsync(string name, int shards, Func<int, Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
@@ -65,7 +65,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         SharedWork.Check(name, shards);
         ArgumentNullException.ThrowIfNull(work);
         var sharing = DistributeAsync(name, shards, (shard, _, lead, _) => lead((lease, lost) => work(shard, lease, lost)), cancellationToken);
-        await IdleAfterLeaveAsync(sharing, cancellationToken).ConfigureAwait(false);
+        await client.IdleAfterLeaveAsync(sharing, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Takes part in <see cref="SharedWork"/>, one call at a time: a former one withdraws this node when it ends, which may take as long as its work.</summary>
@@ -80,7 +80,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     {
         client.CheckName(name);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
-        await IdleAfterLeaveAsync(scheduler.RunAsync(this, scheduler.Prepare(name, schedule, work, options), stop.Token, stop.Token), cancellationToken).ConfigureAwait(false);
+        await client.IdleAfterLeaveAsync(scheduler.RunAsync(this, scheduler.Prepare(name, schedule, work, options), stop.Token, stop.Token), cancellationToken).ConfigureAwait(false);
     }
 
     public async IAsyncEnumerable<LeaseHolder?> WatchAsync(string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -159,21 +159,6 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
             {
                 return;
             }
-        }
-    }
-
-    /// <summary>Keeps a call open from when its node leaves the mesh until the host stops. In a <c>BackgroundService</c>, an earlier exception would end the application.</summary>
-    private async Task IdleAfterLeaveAsync(Task call, CancellationToken cancellationToken)
-    {
-        var channel = client.Node.Channel;
-        try
-        {
-            await call.ConfigureAwait(false);
-        }
-        catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException && channel.Closed.IsCancellationRequested)
-        {
-            await channel.Disposed.WaitAsync(cancellationToken).ConfigureAwait(false);
-            throw;
         }
     }
 

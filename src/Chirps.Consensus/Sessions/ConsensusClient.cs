@@ -119,6 +119,20 @@ internal sealed class ConsensusClient(ConsensusNode node)
         }
     }
 
+    /// <summary>Keeps a call open from when its node leaves the mesh until the host stops. In a <c>BackgroundService</c>, an earlier exception would end the application.</summary>
+    public async Task IdleAfterLeaveAsync(Task call, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await call.ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException && node.Channel.Closed.IsCancellationRequested)
+        {
+            await node.Channel.Disposed.WaitAsync(cancellationToken).ConfigureAwait(false);
+            throw;
+        }
+    }
+
     /// <summary>Takes one of this node's waits. Return it to <see cref="RequestQuotas.Waits"/>.</summary>
     /// <exception cref="ConsensusLimitException">All are in use.</exception>
     public void TakeWait()

@@ -29,7 +29,7 @@ internal sealed class SharedWatches<T>(ConsensusClient client, Func<string, Vote
         var (feed, firstRead) = Join(name);
         try
         {
-            await Waits.ForEitherAsync(firstRead, feed.Loop, cancellationToken).ConfigureAwait(false);
+            await client.IdleAfterLeaveAsync(Waits.ForEitherAsync(firstRead, feed.Loop, cancellationToken), cancellationToken).ConfigureAwait(false);
             for (var known = WatchRequest.NothingKnown; ;)
             {
                 var (changed, current) = (feed.Changed.Next, feed.Current!);
@@ -40,7 +40,7 @@ internal sealed class SharedWatches<T>(ConsensusClient client, Func<string, Vote
                     yield return current;
                 }
 
-                await Waits.ForEitherAsync(changed, feed.Loop, cancellationToken).ConfigureAwait(false);
+                await client.IdleAfterLeaveAsync(Waits.ForEitherAsync(changed, feed.Loop, cancellationToken), cancellationToken).ConfigureAwait(false);
             }
         }
         finally

@@ -37,6 +37,10 @@ internal sealed class HandlerLifeCycle : IDisposable
     /// <summary>Whether the stop has begun. The application's callbacks can learn of it before <see cref="BeginStop"/> runs.</summary>
     public bool IsStopping => _sinceStop is not null || _applicationStopping.IsCancellationRequested;
 
+    /// <summary>Returns whether a handler may have failed only because a service has stopped before it, which is no reason for a dead letter.</summary>
+    public bool IsCausedByStop(Exception exception, CancellationToken nodeEnded)
+        => exception is ObjectDisposedException or OperationCanceledException && (IsStopping || nodeEnded.IsCancellationRequested);
+
     /// <summary>How long running work can still continue before it is canceled.</summary>
     public TimeSpan TimeLeft => ShutdownTime.ForHandlers(_host, _sinceStop?.Elapsed ?? TimeSpan.Zero);
 

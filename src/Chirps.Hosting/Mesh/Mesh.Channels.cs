@@ -57,13 +57,15 @@ internal sealed partial class Mesh
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout ?? TimeSpan.MaxValue, TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.HandoverTimeout, TimeSpan.Zero, nameof(options));
         Action<ConsumedMessage, Exception>? givenUp = options.OnError is { } onError ? (message, exception) => onError(Raw(message), exception) : null;
+        ConsumerHandler? consumer = null;
         var settings = new ConsumerSettings(channel, group, options.Concurrency, options.Retry.ToRule(), HandleAsync, givenUp)
         {
             Timeout = options.Timeout,
             HandoverTimeout = options.HandoverTimeout,
         };
         _usage.NoteReader(channel);
-        return new ConsumerHandler(channel, () => Join(settings), EndConsumerAsync);
+        consumer = new ConsumerHandler(channel, () => Join(settings), EndConsumerAsync);
+        return consumer;
 
         async ValueTask HandleAsync(ConsumedMessage message, int attempt, CancellationToken cancellationToken)
         {
@@ -77,9 +79,15 @@ internal sealed partial class Mesh
                 throw new UnreadableMessageException(exception);
             }
 
-            using (_node.Counters.TimeHandler(HandlerCall.Channel))
+            try
             {
+                using var timing = _node.Counters.TimeHandler(HandlerCall.Channel);
                 await HandlerTimeout.CallAsync(handler, read, options.Timeout, cancellationToken).ConfigureAwait(false);
+            }
+            catch (Exception exception) when (!cancellationToken.IsCancellationRequested && _handlers.IsCausedByStop(exception, _node.Ended))
+            {
+                consumer?.Dispose(); // cancels this attempt, so the next member gets its message
+                throw;
             }
         }
 

@@ -118,9 +118,9 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                     isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Unreadable, attempt).ConfigureAwait(false);
                     break;
                 }
-                catch (ObjectDisposedException) when (message.Profile == Profile.Durable && (_services.LifeCycle.IsStopping || _services.Node.Ended.IsCancellationRequested))
+                catch (Exception exception) when (message.Profile == Profile.Durable && _services.LifeCycle.IsCausedByStop(exception, _services.Node.Ended))
                 {
-                    _ending.CancelGuarded(); // a service has stopped before the handler, which is no reason for a dead letter
+                    _ending.CancelGuarded();
                     return;
                 }
                 catch (Exception) when (_ending.IsCancellationRequested && message.Profile == Profile.Durable)
