@@ -318,8 +318,6 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         LogStopped(Membership.Self.Id.ToString());
     }
 
-    TimeSpan IPeerEvents.OverloadDelay => _loop.OverloadDelay;
-
     void IPeerEvents.DatagramReceived(MemberId from, MemberAddress address, ReadOnlySpan<byte> datagram)
     {
         if (_udp is null)

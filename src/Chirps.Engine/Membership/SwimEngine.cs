@@ -136,9 +136,6 @@ public sealed partial class SwimEngine
     /// <summary>Lifeguard's local health. Zero is healthy; each step stretches the protocol by one period.</summary>
     public int LocalHealth => _health.Score;
 
-    /// <summary>How late the answers of several members are, in a mesh that is large enough to overload itself; otherwise zero.</summary>
-    public TimeSpan OverloadDelay => _members.PresentCount + _candidates.Count < LargeMesh ? TimeSpan.Zero : _ackLatency.Lateness;
-
     /// <summary>Whether <see cref="Leave"/> was called.</summary>
     public bool IsLeaving => _leave.HasBegun;
 

@@ -57,9 +57,7 @@ internal sealed partial class LinkMonitor(Dialer dialer, MeshOptions options, IP
         // How long sent data has gone unacknowledged, see AckWatch.
         var silence = session.Connection.Unacknowledged;
         var roundTrip = silence == TimeSpan.Zero ? TimeSpan.Zero : session.Connection.GetStatistics().SmoothedRtt; // too costly to read for each idle link
-
-        // Under overload, many connections look stalled, and their handshakes would add to it.
-        if (session.Stall.Check(silence, roundTrip + events.OverloadDelay))
+        if (session.Stall.Check(silence, roundTrip))
         {
             RedialStalled(link, session, silence);
         }

@@ -46,7 +46,6 @@ internal sealed partial class MeshLoop : IDisposable
     private long _statesProven;
     private volatile MembershipView _view;
     private volatile int _localHealth;
-    private long _overloadTicks;
     private volatile Exclusion? _exclusion;
     private volatile bool _awaitsSeeds;
     private volatile bool _failed;
@@ -75,9 +74,6 @@ internal sealed partial class MeshLoop : IDisposable
     public MembershipView View => _view;
 
     public int LocalHealth => _localHealth;
-
-    /// <inheritdoc cref="SwimEngine.OverloadDelay" />
-    public TimeSpan OverloadDelay => TimeSpan.FromTicks(Volatile.Read(ref _overloadTicks));
 
     /// <summary>How late the loop is at this moment; zero while it is on time. Any thread.</summary>
     public TimeSpan Lag => Volatile.Read(ref _wakeAt) switch
@@ -314,7 +310,6 @@ internal sealed partial class MeshLoop : IDisposable
         }
 
         _localHealth = _engine.LocalHealth;
-        Volatile.Write(ref _overloadTicks, _engine.OverloadDelay.Ticks);
         NoteExclusion(now);
         if (_engine.IsJoined && !_awaitsSeeds && !Joined.IsCompleted)
         {

@@ -59,20 +59,6 @@ public sealed class OverloadTests
         Assert.Equal(rounds * test.Settings.State.Fanout, test.Datagrams().Count(static sent => sent.Kind == MessageKind.StateDigest));
     }
 
-    [Theory]
-    [InlineData(3, 0)]
-    [InlineData(20, 2)]
-    public void Only_a_large_mesh_delays_new_connections_and_only_while_it_is_late(int members, int delaySeconds)
-    {
-        var test = new EngineUnderTest().Knowing(_twenty[..members]);
-
-        Pause(test, TimeSpan.FromSeconds(2));
-        Assert.Equal(TimeSpan.FromSeconds(delaySeconds), test.Engine.OverloadDelay);
-
-        test.Run(TimeSpan.FromSeconds(30), () => test.AnswerPings());
-        Assert.Equal(TimeSpan.Zero, test.Engine.OverloadDelay);
-    }
-
     private static void Pause(EngineUnderTest test, TimeSpan time)
     {
         test.Now += time;
