@@ -109,7 +109,7 @@ internal sealed class ConsensusClient(ConsensusNode node)
         return reply;
     }
 
-    /// <summary>Refuses a call that is canceled, or that no voter can answer any more.</summary>
+    /// <summary>Refuses a call that is canceled, or whose node has stopped or left.</summary>
     public void ThrowIfEnded(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -129,7 +129,7 @@ internal sealed class ConsensusClient(ConsensusNode node)
         catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException && node.Channel.Closed.IsCancellationRequested)
         {
             await node.Channel.Disposed.WaitAsync(cancellationToken).ConfigureAwait(false);
-            throw;
+            throw new OperationCanceledException(EndedText, exception, node.Channel.Closed);
         }
     }
 
