@@ -314,6 +314,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
             _state.Close,
             _metrics.Dispose,
             _claim.Dispose);
+        _handovers.Clear(); // they refer to the services of the host
         _disposed.SetResult();
         LogStopped(Membership.Self.Id.ToString());
     }
