@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Chirps.Consensus;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Node;
@@ -70,6 +71,36 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
         await host.StopAsync();
 
         await MeshFixture.Eventually("b has left", () => other.Members.Any(static member => member.State == MemberState.Left));
+    }
+
+    [Theory]
+    [InlineData("leader")]
+    [InlineData("shard")]
+    [InlineData("schedule")]
+    public async Task A_cancellation_callback_of_work_under_a_lease_does_not_throw_into_the_code_that_cancels(string kind)
+    {
+        var host = await _hosts.StartHostAsync("a", static services => services.AddChirpsConsensus(static consensus => consensus.Voters = ["a"]));
+        var leases = host.Services.GetRequiredService<ILeases>().WithLeaseTime(TimeSpan.FromMinutes(1));
+        var hanging = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var stop = new CancellationTokenSource();
+        var running = kind switch
+        {
+            "leader" => leases.LeadAsync("job", (_, token) => WorkAsync(token), stop.Token),
+            "shard" => leases.ShareAsync("job", 1, (_, _, token) => WorkAsync(token), stop.Token),
+            _ => leases.ScheduleAsync("job", "* * * * * *", (_, token) => WorkAsync(token), stop.Token),
+        };
+        await hanging.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        await stop.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running.WaitAsync(MeshFixture.WaitTimeout));
+
+        Task WorkAsync(CancellationToken token)
+        {
+            var work = HangAsync(1, token).AsTask();
+            hanging.TrySetResult();
+            return work;
+        }
     }
 
     [Fact]

@@ -20,4 +20,23 @@ internal static class GuardedCancellation
 
         return TimeProvider.System.CreateTimer(static source => ((CancellationTokenSource)source!).CancelGuarded(), source, delay, Timeout.InfiniteTimeSpan);
     }
+
+    /// <summary>
+    /// Links the source to a caller's token. Callbacks run on the thread that cancels, but their exceptions reach <see cref="TaskScheduler.UnobservedTaskException"/> instead of it.
+    /// </summary>
+    /// <returns>The link. Dispose it before the source.</returns>
+    public static CancellationTokenRegistration CancelGuardedWith(this CancellationTokenSource source, CancellationToken cancellationToken)
+        => cancellationToken.UnsafeRegister(static source => CancelHere((CancellationTokenSource)source!), source);
+
+    private static void CancelHere(CancellationTokenSource source)
+    {
+        try
+        {
+            source.Cancel();
+        }
+        catch (AggregateException exception)
+        {
+            _ = Task.FromException(exception);
+        }
+    }
 }

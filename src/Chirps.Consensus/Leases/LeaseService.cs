@@ -142,7 +142,8 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
             holder.Stopping.ThrowIfCancellationRequested();
             var lease = await AcquireAsync(name, cancellationToken).ConfigureAwait(false);
             await using var released = lease.ConfigureAwait(false);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost);
+            using var link = either.CancelGuardedWith(cancellationToken);
             try
             {
                 await work(lease, either.Token).ConfigureAwait(false);

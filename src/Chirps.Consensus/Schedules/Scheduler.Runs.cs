@@ -89,7 +89,8 @@ internal sealed partial class Scheduler
     /// <returns>Whether the occurrence is finished. Work that was interrupted is not, even if it has returned without an exception.</returns>
     private async Task<bool> WorkAsync(ScheduledRun run, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, run.Lease.Lost);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(run.Lease.Lost);
+        using var link = either.CancelGuardedWith(cancellationToken);
         node.Metrics.RunStarted();
         LogStarted(logger, run.Lease.Name, run.DueAt);
         try
