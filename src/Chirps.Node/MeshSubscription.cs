@@ -105,6 +105,9 @@ public sealed class MeshSubscription : IDisposable
     /// <summary>See <see cref="SubscriberTable.MakeLocalOnly"/>.</summary>
     internal bool IsLocalOnly { get; set; }
 
+    /// <summary>Whether its host stops, so that the subscriber is expected back for the Durable messages that it has not received.</summary>
+    internal bool ResumesAfterRestart { get; set; }
+
     /// <summary>Whether it was disposed.</summary>
     internal bool IsEnded => _isEnded;
 

@@ -156,6 +156,27 @@ public sealed class PartitionPositionsTests : IDisposable
         Assert.Equal((1, 2), (subscription.Messages.Count, other.Messages.Count));
     }
 
+    [Theory]
+    [InlineData(true, true, 4ul)]
+    [InlineData(true, false, 4ul)]
+    [InlineData(false, false, 10ul)]
+    public void A_slow_subscriber_that_finishes_its_queue_and_ends_holds_the_position_of_its_topic_only_at_a_stop(bool isStop, bool bothEnd, ulong expected)
+    {
+        var (slow, fast) = (Join("t"), Join("t", 100));
+        Store([.. Enumerable.Repeat("t", 10)]);
+        Read();
+        Finish(fast, 10);
+        (slow.ResumesAfterRestart, fast.ResumesAfterRestart) = (isStop, isStop);
+
+        _positions.Join(bothEnd ? [] : [fast], []);
+        Finish(slow, 4);
+        Mark();
+        Read();
+
+        Assert.Equal(expected, Mark());
+        Assert.Empty(_stored);
+    }
+
     [Fact]
     public void The_unfinished_messages_of_an_ended_subscription_go_to_the_next_one()
     {

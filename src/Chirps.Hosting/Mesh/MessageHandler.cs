@@ -58,6 +58,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
     public void BeginStop()
     {
+        _subscription.ResumesAfterRestart = true;
         if (IsClass)
         {
             _services.Node.Subscribers.MakeLocalOnly(_subscription);

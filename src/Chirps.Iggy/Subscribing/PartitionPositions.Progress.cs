@@ -33,8 +33,8 @@ internal sealed partial class PartitionPositions
         lock (_gate)
         {
             // If a topic has a current subscriber, its position covers those of ended subscriptions.
-            _positions.RemoveAll(
-                position => position.HasEnded && position.Open == 0 && (_byTopic.ContainsKey(position.Topic) || (_ofAllTopics.Length > 0 && position.Topic == MeshSubscription.AllTopics)));
+            _positions.RemoveAll(position => position.HasEnded && position.Open == 0 && !position.Subscription.ResumesAfterRestart
+                && (_byTopic.ContainsKey(position.Topic) || (_ofAllTopics.Length > 0 && position.Topic == MeshSubscription.AllTopics)));
             var topics = _positions.GroupBy(static position => position.Topic, StringComparer.Ordinal).Select(static group => (
                 Topic: group.Key,
                 Done: group.Min(static position => position.Done),
@@ -82,7 +82,8 @@ internal sealed partial class PartitionPositions
             }
 
             foreach (var position in _positions
-                .Where(position => position.HasEnded && position.Done == position.Next && position.Next <= Math.Max(_mark, _topics.GetValueOrDefault(position.Topic)?.Stored ?? 0)).ToArray())
+                .Where(position => position.HasEnded && position.Done == position.Next && position.Next <= Math.Max(_mark, _topics.GetValueOrDefault(position.Topic)?.Stored ?? 0))
+                .Where(position => !HoldsSharedOffset(position)).ToArray())
             {
                 Release(position);
             }
@@ -96,4 +97,8 @@ internal sealed partial class PartitionPositions
             }
         }
     }
+
+    /// <summary>Whether another subscriber of the topic could store an offset beyond messages that this one needs after the restart.</summary>
+    private bool HoldsSharedOffset(SubscriptionPosition position)
+        => position.Subscription.ResumesAfterRestart && _positions.Exists(other => other != position && other.Topic == position.Topic);
 }
