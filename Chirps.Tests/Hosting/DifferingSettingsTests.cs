@@ -64,16 +64,16 @@ public sealed class DifferingSettingsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("Limits:ControlBytes", "65536")]
-    [InlineData("Backends:Iggy:Retention", "7d")]
-    [InlineData("Backends:Iggy:Stream", "other")]
-    public async Task Both_nodes_report_a_differing_setting_until_it_is_corrected(string key, string value)
+    [InlineData("Limits:ControlBytes", "65536", "the default (4194304)")]
+    [InlineData("Backends:Iggy:Retention", "7d", "the default (0s)")]
+    [InlineData("Backends:Iggy:Stream", "other", "the default")]
+    public async Task Both_nodes_report_a_differing_setting_until_it_is_corrected(string key, string value, string standard)
     {
         var a = await StartAsync("a", "");
         var b = await StartAsync("b", $"{key}={value}");
 
-        await ReportsAsync(a, "settings", $"{key} is the default here, and {value} on b");
-        await ReportsAsync(b, "settings", $"{key} is {value} here, and the default on a");
+        await ReportsAsync(a, "settings", $"{key} is {standard} here, and {value} on b");
+        await ReportsAsync(b, "settings", $"{key} is {value} here, and {standard} on a");
 
         await _mesh.StopAsync("b");
         await StartAsync("b", "");

@@ -159,7 +159,9 @@ internal sealed partial class Mesh
         var backend = _durable.Backend ?? throw new InvalidOperationException("This node has no route for durable messages. Check Chirps:Routes.");
         if (_consumers.Keys.Any(one => one.Settings.Channel == channel && one.Settings.Group == group))
         {
-            throw new InvalidOperationException($"This node already consumes channel '{channel}' as '{group}'. To handle more messages at the same time, set ConsumeOptions.Concurrency.");
+            throw new InvalidOperationException(
+                $"This node already consumes channel '{channel}' as '{group}'. To replace that consumer, await its DisposeAsync first: Dispose does not wait until it has left the group. "
+                    + "To handle more messages at the same time, set ConsumeOptions.Concurrency.");
         }
 
         backend.Use();

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Chirps.Engine.State;
 
@@ -13,9 +14,11 @@ internal static class SharedSettings
     public const string Durable = Prefix + "iggy";
     public const string Consensus = Prefix + "consensus";
 
-    private const string Default = "the default";
     private const int MembersNamed = 3;
     private const int DifferencesMax = 16;
+
+    /// <summary>The defaults by name, which are not published. A node encodes the settings of a part before it compares them.</summary>
+    private static readonly ConcurrentDictionary<string, string> _defaults = new();
 
     /// <summary>Returns the value of the key <see cref="Node"/>.</summary>
     public static byte[] OfNode(MeshOptions options) => Encode(
@@ -39,6 +42,11 @@ internal static class SharedSettings
         where T : new()
     {
         var defaults = new T();
+        foreach (var (name, read) in settings)
+        {
+            _defaults[name] = OptionCatalog.Text(read(defaults));
+        }
+
         var changed = settings.Where(setting => !setting.Read(options).Equals(setting.Read(defaults)));
         return Encoding.UTF8.GetBytes(string.Join('\n', changed.Select(setting => $"{setting.Name}={OptionCatalog.Text(setting.Read(options))}")));
     }
@@ -68,9 +76,11 @@ internal static class SharedSettings
 
         var (here, there) = (Decode(own), Decode(other));
         return here.Keys.Union(there.Keys)
-            .Select(name => (Name: name, Own: here.GetValueOrDefault(name, Default), Other: there.GetValueOrDefault(name, Default)))
+            .Select(name => (Name: name, Own: here.GetValueOrDefault(name, DefaultOf(name)), Other: there.GetValueOrDefault(name, DefaultOf(name))))
             .Where(static setting => setting.Own != setting.Other);
     }
+
+    private static string DefaultOf(string name) => _defaults.GetValueOrDefault(name) is { Length: > 0 } value ? $"the default ({value})" : "the default";
 
     private static Dictionary<string, string> Decode(ReadOnlyMemory<byte> value) => Encoding.UTF8.GetString(value.Span).Split('\n')
         .Select(static line => line.Split('=', 2))

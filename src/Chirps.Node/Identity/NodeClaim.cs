@@ -42,7 +42,8 @@ internal sealed class NodeClaim : IDisposable
     {
         var held = TryHold(PathOf(directory, self)) ?? TryHoldLater(PathOf(directory, self)) ?? throw new MeshConfigurationException(
             "Chirps:Mesh:NodeId",
-            $"another process runs node '{self}' with the data directory {Path.GetFullPath(directory)}; give each node its own name, or its own Chirps:Mesh:DataDirectory");
+            $"another process runs node '{self}' with the data directory {Path.GetFullPath(directory)}, or another host in this process does; "
+                + "give each node its own name, or its own Chirps:Mesh:DataDirectory");
 
         // Where file names ignore case or a final dot, two names lead to the same files. The lock file says whose they are. Elsewhere, another spelling is a wrong bit.
         var (owner, name) = (TextIn(held), self.ToString());

@@ -52,6 +52,7 @@ internal sealed class SeedNames(IReadOnlyList<string> seeds, NameResolver resolv
         }
 
         unknown.AddRange(_pending.Keys.Select(static seed => $"{seed} (the name server has not answered)"));
+        unknown.Sort(StringComparer.Ordinal); // the log recognizes a repeated warning by its text
         return ([.. seeds.SelectMany(seed => _last.GetValueOrDefault(seed, [])).Distinct()], unknown.Count == 0 ? null : $"No address is known for {string.Join(", ", unknown)}");
     }
 
