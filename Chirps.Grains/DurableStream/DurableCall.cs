@@ -47,6 +47,9 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
     /// <summary>When its first attempt failed.</summary>
     public long? FailingSince { get; set; }
 
+    /// <summary>The attempts that failed while a silo was dead and Orleans did not know it. The retry rule does not count them.</summary>
+    public int UnsettledAttempts { get; set; }
+
     /// <summary>Whether the subscriber has taken a message in the current attempt.</summary>
     public bool WasRead => _wasRead;
 
