@@ -6,6 +6,8 @@ namespace Chirps.Grains.Cluster;
 /// <summary>Determines whether a silo that does not answer the handshake has no mesh node, or only an older version. Any thread.</summary>
 internal sealed class NodePresenceProbe(IGrainFactory grains, IClusterManifestProvider manifests, IServiceProvider services)
 {
+    private readonly GrainType _nodeType = NodeSiloPlacement.NodeType(services);
+
     /// <summary>Returns whether a silo certainly has no node.</summary>
     public async Task<bool> LacksNodeAsync(SiloAddress silo, TimeSpan timeout)
     {
@@ -14,7 +16,7 @@ internal sealed class NodePresenceProbe(IGrainFactory grains, IClusterManifestPr
             return false;
         }
 
-        if (!manifest.Grains.ContainsKey(NodeSiloPlacement.NodeType(services)))
+        if (!manifest.Grains.ContainsKey(_nodeType))
         {
             return true;
         }
