@@ -1,7 +1,10 @@
 using System.Collections.Concurrent;
+using Chirps.Grains.Cluster;
+using Chirps.Node;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Node;
 using Failover;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Cluster;
 
@@ -18,7 +21,7 @@ public sealed class FailoverTimingTests : IDisposable
     public async Task A_killed_silo_is_dead_in_Orleans_because_the_mesh_says_so()
     {
         await using var cluster = new DemoCluster(_directory.FullName, ["--Demo:UseChirps=true"]);
-        await cluster.StartAsync(CancellationToken.None);
+        await StartAsync(cluster);
         var deaths = new ConcurrentQueue<string>();
         using var listener = CounterListener.Start(cluster.Services, "chirps.failover.deaths", (_, _, tags, _) => deaths.Enqueue($"{tags[0].Value}"));
 
@@ -34,10 +37,22 @@ public sealed class FailoverTimingTests : IDisposable
     public async Task The_grains_of_a_killed_silo_without_a_port_move_to_others()
     {
         await using var cluster = new DemoCluster(_directory.FullName, ["--Demo:UseChirps=true", "--Demo:CloseSiloPort=true"]);
-        await cluster.StartAsync(CancellationToken.None);
+        await StartAsync(cluster);
 
         var loss = await cluster.KillAsync(CancellationToken.None);
 
         Assert.InRange(loss.Known, TimeSpan.Zero, TimeSpan.FromSeconds(9));
+    }
+
+    /// <summary>The times apply to members that have answered a probe. Until then, a new member gets 5 or 20 s.</summary>
+    private static async Task StartAsync(DemoCluster cluster)
+    {
+        await cluster.StartAsync(CancellationToken.None);
+        var (node, view) = (cluster.Services.GetRequiredService<IMeshNode>(), cluster.Services.GetRequiredService<ClusterView>());
+        await MeshFixture.Eventually("the node of each silo is a member", () => view.Unknown.Length == 0 && view.Others.All(view.IsAlive));
+        foreach (var other in node.Membership.Members.Where(member => member.Id != node.Membership.Self.Id))
+        {
+            await MeshFixture.Eventually($"{other.Id} has answered a probe", async () => await node.EvidenceAsync(other.Id) is { RoundTrip: not null });
+        }
     }
 }
