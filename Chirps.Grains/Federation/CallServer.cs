@@ -254,7 +254,7 @@ internal sealed class CallServer(IServiceProvider services) : ILifecycleParticip
         if (call.Cancel is { } cancel)
         {
             _ = _cancellable.TryRemove((call.From, call.Number), out _);
-            cancel.Dispose();
+            cancel.DisposeUnlessCanceled();
         }
 
         _links.SendResult(call.From, kind, call.Number, output.Written.Span, call.Bytes);

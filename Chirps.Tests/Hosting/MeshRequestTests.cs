@@ -198,6 +198,35 @@ public sealed class MeshRequestTests : IAsyncLifetime
         await canceled.Task.WaitAsync(MeshFixture.WaitTimeout);
     }
 
+    [Fact]
+    public async Task The_callbacks_of_a_canceled_handler_run_although_it_has_seen_its_token_first()
+    {
+        var meshes = await _hosts.StartAsync("a", "b");
+        var (begun, called) = (0, 0);
+        using var _ = meshes[1].Respond<int, int>("spin", (_, _, stop) =>
+        {
+            stop.Register(() => Interlocked.Increment(ref called));
+            Interlocked.Increment(ref begun);
+            while (!stop.IsCancellationRequested)
+            {
+                Thread.SpinWait(1);
+            }
+
+            return ValueTask.FromResult(0);
+        });
+
+        for (var round = 1; round <= 30; round++)
+        {
+            using var stop = new CancellationTokenSource();
+            var asking = meshes[0].RequestAsync<int, int>(meshes[1].Self.Id, 1, "spin", MeshFixture.WaitTimeout, stop.Token);
+            await MeshFixture.Eventually("the handler runs", () => Volatile.Read(ref begun) == round);
+            await stop.CancelAsync();
+
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => asking);
+            await MeshFixture.Eventually("the callback has run", () => Volatile.Read(ref called) == round);
+        }
+    }
+
     /// <summary>Their acknowledgements wait for a packet to share, which here does not come.</summary>
     [Fact]
     public async Task A_request_without_an_answer_and_an_answer_without_a_next_request_are_acknowledged()

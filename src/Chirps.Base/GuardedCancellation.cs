@@ -9,6 +9,17 @@ internal static class GuardedCancellation
     /// <summary>Cancels the token, unless its source is disposed. Callbacks run on the thread pool; their exceptions reach <see cref="TaskScheduler.UnobservedTaskException"/>.</summary>
     public static void CancelGuarded(this CancellationTokenSource source) => _ = source.CancelAsync();
 
+    /// <summary>
+    /// Disposes a source that has no timer and no link. After <see cref="CancelGuarded"/>, a handler can see its token and end before the callbacks have run, and disposing would drop them.
+    /// </summary>
+    public static void DisposeUnlessCanceled(this CancellationTokenSource source)
+    {
+        if (!source.IsCancellationRequested)
+        {
+            source.Dispose();
+        }
+    }
+
     /// <summary>Calls <see cref="CancelGuarded"/> after a delay.</summary>
     /// <returns>The timer. Dispose it with the source.</returns>
     public static ITimer CancelGuardedAfter(this CancellationTokenSource source, TimeSpan delay)

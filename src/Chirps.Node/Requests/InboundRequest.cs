@@ -60,6 +60,6 @@ internal sealed class InboundRequest : IDisposable
     {
         _requests.Forget(this);
         Message.Dispose();
-        _ending.Dispose();
+        _ending.DisposeUnlessCanceled();
     }
 }
