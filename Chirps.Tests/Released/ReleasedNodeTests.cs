@@ -162,7 +162,7 @@ public sealed class ReleasedNodeTests : IDisposable
 
         var error = await Assert.ThrowsAsync<IOException>(() => node.Streams.OpenAsync(MemberId.Parse("old"), "files", CancellationToken.None));
 
-        Assert.Equal("old runs a version of Chirps without byte streams.", error.Message);
+        Assert.Equal("old runs a version of Chirps without byte streams, or had no descriptor or thread to start them.", error.Message);
         Assert.Equal(Outcome.Rejected, (await node.SendAsync(MemberId.Parse("old"), default, Profile.Control, "files")).Outcome); // messages are still routed there
     }
 

@@ -173,7 +173,7 @@ internal sealed partial class NodeStreams : IDisposable
     {
         Alpn = Protocol,
         Resumption = Resumption.None, // the first bytes of a stream must not be replayed
-        KeepAlive = TimeSpan.FromSeconds(1), // so that PeerDeathTimer hears from a live peer in time
+        KeepAlive = TimeSpan.FromMilliseconds(PeerDeathTimer.SilenceMax / 2), // so that a live peer is heard in time
         IdleTimeout = TimeSpan.FromSeconds(10),
         StreamWindowBytes = 512 * 1024, // less would slow down a stream whose packets are lost
         StreamSendLimitBytes = SendLimit.Usual,
@@ -295,7 +295,7 @@ internal sealed partial class NodeStreams : IDisposable
             .ContinueWith(static done => _ = done.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
 
     private IOException ErrorOf(MemberId peer, in CloseInfo info) => info.Kind == CloseKind.Transport && info.Code == NoApplicationProtocol
-        ? Error(StreamFailure.NotSupported, $"{peer} runs a version of Chirps without byte streams.")
+        ? Error(StreamFailure.NotSupported, $"{peer} runs a version of Chirps without byte streams, or had no descriptor or thread to start them.")
         : Error(StreamFailure.Unreachable, $"{peer} cannot be reached ({info.Kind}: {info.Reason}).");
 
     private StreamPeer PeerOf(MemberId id) => _peers.GetOrAdd(id, static (id, self) => new StreamPeer(id, self), _self);

@@ -9,7 +9,11 @@ internal struct PeerDeathTimer
 {
     public const long SilenceMax = 1000;
 
-    private long _since; // 0 while the peer is considered alive
+    /// <summary>Only this much of the time between two checks counts. In a longer one this process was not running, and the peer's bytes may be unread.</summary>
+    private const long StepMax = 250;
+
+    private long _checkedAt; // 0 while the peer is considered alive
+    private long _silence;
     private long _received;
 
     /// <summary>Checks the peer.</summary>
@@ -19,12 +23,9 @@ internal struct PeerDeathTimer
     /// <returns>Whether to end the connection.</returns>
     public bool Check(long now, bool isDead, long received)
     {
-        if (!isDead || _since == 0 || received != _received)
-        {
-            (_since, _received) = (isDead ? now : 0, received);
-            return false;
-        }
-
-        return now - _since >= SilenceMax;
+        var isSilent = isDead && _checkedAt != 0 && received == _received;
+        _silence = isSilent ? _silence + Math.Min(now - _checkedAt, StepMax) : 0;
+        (_checkedAt, _received) = (isDead ? now : 0, received);
+        return _silence >= SilenceMax;
     }
 }
