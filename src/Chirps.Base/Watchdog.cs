@@ -3,21 +3,26 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Base;
 
-/// <summary>Ends ownership on time, even if the thread pool, a logger or a user's callback is blocked. Its one thread serves the process, and never logs or sends. Thread-safe.</summary>
+/// <summary>Ends ownership on time, even if the thread pool, a logger or a user's callback is blocked. Its two threads serve the process, and never log or send. Thread-safe.</summary>
 internal static class Watchdog
 {
     /// <summary>How long callbacks can delay other cancellations before another thread takes those.</summary>
-    private const long CallbackMilliseconds = 5;
+    private const int CallbackMilliseconds = 5;
+
+    /// <summary>The same if no thread can start. The pool then takes them, which may be blocked.</summary>
+    private const int CallbackMillisecondsMax = 100;
 
     /// <summary>The longest time between two calls of a check, which keeps its owner in memory.</summary>
     private const long CheckMillisecondsMax = 5000;
 
     private static readonly Lock _gate = new();
     private static readonly AutoResetEvent _wake = new(initialState: false);
+    private static readonly AutoResetEvent _cancelWanted = new(initialState: false);
     private static readonly PriorityQueue<Func<TimeSpan>, long> _checks = new(); // by the time they are due
     private static readonly ConcurrentQueue<(CancellationTokenSource Source, TaskCompletionSource Done)> _cancellations = new();
     private static Func<TimeSpan>? _current;
     private static bool _isStarted;
+    private static bool _hasCanceler;
 
     /// <summary>Calls a check, and again within the time that it returns, until that is zero. It must not block.</summary>
     public static void Watch(Func<TimeSpan> check)
@@ -60,6 +65,9 @@ internal static class Watchdog
         lock (_gate)
         {
             _wake.Set();
+
+            // Both start early, because a process that has run out of threads or descriptors cannot start one.
+            _hasCanceler = _hasCanceler || TryStart("chirps-cancel", CancelWhenWanted);
             _isStarted = _isStarted || TryStart("chirps-watchdog", Run);
             return _isStarted;
         }
@@ -87,11 +95,7 @@ internal static class Watchdog
             {
                 _wake.WaitOne(wait);
             }
-            else if (TryStart("chirps-cancel", CancelHere))
-            {
-                Thread.Sleep(TimeSpan.FromMilliseconds(CallbackMilliseconds));
-            }
-            else
+            else if (!AreTakenWithin(CallbackMilliseconds) && !TryStart("chirps-cancel", CancelHere) && !AreTakenWithin(CallbackMillisecondsMax))
             {
                 CancelOnPool();
             }
@@ -132,6 +136,20 @@ internal static class Watchdog
             }
 
             _current = null;
+        }
+    }
+
+    private static bool AreTakenWithin(int milliseconds)
+    {
+        _cancelWanted.Set();
+        return SpinWait.SpinUntil(static () => _cancellations.IsEmpty, milliseconds);
+    }
+
+    private static void CancelWhenWanted()
+    {
+        while (_cancelWanted.WaitOne())
+        {
+            CancelHere();
         }
     }
 

@@ -13,6 +13,7 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
     private const int BatchBytes = 32 << 10;
 
     private static readonly TimeSpan _stopTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _acceptPause = TimeSpan.FromMilliseconds(100);
 
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
@@ -23,6 +24,7 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
     private volatile Lazy<SystemCredentials> _credentials; // usually never created, because all peers use QUIC
     private readonly ConcurrentDictionary<byte, Action<Socket>> _shared = []; // by the first byte
     private volatile TcpEndpoint? _second; // takes the connections of the second protocol of the port
+    private bool _isAcceptPaused; // on the loop's thread
     private bool _stopping;
 
     /// <param name="options">The address, the credentials and the limits.</param>
@@ -121,7 +123,7 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
     /// <summary>The buffer for decrypted data. On the endpoint's thread, never kept.</summary>
     internal byte[] ReceiveBuffer { get; } = new byte[BatchBytes];
 
-    bool IWatched.WantsRead => true;
+    bool IWatched.WantsRead => !_isAcceptPaused;
 
     bool IWatched.WantsWrite => false;
 
@@ -224,6 +226,13 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
             if (e.SocketErrorCode != SocketError.WouldBlock)
             {
                 LogAcceptFailed(_logger, e.Message); // the peer has already closed it, or the process has no free descriptors
+            }
+
+            if (e.SocketErrorCode is SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable)
+            {
+                // The connection keeps waiting, so the listener stays readable and the thread would spin.
+                Loop.Post(_acceptPause, () => _isAcceptPaused = false);
+                _isAcceptPaused = true;
             }
         }
     }
