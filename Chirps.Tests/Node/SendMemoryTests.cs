@@ -48,7 +48,7 @@ public sealed class SendMemoryTests : IDisposable
         TimeSpan[] deadlines = [TimeSpan.Zero, TimeSpan.FromHours(1), TimeSpan.Zero, TimeSpan.MaxValue, TimeSpan.MinValue];
         var sends = Array.ConvertAll(deadlines, deadline => link.Send(default, "t", new SendSettings(deadline), CancellationToken.None));
 
-        link.Expire();
+        link.CheckSends();
 
         Assert.Equal([true, false, true, false, true], Array.ConvertAll(sends, static send => send.IsCompleted));
     }

@@ -23,7 +23,7 @@ internal interface IPeerEvents
     /// <summary>Called when a connection has begun to carry the messages of a peer.</summary>
     void SessionAdmitted();
 
-    /// <summary>Called after each send, and when a link is created: <see cref="PeerConnections.Tick"/> must then run often. Any thread.</summary>
+    /// <summary>Called when a link starts to send, or is created: <see cref="PeerConnections.CheckSends"/> must then run often. Any thread.</summary>
     void SendWaits();
 
     /// <summary>Returns whether the membership has this process of a peer, or a later one, as alive or suspect.</summary>

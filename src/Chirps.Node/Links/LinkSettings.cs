@@ -24,8 +24,8 @@ internal sealed record LinkSettings(ulong Generation, int DataLanes, LimitOption
     /// <summary>The memory budget of all unsettled sends. Stream buffers hold another copy of the messages in flight, which is not counted here.</summary>
     public SendMemory Memory { get; init; } = new(MemoryShare.AtMost(long.MaxValue));
 
-    /// <summary>Called after a send, because its deadline must then be watched.</summary>
-    public Action Waits { get; init; } = static () => { };
+    /// <summary>Called after a send on a link that is not watched yet, see <see cref="PeerLink.CheckSends"/>.</summary>
+    public Action<PeerLink> Waits { get; init; } = static _ => { };
 
     /// <summary>Called when a link has chosen the connection for its messages.</summary>
     public Action Admitted { get; init; } = static () => { };

@@ -26,10 +26,11 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     /// <summary>The same for a peer that has never answered.</summary>
     private static readonly TimeSpan _unusedLinkRetention = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan _linkCheckPeriod = TimeSpan.FromMilliseconds(250);
-
     /// <summary>One link for each peer. It outlives its connections.</summary>
     private readonly ConcurrentDictionary<MemberId, PeerLink> _links = new();
+
+    /// <summary>The links that may have unsettled sends, each once.</summary>
+    private readonly ConcurrentQueue<PeerLink> _sending = new();
 
     private readonly SessionsByAddress _byAddress = new();
 
@@ -48,7 +49,6 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     private readonly ILogger _logger;
     private readonly LinkSettings _settings;
     private readonly TimeProvider _wallClock;
-    private long _linksCheckedAt;
     private string? _sendProblem;
     private long _dialedAt;
     private ITransportEndpoint? _endpoint;
@@ -64,7 +64,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         _duplicates = new DuplicateNameWatch(wallClock, WarnOfDuplicateName);
         _settings = new LinkSettings(generation, options.Backends.Quic.DataLanes, options.Limits, metrics, link => _dialer.Connect(link))
         {
-            Waits = events.SendWaits,
+            Waits = WatchSends,
             Admitted = events.SessionAdmitted,
             Clock = wallClock,
             Log = logger,
@@ -106,6 +106,9 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     public long DialedAt => Volatile.Read(ref _dialedAt);
 
     public int Pending => Links.Sum(static link => link.Pending);
+
+    /// <summary>Whether <see cref="CheckSends"/> has work.</summary>
+    public bool IsSending => !_sending.IsEmpty;
 
     /// <summary>Starts using the endpoint, which was opened with this object as its handler. Its callbacks wait until then.</summary>
     /// <param name="endpoint">The endpoint.</param>
@@ -217,36 +220,31 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         }
     }
 
-    /// <summary>Settles expired sends, and dials the peers with waiting messages. Called a few times a second.</summary>
+    /// <summary>Settles expired sends, and dials the peers with waiting messages. Its cost does not grow with the idle links.</summary>
+    public void CheckSends()
+    {
+        for (var count = _sending.Count; count > 0 && _sending.TryDequeue(out var link); count--)
+        {
+            link.CheckSends();
+        }
+    }
+
+    /// <summary>Checks all links. Called a few times a second.</summary>
     public void Tick()
     {
+        _hellos.Check();
+        _byAddress.RemoveStale(static link => Stopwatch.GetElapsedTime(link.LastChange) > _unusedLinkRetention);
+        WarnOfSending();
         foreach (var link in Links)
         {
-            link.Expire();
-            if (link.NeedsConnection)
-            {
-                _dialer.Connect(link);
-            }
-            else if (link.Connection is null
+            _monitor.Check(link, IsRevoked);
+            if (link.Connection is null
                 && link.Pending == 0
                 && Stopwatch.GetElapsedTime(link.LastChange) > (link.IsUnused ? _unusedLinkRetention : _linkRetention)
                 && !_events.TryGetAddress(link.Peer, out _))
             {
                 // Membership has forgotten the peer, and none of its old messages can arrive after so long.
                 _links.TryRemove(link.Peer, out _);
-            }
-        }
-
-        var now = Stopwatch.GetTimestamp();
-        if (Stopwatch.GetElapsedTime(_linksCheckedAt, now) > _linkCheckPeriod)
-        {
-            _linksCheckedAt = now;
-            _hellos.Check();
-            _byAddress.RemoveStale(static link => Stopwatch.GetElapsedTime(link.LastChange) > _unusedLinkRetention);
-            WarnOfSending();
-            foreach (var link in Links)
-            {
-                _monitor.Check(link, IsRevoked);
             }
         }
     }
@@ -510,6 +508,12 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         }
 
         _sendProblem = problem;
+    }
+
+    private void WatchSends(PeerLink link)
+    {
+        _sending.Enqueue(link);
+        _events.SendWaits();
     }
 
     private PeerLink MakeLink(MemberId peer)

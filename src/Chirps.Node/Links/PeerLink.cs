@@ -63,6 +63,7 @@ internal sealed class PeerLink
 
     private FailureReason _stopped;
     private volatile bool _delivered;
+    private int _isWatched; // 1 while a call of CheckSends is owed
 
     public PeerLink(MemberId self, MemberId peer, ulong idHigh, LinkSettings settings)
     {
@@ -214,9 +215,6 @@ internal sealed class PeerLink
         return delivered;
     }
 
-    /// <summary>Whether messages wait for a connection.</summary>
-    public bool NeedsConnection => Array.Exists(_usedLanes, static lane => lane.NeedsConnection);
-
     /// <summary>The number of unsettled Control messages.</summary>
     public int Pending => _usedLanes.Sum(static lane => lane.Pending);
 
@@ -239,7 +237,7 @@ internal sealed class PeerLink
     {
         _settings.Metrics.MessageSent(Profile.Control, message.Payload.Length);
         Lane(message.Lane).Send(message, listener, index, cancellationToken);
-        _settings.Waits();
+        Watch();
     }
 
     /// <summary>Returns an id for a message of this link.</summary>
@@ -260,12 +258,24 @@ internal sealed class PeerLink
     /// <summary>Connects to the peer unless it is already connected.</summary>
     public void Dial() => _settings.Dial(this);
 
-    /// <summary>Settles the sends whose deadline has passed.</summary>
-    public void Expire()
+    /// <summary>Settles the sends whose deadline has passed, and dials if others wait for a connection. Must follow each call of <see cref="LinkSettings.Waits"/>.</summary>
+    public void CheckSends()
     {
+        // Cleared first, so that a concurrent send is either counted here or sees the flag.
+        Interlocked.Exchange(ref _isWatched, 0);
+        if (Pending == 0)
+        {
+            return;
+        }
+
+        Watch();
         foreach (var lane in _usedLanes)
         {
             lane.Expire(Stopwatch.GetTimestamp());
+            if (lane.NeedsConnection)
+            {
+                Dial();
+            }
         }
     }
 
@@ -464,6 +474,14 @@ internal sealed class PeerLink
         }
 
         return receiver;
+    }
+
+    private void Watch()
+    {
+        if (Volatile.Read(ref _isWatched) == 0 && Interlocked.Exchange(ref _isWatched, 1) == 0)
+        {
+            _settings.Waits(this);
+        }
     }
 
     private bool IsPreferred(PeerSession session) => (_self.CompareTo(Peer) < 0) == session.Connection.IsOutgoing;

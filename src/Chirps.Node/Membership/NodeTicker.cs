@@ -4,7 +4,7 @@ using Chirps.Node.Links;
 namespace Chirps.Node;
 
 /// <summary>
-/// Calls a node periodically: every 50 ms while sends wait, because their deadlines must be checked, otherwise only as
+/// Checks the deadlines of waiting sends every 50 ms, and calls the node only as
 /// often as its connections need it. Each wake-up costs an idle process processor time.
 /// </summary>
 internal sealed class NodeTicker : IAsyncDisposable
@@ -16,6 +16,9 @@ internal sealed class NodeTicker : IAsyncDisposable
 
     private static readonly TimeSpan _alonePeriod = TimeSpan.FromSeconds(1);
 
+    /// <summary>The shortest time between two calls of the node, whose work grows with the members.</summary>
+    private static readonly TimeSpan _nodePeriodMin = TimeSpan.FromMilliseconds(250);
+
     private readonly PeerConnections _connections;
     private readonly Action _tick;
     private readonly Action<TimeSpan> _reportPoolDelay;
@@ -23,11 +26,12 @@ internal sealed class NodeTicker : IAsyncDisposable
     private readonly GuardedTimer _timer;
     private TimeSpan _period = _busyPeriod;
     private long _last = Stopwatch.GetTimestamp();
+    private long _nodeCalledAt;
     private int _ticking;
     private volatile bool _isSlow;
 
     /// <param name="connections">Determine the period.</param>
-    /// <param name="tick">Called in each period.</param>
+    /// <param name="tick">The periodic work of the node.</param>
     /// <param name="reportPoolDelay">Called when a tick came much too late, because the thread pool is starved.</param>
     public NodeTicker(PeerConnections connections, Action tick, Action<TimeSpan> reportPoolDelay)
     {
@@ -68,7 +72,13 @@ internal sealed class NodeTicker : IAsyncDisposable
         try
         {
             ReportDelay();
-            _tick();
+            _connections.CheckSends();
+            if (Stopwatch.GetElapsedTime(_nodeCalledAt) > _nodePeriodMin)
+            {
+                _nodeCalledAt = Stopwatch.GetTimestamp();
+                _tick();
+            }
+
             AdaptPeriod();
         }
         finally
@@ -102,7 +112,7 @@ internal sealed class NodeTicker : IAsyncDisposable
             Interlocked.MemoryBarrier();
             var period = _connections switch
             {
-                { Pending: > 0 } => _busyPeriod,
+                { IsSending: true } => _busyPeriod,
                 _ when _connections.Links.Any() => _slowPeriod,
                 _ => _alonePeriod,
             };
