@@ -9,12 +9,22 @@ public sealed partial class SwimEngine
 {
     private const int TableDatagramsMax = 16;
     private const int GossipSlowdownMax = 10;
+    private const int FullGossipMembersMax = 32;
 
     private static readonly TimeSpan _departuresTogether = TimeSpan.FromSeconds(1);
 
     /// <summary>The time between two rounds that spread facts or key-values.</summary>
     /// <remarks>It grows while answers are late in a large mesh. There the rounds themselves can cause the overload, and one that overtakes the last one's answers only repeats it.</remarks>
-    private TimeSpan GossipInterval => _settings.GossipInterval * (_members.PresentCount < LargeMesh ? 1 : Math.Min(_ackLatency.Factor, GossipSlowdownMax));
+    private TimeSpan GossipInterval => _settings.GossipInterval * GossipSlowdown;
+
+    private double GossipSlowdown => _members.PresentCount < LargeMesh ? 1 : Math.Min(_ackLatency.Factor, GossipSlowdownMax);
+
+    /// <summary>Whether the mesh is so large that gossip is left out where news has another way.</summary>
+    /// <remarks>
+    /// Gossip costs each node 10 to 20 datagrams for one change. But a member tells all others itself of its join, its leave and its writes. And a death needs
+    /// its confirmations only at one node, whose verdict is then gossiped.
+    /// </remarks>
+    private bool SavesGossip => _members.PresentCount > FullGossipMembersMax;
 
     private SwimMessage Head(MessageKind kind, uint sequence, MessageFlags flags = MessageFlags.None) => new()
     {

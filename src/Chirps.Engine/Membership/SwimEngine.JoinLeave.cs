@@ -90,13 +90,9 @@ public sealed partial class SwimEngine
     private void OfferLastWrites(MeshInstant now)
     {
         _state.Share(now);
-        var records = _members.Records;
-        for (var index = 0; _stateRounds > 0 && index < records.Count && _outbox.Room > records.Count; index++)
+        if (_stateRounds > 0)
         {
-            if (records[index].IsPresent && records[index] != _self)
-            {
-                SendDigest(Peer.Of(records[index]), _self.State, AsksOwners, MessageFlags.RequestTable);
-            }
+            OfferStateToAll(roomKept: _members.Count);
         }
     }
 

@@ -153,7 +153,7 @@ public sealed partial class SwimEngine
 
     /// <summary>Returns until when a process that gossip has just named may introduce itself; <see langword="null"/> if it is asked at once.</summary>
     /// <remarks>A new member pings all others. If they pinged it too, it would need two handshakes for each, which overloads it in a large mesh.</remarks>
-    private MeshInstant? IntroductionEnd(MeshInstant now) => _members.PresentCount < LargeMesh ? null : now + (_introductionTime * _ackLatency.Factor);
+    private MeshInstant? IntroductionEnd(MeshInstant now) => _members.PresentCount < LargeMesh ? null : now + (_introductionTime * GossipSlowdown);
 
     /// <summary>Adds a process that has answered itself as a member, if there is room.</summary>
     private MemberRecord? Admit(MeshInstant now, MemberId id, FactKey key, MemberAddress address)
@@ -178,7 +178,7 @@ public sealed partial class SwimEngine
         _probeList.Add(now, record);
         _state.Open(record.State);
         Emit(now, MembershipChangeKind.Joined, record, oldStatus: null);
-        Enqueue(record);
+        Enqueue(record, isToldToAll: true);
         return record;
     }
 
@@ -243,6 +243,11 @@ public sealed partial class SwimEngine
         }
 
         record?.IsAddressOld = true;
+        if (record is not null && SavesGossip)
+        {
+            AskOwner(now, record);
+            OfferState(record);
+        }
     }
 
     /// <summary>Replaces the fact about a member with a newer one.</summary>
@@ -309,7 +314,7 @@ public sealed partial class SwimEngine
 
         record.Probing.Unanswered = null;
         RecordAccusation(now, record);
-        Enqueue(record);
+        Enqueue(record, isToldToAll: key.Rank == MemberStatus.Left);
         ArmSuspicion();
         if (key.Rank == MemberStatus.Left)
         {
@@ -384,11 +389,13 @@ public sealed partial class SwimEngine
         }
 
         _counters.Confirmations++;
-
-        // Gossiped with the new accuser's name: each node counts an accuser once, so repeating the first one would shorten nothing.
-        suspect.Accuser = accuser;
         suspect.Accusations?.Confirm(now, accuser.Id, isWitness: false);
-        Enqueue(suspect);
+        if (!SavesGossip || accuser == _self)
+        {
+            // Gossiped with the new accuser's name: each node counts an accuser once, so repeating the first one would shorten nothing.
+            suspect.Accuser = accuser;
+            Enqueue(suspect);
+        }
 
         // The suspicion may have expired now. Advance declares the death, not this method: a datagram is being merged, and a later fact in it may refute the suspicion.
         if (DeadlineOf(suspect.Suspicion) <= now)
@@ -424,11 +431,16 @@ public sealed partial class SwimEngine
         _tombstones.Remember(record.NameUtf8, record.Key, record.Address, now);
     }
 
-    private void Enqueue(MemberRecord subject)
+    /// <param name="subject">The member whose fact is spread.</param>
+    /// <param name="isToldToAll">Whether the subject tells every member itself. It may then be enough to add the fact to other datagrams.</param>
+    private void Enqueue(MemberRecord subject, bool isToldToAll = false)
     {
         var dropped = _gossip.Enqueue(subject, _members.Count);
         _counters.Drop(DropReason.GossipQueueFull, dropped);
-        ScheduleGossip();
+        if (!isToldToAll || !SavesGossip)
+        {
+            ScheduleGossip();
+        }
     }
 
     private void Emit(MeshInstant now, MembershipChangeKind kind, MemberRecord record, MemberStatus? oldStatus)

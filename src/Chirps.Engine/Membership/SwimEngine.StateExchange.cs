@@ -32,11 +32,15 @@ public sealed partial class SwimEngine
     /// <summary>How long key-values relayed by a member are ignored after it relayed some without their owner's signature.</summary>
     private static readonly TimeSpan _unprovenPause = TimeSpan.FromSeconds(10);
 
-    private void ScheduleStateRounds()
+    /// <summary>Each round multiplies the holders by the fanout plus one; two more rounds make up for losses.</summary>
+    private void ScheduleStateRounds() => ScheduleStateRounds((BitOperations.Log2((uint)_members.PresentCount) / 2) + 3, MeshInstant.Max(_now, _lastStateRound + GossipInterval));
+
+    /// <summary>Where the owner offers a write to all, one later round is enough to find lost datagrams. A node that still lacks the write then has another.</summary>
+    private void ScheduleRepairRound() => ScheduleStateRounds(1, _now + (2 * GossipInterval));
+
+    private void ScheduleStateRounds(int rounds, MeshInstant soon)
     {
-        // Each round multiplies the holders by the fanout plus one; two more rounds make up for losses.
-        _stateRounds = (BitOperations.Log2((uint)_members.PresentCount) / 2) + 3;
-        var soon = MeshInstant.Max(_now, _lastStateRound + GossipInterval);
+        _stateRounds = Math.Max(_stateRounds, rounds);
         if (!IsLeaving && (_deadlines[SwimDeadline.StateRound] is not { } due || due > soon))
         {
             _deadlines.Set(SwimDeadline.StateRound, soon);
@@ -49,6 +53,12 @@ public sealed partial class SwimEngine
         _stateRounds -= isActive ? 1 : 0;
         _lastStateRound = now;
         _state.Share(now);
+        if (SavesGossip && _offeredVersion != _state.Own.SharedVersion)
+        {
+            _offeredVersion = _state.Own.SharedVersion;
+            OfferStateToAll(roomKept: _settings.State.Fanout);
+        }
+
         var interval = _stateRounds > 0 ? GossipInterval : _settings.State.Interval * (0.75 + (0.5 * _random.NextDouble()));
         _deadlines.Set(SwimDeadline.StateRound, now + interval);
         if (!isActive && _state.Bytes == 0 && !_state.MissesDeparted)
@@ -66,6 +76,22 @@ public sealed partial class SwimEngine
             }
         }
     }
+
+    /// <param name="roomKept">The room in the outbox that later datagrams need.</param>
+    private void OfferStateToAll(int roomKept)
+    {
+        var records = _members.Records;
+        for (var index = 0; index < records.Count && _outbox.Room > roomKept; index++)
+        {
+            if (records[index].IsPresent && records[index] != _self)
+            {
+                OfferState(records[index]);
+            }
+        }
+    }
+
+    /// <summary>Tells a member the version of this node's key-values. It asks for what it lacks.</summary>
+    private void OfferState(MemberRecord to) => SendDigest(Peer.Of(to), _self.State, AsksOwners, MessageFlags.RequestTable);
 
     private void SendSummary(MessageKind kind, MessageFlags flags, ReadOnlySpan<uint> buckets, Peer to)
     {
@@ -173,6 +199,11 @@ public sealed partial class SwimEngine
             // For anything else it asks the owner, and so does this node, as long as the owner can be reached.
             var isOwners = owner is not null && owner == sender.Record;
             var lacks = node.MaxVersion < digest.MaxVersion || (node.IsRelayed && isOwners);
+            if (lacks && SavesGossip && node.GoneSince is null && !IsOutOfReach(now, owner!))
+            {
+                ScheduleRepairRound();
+            }
+
             // So, for one digest:
             //   written here, or by a member that is gone, and the peer has less of it    send what it lacks
             //   the peer has more of a reachable member                                   ask that member
@@ -387,7 +418,11 @@ public sealed partial class SwimEngine
             isNews |= node.MaxVersion > before;
         }
 
-        if (isNews)
+        if (isNews && SavesGossip)
+        {
+            ScheduleRepairRound();
+        }
+        else if (isNews)
         {
             ScheduleStateRounds();
         }

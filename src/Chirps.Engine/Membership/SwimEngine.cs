@@ -61,6 +61,7 @@ public sealed partial class SwimEngine
     private ulong _version; // the number of the last membership change
     private int _heartbeatCursor;
     private int _stateRounds; // the rounds left in which key-values are compared at the pace of gossip, after a change
+    private ulong _offeredVersion; // of this node's key-values, when it last offered them to all members
     private bool _exchanged; // whether a seed has answered with its table
 
     /// <summary>Creates the engine of one process of one member.</summary>
@@ -97,7 +98,7 @@ public sealed partial class SwimEngine
         _self = _members.Add(self, new FactKey(generation, initial, MemberStatus.Alive), address, now);
         _headerIncarnation = initial;
         _tombstones = new Tombstones(settings.TombstonesMax, settings.TombstoneTime);
-        _candidates = new Candidates(settings.MembersMax);
+        _candidates = new Candidates(settings.MembersMax, settings.RttTimeout);
         _picker = new PeerPicker(_members, random.Split("peers"), settings.GossipToDead);
         _gossip = new GossipQueue(settings.GossipQueueMin);
         _probeList = new ProbeList(_self.State.NameHash, settings.Period, random.Split("probe order"));

@@ -86,23 +86,14 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
     {
         ArgumentNullException.ThrowIfNull(remote);
         DualDial dial;
-        TimeSpan wait;
         lock (_lock)
         {
             // Under one lock: the attempt may have a result before this method returns.
             dial = new DualDial(remote, expectedNode, Now(), PrefersTcp) { Preferred = Preferred.Connect(remote, expectedNode) };
             _dials.Add(dial.Preferred, dial);
-            wait = _overTcp.TryGetValue(remote, out var retry) && retry.Connection != null ? TimeSpan.Zero : _fallbackDelay.At(dial.Since);
         }
 
-        _tcp.Loop.Post(wait, () =>
-        {
-            // If the first attempt has had any answer, it decides.
-            if (IsSilent(dial))
-            {
-                DialFallback(dial);
-            }
-        });
+        _tcp.Loop.Post(UntilFallback(dial), () => FallBackIfDue(dial));
         return dial.Preferred;
     }
 
@@ -202,6 +193,35 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
         lock (_lock)
         {
             return dial.IsSilent(hasAnswer);
+        }
+    }
+
+    private TimeSpan UntilFallback(DualDial dial)
+    {
+        lock (_lock)
+        {
+            var left = dial.Since + _fallbackDelay.At(Now()) - Now();
+            return left < TimeSpan.Zero || _overTcp.GetValueOrDefault(dial.Remote)?.Connection != null ? TimeSpan.Zero : left;
+        }
+    }
+
+    private void FallBackIfDue(DualDial dial)
+    {
+        // If the first attempt has had any answer, it decides.
+        if (!IsSilent(dial))
+        {
+            return;
+        }
+
+        // A new member dials all others at once. Only the first of those handshakes show how slow the rest are.
+        var left = UntilFallback(dial);
+        if (left > TimeSpan.Zero)
+        {
+            _tcp.Loop.Post(left, () => FallBackIfDue(dial));
+        }
+        else
+        {
+            DialFallback(dial);
         }
     }
 

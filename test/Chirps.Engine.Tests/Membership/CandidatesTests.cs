@@ -48,7 +48,7 @@ public sealed class CandidatesTests
     [Fact]
     public void Two_members_can_vouch_for_one_that_does_not_answer_this_node_and_one_cannot()
     {
-        var candidates = new Candidates(10);
+        var candidates = Told(0);
         candidates.TryAdd("dave"u8, default, default);
         Assert.True(candidates.TryNext(_now, out var dave));
         dave.Sequence = 7;
@@ -60,16 +60,18 @@ public sealed class CandidatesTests
         Assert.Equal(0, candidates.Count);
     }
 
-    [Fact]
-    public void A_limited_number_is_probed_at_a_time_and_each_answer_frees_a_place()
+    [Theory]
+    [InlineData(80, 8)]
+    [InlineData(1000, 64)]
+    public void A_limited_number_is_probed_at_a_time_and_each_answer_frees_a_place(int rttTimeout, int limit)
     {
-        var candidates = Told(Candidates.AskedMax + 2);
+        var candidates = Told(limit + 2, rttTimeout);
 
-        Assert.Equal(Candidates.AskedMax, Ask(candidates, _now));
+        Assert.Equal(limit, Ask(candidates, _now));
         Assert.True(candidates.TryTake("name-0"u8, out _));
 
         Assert.Equal(1, Ask(candidates, _now));
-        Assert.Equal(Candidates.AskedMax, Ask(candidates, _now + TimeSpan.FromSeconds(1)));
+        Assert.Equal(limit, Ask(candidates, _now + TimeSpan.FromSeconds(1)));
     }
 
     [Fact]
@@ -83,9 +85,9 @@ public sealed class CandidatesTests
         Assert.True(candidates.TryAdd("another"u8, default, default));
     }
 
-    private static Candidates Told(int count)
+    private static Candidates Told(int count, int rttTimeout = 80)
     {
-        var candidates = new Candidates(Math.Max(count, 200));
+        var candidates = new Candidates(Math.Max(count, 200), TimeSpan.FromMilliseconds(rttTimeout));
         for (var index = 0; index < count; index++)
         {
             Assert.True(candidates.TryAdd(System.Text.Encoding.ASCII.GetBytes($"name-{index}"), default, default));

@@ -5,14 +5,16 @@ namespace Chirps.Engine.Membership;
 
 /// <summary>Names that other members reported and that have not answered this node yet, so they are not members. Determines which to ask next.</summary>
 /// <remarks>
-/// At most <see cref="AskedMax"/> are asked at a time. Running ones answer at once and make room for the next, so a large cluster forms quickly.
+/// Each costs a handshake, so only as many are asked at a time as leave this node able to answer a probe.
+/// Running ones answer at once and make room for the next, so a large cluster forms quickly.
 /// Invented ones delay the others only until they time out.
 /// </remarks>
 /// <param name="capacity">The maximum number of names; when full, no others are accepted until some are settled.</param>
-internal sealed class Candidates(int capacity)
+/// <param name="rttTimeout">How long a probe waits for its answer.</param>
+internal sealed class Candidates(int capacity, TimeSpan rttTimeout)
 {
     /// <summary>The maximum number asked at a time.</summary>
-    public const int AskedMax = 64;
+    private const int AskedMax = 64;
 
     private const int AskedMin = 4;
 
@@ -22,6 +24,9 @@ internal sealed class Candidates(int capacity)
     private const int ConfirmationsMin = 2;
 
     private static readonly TimeSpan _answerTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>About the processor time of a new connection.</summary>
+    private static readonly TimeSpan _handshakeCost = TimeSpan.FromMilliseconds(10);
 
     private readonly Dictionary<string, Candidate> _byName = new(Utf8NameComparer.Instance);
 
@@ -111,7 +116,7 @@ internal sealed class Candidates(int capacity)
     /// <returns>Whether there is one.</returns>
     public bool TryNext(MeshInstant now, [NotNullWhen(true)] out Candidate? next, double slowness = 1)
     {
-        var most = Math.Max(AskedMin, AskedMax / slowness);
+        var most = Math.Clamp(rttTimeout / _handshakeCost / slowness, AskedMin, AskedMax);
         while (_deferred.TryPeek(out _, out var first) && first <= now)
         {
             _waiting.Enqueue(_deferred.Dequeue());

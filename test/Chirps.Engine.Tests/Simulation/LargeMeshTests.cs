@@ -1,0 +1,97 @@
+using System.Text;
+using Chirps.Engine.Membership;
+using Chirps.Engine.Wire;
+using Chirps.Simulation;
+using Xunit.Abstractions;
+
+namespace Chirps.Tests.Simulation;
+
+/// <summary>A large mesh gossips less. A rollout has several changes for each member, so its cost is that of one change times the square of the members.</summary>
+public sealed class LargeMeshTests(ITestOutputHelper output)
+{
+    private static readonly TimeSpan _window = TimeSpan.FromSeconds(4);
+    private static readonly MessageKind[] _newsKinds = [MessageKind.Gossip, MessageKind.StateSummary, MessageKind.StateDigest, MessageKind.StateDelta];
+
+    [Fact]
+    public void A_change_reaches_all_members_with_few_datagrams()
+    {
+        const int Newcomer = 128;
+        var world = Settled(seed: 1, members: 128);
+        var idle = Datagrams(world, static _ => true, seconds: 0.1);
+
+        var write = Datagrams(world.Set(1, "key", "second"), node => Has(node, world.Nodes[1], "second"), seconds: 0.2) - idle;
+        world.Start(Newcomer, 0).Set(Newcomer, "key", "new");
+        var join = Datagrams(world, node => Has(node, world.Nodes[Newcomer], "new") && Has(node, world.Nodes[1], "second"), seconds: 0.5) - idle;
+        var leave = Datagrams(world.Leave(2), node => node.StatusOf(world.Nodes[2]) == MemberStatus.Left, seconds: 0.1) - idle;
+        var crash = Datagrams(world.Crash(3), node => node.StatusOf(world.Nodes[3]) == MemberStatus.Dead, seconds: 3) - idle;
+
+        var figures = $"datagrams for each member: write {write:F1}, join {join:F1}, leave {leave:F1}, crash {crash:F1}";
+        output.WriteLine(figures);
+        Assert.True(write < 7 && join < 10 && leave < 1 && crash < 30, figures);
+    }
+
+    [Theory]
+    [InlineData(0.05, 3)]
+    [InlineData(0.2, 8)]
+    public void Changes_reach_all_members_although_packets_are_lost(double loss, int limit) => Simulate.EachSeed(4, seed =>
+    {
+        const int Newcomer = 48;
+        var world = Settled(seed, members: 48);
+        world.Invariants.NoFalseDeaths = true;
+        world.Network.Link = SimLink.Healthy with { Loss = loss };
+
+        var write = Seconds(world.Set(1, "key", "second"), node => Has(node, world.Nodes[1], "second"), limit);
+        var join = Seconds(world.Start(Newcomer, 0), node => node.StatusOf(world.Nodes[Newcomer]) is not null, limit);
+        var leave = Seconds(world.Leave(2), node => node.StatusOf(world.Nodes[2]) is MemberStatus.Left or null, limit);
+        var crash = Seconds(world.Crash(3), node => node.StatusOf(world.Nodes[3]) is MemberStatus.Dead or null, limit);
+
+        output.WriteLine($"known to all: write {write:F1} s, join {join:F1} s, leave {leave:F1} s, crash {crash:F1} s");
+    });
+
+    [Theory]
+    [InlineData(16)]
+    [InlineData(30)]
+    public void Many_members_that_crash_together_are_declared_dead(int crashed) => Simulate.EachSeed(4, seed =>
+    {
+        var world = Settled(seed, members: 64);
+        world.Invariants.NoFalseDeaths = true;
+        var victims = world.Nodes.Take(crashed).ToList();
+        victims.ForEach(victim => world.Crash(victim.Index));
+
+        var seconds = Seconds(world, node => victims.TrueForAll(victim => node.StatusOf(victim) == MemberStatus.Dead), limit: 3);
+
+        output.WriteLine($"known to all after {seconds:F1} s");
+    });
+
+    /// <summary>Returns a mesh whose members each have a key, and one more node that is not started.</summary>
+    private static SimWorld Settled(ulong seed, int members)
+    {
+        var world = new SimWorld(seed, members + 1);
+        for (var node = 0; node < members; node++)
+        {
+            world.Start(node, node == 0 ? [] : [0]).Set(node, "key", "first");
+        }
+
+        return world.RunUntil(static w => w.HasOneView, TimeSpan.FromSeconds(10)).RunFor(TimeSpan.FromSeconds(25));
+    }
+
+    private static bool Has(SimNode node, SimNode owner, string value)
+        => node.Engine.TryGetState(owner.Id, out var view) && view.Find("key") is { } entry && Ascii.Equals(entry.Value.Span, value);
+
+    /// <summary>Returns the time until all nodes know of a change. Fails at the limit.</summary>
+    private static double Seconds(SimWorld world, Func<SimNode, bool> knows, double limit)
+    {
+        var start = world.Now;
+        return (world.RunUntil(w => w.Running.All(knows), TimeSpan.FromSeconds(limit)).Now - start).TotalSeconds;
+    }
+
+    /// <summary>Waits until all nodes know of a change, and returns the datagrams for each of them in the whole window.</summary>
+    private static double Datagrams(SimWorld world, Func<SimNode, bool> knows, double seconds)
+    {
+        var before = Sent(world);
+        world.RunFor(_window - TimeSpan.FromSeconds(Seconds(world, knows, seconds)));
+        return (double)(Sent(world) - before) / world.Running.Count();
+    }
+
+    private static long Sent(SimWorld world) => world.Nodes.Where(static node => node.Engine is not null).Sum(static node => _newsKinds.Sum(node.Engine.Counters.Sent));
+}
