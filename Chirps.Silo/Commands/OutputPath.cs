@@ -1,4 +1,4 @@
-using Chirps.Silo.Commands.Shell;
+using Chirps.Base;
 
 namespace Chirps.Silo.Commands;
 
@@ -13,7 +13,7 @@ internal static class OutputPath
         {
             var file = new FileInfo(path);
             var isLink = file.LinkTarget is not null;
-            var isSpecial = Posix.IsSpecialFile(file.FullName);
+            var isSpecial = FileStatus.Of(file.FullName)?.IsSpecial;
             if (isSpecial == true)
             {
                 throw NotAFile(path);

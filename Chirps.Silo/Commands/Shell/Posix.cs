@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Chirps.Silo.Commands.Shell;
 
-/// <summary>The functions of the C library for descriptors and files. Unless noted, the constants are the same on Linux and macOS.</summary>
+/// <summary>The functions of the C library for descriptors. Unless noted, the constants are the same on Linux and macOS.</summary>
 internal static partial class Posix
 {
     public const int Input = 0;
@@ -44,25 +44,6 @@ internal static partial class Posix
         return entry.Occurred;
     }
 
-    /// <summary>Whether a path leads to a device, a pipe or a socket; <see langword="null"/> if it does not exist, or the system does not tell.</summary>
-    public static bool? IsSpecialFile(string path)
-    {
-        const int WorkingDirectory = -100, WantsType = 1; // AT_FDCWD, STATX_TYPE
-        const int StatusBytes = 256, ModeAt = 28;
-        const int TypeMask = 0xf000, RegularFile = 0x8000, Folder = 0x4000;
-        try
-        {
-            var status = new byte[StatusBytes];
-            return OperatingSystem.IsLinux() && ReadStatus(WorkingDirectory, path, 0, WantsType, status) == 0
-                ? (BitConverter.ToUInt16(status, ModeAt) & TypeMask) is not (RegularFile or Folder)
-                : null;
-        }
-        catch (EntryPointNotFoundException)
-        {
-            return null;
-        }
-    }
-
     [LibraryImport(Library, EntryPoint = "write", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     public static partial nint Write(int descriptor, in byte first, nint count);
@@ -74,10 +55,6 @@ internal static partial class Posix
     [LibraryImport(Library, EntryPoint = "poll", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int Poll(ref PollEntry entries, nuint count, int milliseconds);
-
-    [LibraryImport(Library, EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int ReadStatus(int directory, string path, int flags, int mask, [Out] byte[] status);
 
     [StructLayout(LayoutKind.Sequential)]
     private struct PollEntry

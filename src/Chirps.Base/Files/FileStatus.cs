@@ -8,16 +8,19 @@ namespace Chirps.Base;
 /// <param name="Inode">The file in it.</param>
 /// <param name="Links">The number of its names.</param>
 /// <param name="Owner">The id of its user.</param>
-internal readonly partial record struct FileStatus(ulong Device, ulong Inode, uint Links, uint Owner)
+/// <param name="IsSpecial">Whether it is a device, a pipe or a socket.</param>
+internal readonly partial record struct FileStatus(ulong Device, ulong Inode, uint Links, uint Owner, bool IsSpecial)
 {
     private const int WorkingDirectory = -100; // AT_FDCWD
     private const int CachedOfDescriptor = 0x5000; // AT_EMPTY_PATH | AT_STATX_DONT_SYNC
-    private const uint Wanted = 0x10C; // STATX_INO | STATX_UID | STATX_NLINK
+    private const uint Wanted = 0x10D; // STATX_INO | STATX_UID | STATX_NLINK | STATX_TYPE
+    private const int TypeMask = 0xf000, RegularFile = 0x8000, Folder = 0x4000;
 
     // Unlike struct stat, struct statx has the same layout on all processors.
     private const int StatusBytes = 256;
     private const int LinksAt = 16;
     private const int OwnerAt = 20;
+    private const int ModeAt = 28;
     private const int InodeAt = 32;
     private const int DeviceAt = 136;
 
@@ -34,9 +37,7 @@ internal readonly partial record struct FileStatus(ulong Device, ulong Inode, ui
         Span<byte> status = stackalloc byte[StatusBytes];
         try
         {
-            return _isSupported && ReadStatus(directory, path, flags, Wanted, status) == 0
-                ? new(BitConverter.ToUInt64(status[DeviceAt..]), BitConverter.ToUInt64(status[InodeAt..]), BitConverter.ToUInt32(status[LinksAt..]), BitConverter.ToUInt32(status[OwnerAt..]))
-                : null;
+            return _isSupported && ReadStatus(directory, path, flags, Wanted, status) == 0 ? Parse(status) : null;
         }
         catch (EntryPointNotFoundException)
         {
@@ -44,6 +45,13 @@ internal readonly partial record struct FileStatus(ulong Device, ulong Inode, ui
             return null;
         }
     }
+
+    private static FileStatus Parse(ReadOnlySpan<byte> status) => new(
+        BitConverter.ToUInt64(status[DeviceAt..]),
+        BitConverter.ToUInt64(status[InodeAt..]),
+        BitConverter.ToUInt32(status[LinksAt..]),
+        BitConverter.ToUInt32(status[OwnerAt..]),
+        (BitConverter.ToUInt16(status[ModeAt..]) & TypeMask) is not (RegularFile or Folder));
 
     [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int ReadStatus(int directory, string path, int flags, uint mask, Span<byte> status);
