@@ -142,8 +142,12 @@ public sealed partial class SwimEngine
         var isFromSubject = source.SenderHash == NameHasher.Of(fact.Name);
         if (isFromSubject && MemberId.TryParse(fact.Name, out var id))
         {
-            _candidates.TryTake(fact.Name, out _);
-            Admit(now, id, fact.Key, fact.Address);
+            var wasAsked = _candidates.TryTake(fact.Name, out var candidate) && candidate.Attempts > 0;
+            var record = Admit(now, id, fact.Key, fact.Address);
+            if (wasAsked)
+            {
+                ExchangeStates(record);
+            }
         }
         else if (!isFromSubject && !_candidates.TryAdd(fact.Name, fact.Key, fact.Address, isExchange ? null : IntroductionEnd(now)))
         {
@@ -243,11 +247,7 @@ public sealed partial class SwimEngine
         }
 
         record?.IsAddressOld = true;
-        if (record is not null && SavesGossip)
-        {
-            AskOwner(now, record);
-            OfferState(record);
-        }
+        ExchangeStates(record);
     }
 
     /// <summary>Replaces the fact about a member with a newer one.</summary>

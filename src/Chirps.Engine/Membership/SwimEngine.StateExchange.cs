@@ -90,6 +90,16 @@ public sealed partial class SwimEngine
         }
     }
 
+    /// <summary>Exchanges key-values with a new member that has answered this node, and so knows it. Each has missed the offers of the other.</summary>
+    private void ExchangeStates(MemberRecord? member)
+    {
+        if (member is not null && SavesGossip)
+        {
+            SendDigest(Peer.Of(member), member.State, AsksOwners);
+            OfferState(member);
+        }
+    }
+
     /// <summary>Tells a member the version of this node's key-values. It asks for what it lacks.</summary>
     private void OfferState(MemberRecord to) => SendDigest(Peer.Of(to), _self.State, AsksOwners, MessageFlags.RequestTable);
 

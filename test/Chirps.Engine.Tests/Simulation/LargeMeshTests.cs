@@ -63,6 +63,26 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
         output.WriteLine($"known to all after {seconds:F1} s");
     });
 
+    [Fact]
+    public void Key_values_arrive_after_a_partition_after_a_restart_and_behind_a_large_write() => Simulate.EachSeed(2, seed =>
+    {
+        var world = Settled(seed, members: 40).Partition(5).RunFor(TimeSpan.FromSeconds(15));
+        var members = world.Running.ToList();
+        members.ForEach(member => world.Set(member.Index, "key", "apart"));
+        world.RunFor(_window).Network.Heal();
+        var healed = Seconds(world, node => members.TrueForAll(owner => Has(node, owner, "apart")), limit: 10);
+
+        var restart = Seconds(world.Crash(7).Start(7, 0).Set(7, "key", "again"), node => Has(node, members[7], "again") && Has(node, members[8], "apart"), limit: 2);
+
+        for (var key = 0; key < 300; key++)
+        {
+            world.Set(9, $"large-{key}", new string('x', 1000));
+        }
+
+        var large = Seconds(world.Set(9, "key", "last"), node => Has(node, members[9], "last"), limit: 5);
+        output.WriteLine($"known to all: partition {healed:F1} s, restart {restart:F1} s, large {large:F1} s");
+    });
+
     /// <summary>Returns a mesh whose members each have a key, and one more node that is not started.</summary>
     private static SimWorld Settled(ulong seed, int members)
     {
