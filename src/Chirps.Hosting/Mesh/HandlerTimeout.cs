@@ -30,15 +30,20 @@ internal static class HandlerTimeout
     private static async ValueTask<TResult> LimitAsync<T, TResult>(
         Func<T, MeshMessage<T>, CancellationToken, ValueTask<TResult>> handler, MeshMessage<T> message, TimeSpan limit, CancellationToken cancellationToken)
     {
-        using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var timer = limited.CancelGuardedAfter(limit);
+        var limited = new CancellationTokenSource();
         try
         {
+            using var link = limited.CancelGuardedWith(cancellationToken);
+            using var timer = limited.CancelGuardedAfter(limit);
             return await handler(message.Value, message, limited.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException exception) when (limited.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new TimeoutException($"The handler did not finish within {limit}.", exception);
+        }
+        finally
+        {
+            limited.DisposeUnlessCanceled();
         }
     }
 }

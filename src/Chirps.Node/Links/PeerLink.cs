@@ -478,9 +478,18 @@ internal sealed class PeerLink
 
     private void Watch()
     {
-        if (Volatile.Read(ref _isWatched) == 0 && Interlocked.Exchange(ref _isWatched, 1) == 0)
+        if (Volatile.Read(ref _isWatched) != 0 || Interlocked.Exchange(ref _isWatched, 1) != 0)
+        {
+            return;
+        }
+
+        try
         {
             _settings.Waits(this);
+        }
+        catch (OutOfMemoryException)
+        {
+            Volatile.Write(ref _isWatched, 0); // the next send tries again
         }
     }
 
