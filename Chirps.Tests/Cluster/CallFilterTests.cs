@@ -27,7 +27,8 @@ public sealed class CallFilterTests
 
         await heard.Until("the broadcast has arrived", static all => all.Length == 1);
         Assert.Equal(SiloProbeResult.Answer, probed);
-        Assert.All(cluster.Silos, static silo => Assert.True(silo.ServiceProvider.GetRequiredService<SubscriptionTable>().IsSubscribed(ChirpsStreams.Messages("orders"))));
+        await MeshFixture.Eventually(
+            "all silos know the subscription", () => cluster.Silos.All(static silo => silo.ServiceProvider.GetRequiredService<SubscriptionTable>().IsSubscribed(ChirpsStreams.Messages("orders"))));
         Assert.False(await cluster.Silos[0].ServiceProvider.GetRequiredService<NodePresenceProbe>().LacksNodeAsync(cluster.Silos[1].SiloAddress, MeshFixture.WaitTimeout));
         await Assert.ThrowsAsync<InvalidOperationException>(() => SiloCluster.Grains(cluster.Silos[0]).GetGrain<IMeshGrain>(IMeshGrain.LocalKey).Members());
     }

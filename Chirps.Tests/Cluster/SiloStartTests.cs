@@ -10,6 +10,7 @@ using Orleans.Streams.Core;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>A silo in the moment after its start.</summary>
+[Collection(TimingGroup.Name)] // a silo whose handshake takes 2 s accepts all topics
 public sealed class SiloStartTests
 {
     [Fact]

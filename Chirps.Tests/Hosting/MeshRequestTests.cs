@@ -203,16 +203,16 @@ public sealed class MeshRequestTests : IAsyncLifetime
     {
         var meshes = await _hosts.StartAsync("a", "b");
         var (begun, called) = (0, 0);
-        using var _ = meshes[1].Respond<int, int>("spin", (_, _, stop) =>
+        using var _ = meshes[1].Respond<int, int>("spin", async (_, _, stop) =>
         {
             stop.Register(() => Interlocked.Increment(ref called));
             Interlocked.Increment(ref begun);
             while (!stop.IsCancellationRequested)
             {
-                Thread.SpinWait(1);
+                await Task.Yield();
             }
 
-            return ValueTask.FromResult(0);
+            return 0;
         });
 
         for (var round = 1; round <= 30; round++)
