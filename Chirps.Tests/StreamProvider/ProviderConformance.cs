@@ -117,6 +117,23 @@ public abstract partial class ProviderConformance(StreamCluster cluster)
         Assert.Equal([1], cluster.Ledger.Of(_key).Items);
     }
 
+    /// <summary>Orleans takes each of its subscriptions there for the implicit one, whatever the key, and registers nothing.</summary>
+    [Fact]
+    public async Task An_implicit_subscriber_gets_no_other_stream_of_its_namespace()
+    {
+        var id = StreamId.Create(Neighbor.Namespace, "owner");
+        await cluster.Orleans.Client.GetGrain<INeighbor>("direct").Subscribe(id, usesManager: false);
+        await cluster.Orleans.Client.GetGrain<INeighbor>("managed").Subscribe(id, usesManager: true);
+        await Auditor.Subscribe(id);
+
+        await cluster.PublishAsync(id, 1, 2);
+
+        await cluster.Ledger.Of("owner").AssertGetsAsync(1, 2);
+        await cluster.Ledger.Of(_key).AssertGetsAsync(1, 2);
+        Assert.Empty(cluster.Ledger.Of("managed").Items);
+        Assert.Empty(cluster.Ledger.Of("direct").Items);
+    }
+
     [Fact]
     public async Task Providers_do_not_see_each_others_events()
     {

@@ -2,6 +2,7 @@ using System.Globalization;
 using Orleans.Streams;
 using Orleans.Streams.Core;
 using Orleans.Streams.Filtering;
+using Orleans.Streams.PubSub;
 
 namespace Chirps.Tests.StreamProvider;
 
@@ -14,6 +15,11 @@ public interface IAuditor : IGrainWithStringKey
     Task Publish(StreamId stream, int number);
 
     Task Deactivate();
+}
+
+public interface INeighbor : IGrainWithStringKey
+{
+    Task Subscribe(StreamId stream, bool usesManager);
 }
 
 public interface IAccountEvent;
@@ -71,6 +77,23 @@ public sealed class ShortLivedReader(Ledger ledger) : Grain, IGrainWithStringKey
             return inbox.OnNextAsync(number, token);
         }
     }
+}
+
+/// <summary>Subscribes to another stream in the namespace of its implicit subscription.</summary>
+[ImplicitStreamSubscription(Namespace)]
+public sealed class Neighbor(Ledger ledger) : Grain, INeighbor, IStreamSubscriptionObserver
+{
+    public const string Namespace = "neighbors";
+
+    public Task Subscribe(StreamId stream, bool usesManager)
+    {
+        var provider = this.GetStreamProvider(StreamCluster.Events);
+        return usesManager && provider.TryGetStreamSubscriptionManager(out var manager)
+            ? manager.AddSubscription(provider.Name, stream, GrainReference)
+            : provider.GetStream<int>(stream).SubscribeAsync(ledger.Of(this.GetPrimaryKeyString()));
+    }
+
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<int>().ResumeAsync(ledger.Of(this.GetPrimaryKeyString()));
 }
 
 /// <summary>Passes the multiples of the subscription's number.</summary>
