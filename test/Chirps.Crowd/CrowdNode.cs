@@ -9,7 +9,7 @@ internal sealed class CrowdNode : IDisposable
 {
     private const string Topic = "traffic";
 
-    private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan _sendPeriod = TimeSpan.FromMilliseconds(200);
 
     private readonly IMesh _mesh;

@@ -75,6 +75,9 @@ internal sealed class FirstUse(INodeContext node, TimeProvider time)
             _silentSince.TryAdd(member, time.GetTimestamp());
         }
 
-        return _silentSince.Values.Any(since => time.GetElapsedTime(since) >= _stateTimeout);
+        return _silentSince.Any(one => time.GetElapsedTime(one.Value) >= _stateTimeout && view.TryGet(one.Key, out var member) && !IsUnreached(member));
     }
+
+    /// <summary>Whether only other members have reached this one, so that its key-values could not arrive. Over plain UDP, they need no connection.</summary>
+    private bool IsUnreached(Member member) => node.Options.Swim.Carrier != MembershipCarrier.Udp && node.FeaturesOf(member) is null;
 }

@@ -63,6 +63,7 @@ internal static class CrowdBench
         table.Figure("idle: memory of a node, with shared code", $"{after.Average(static node => node.Memory) / 1e6,9:F0} MB");
         table.Figure("idle: packets that a node sends", $"{Rate(static node => node.Packets),9:F1} /s");
         table.Figure("idle: connections of a node", $"{after.Average(static node => node.Connections),9:F0}");
+        table.AtMost("needless durable servers", crowd.HasStore ? 1 : 0, 0, "");
         var inStart = before.Sum(static node => node.FalseDeaths);
         table.AtMost("false deaths in the start", inStart, 0, "");
         table.AtMost($"false deaths in {seconds:F0} s after it", after.Sum(static node => node.FalseDeaths) - inStart, 0, "");

@@ -11,6 +11,9 @@ internal sealed class NodeCrowd(string program) : IDisposable
     /// <summary>The running nodes, the oldest first.</summary>
     public List<ChildProcess> Nodes { get; } = [];
 
+    /// <summary>Whether a node has started the server for durable messages, which none of them uses.</summary>
+    public bool HasStore => Directory.Exists(Path.Combine(_directory, "iggy"));
+
     /// <summary>Starts nodes at the same time. Their seed is the oldest node.</summary>
     public async Task StartAsync(params string[] names)
     {
