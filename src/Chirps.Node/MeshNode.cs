@@ -382,6 +382,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         Certificates.PeerConnected();
     }
 
+    double IPeerEvents.Slowdown => _loop.Slowdown;
+
     void IPeerEvents.SendWaits() => _ticker.SpeedUp();
 
     private void Tick()

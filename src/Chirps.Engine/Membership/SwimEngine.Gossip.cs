@@ -15,9 +15,10 @@ public sealed partial class SwimEngine
 
     /// <summary>The time between two rounds that spread facts or key-values.</summary>
     /// <remarks>It grows while answers are late in a large mesh. There the rounds themselves can cause the overload, and one that overtakes the last one's answers only repeats it.</remarks>
-    private TimeSpan GossipInterval => _settings.GossipInterval * GossipSlowdown;
+    private TimeSpan GossipInterval => _settings.GossipInterval * Slowdown;
 
-    private double GossipSlowdown => _members.PresentCount < LargeMesh ? 1 : Math.Min(_ackLatency.Factor, GossipSlowdownMax);
+    /// <summary>By how much to put off work that can wait, because answers are late in a large mesh; otherwise 1.</summary>
+    public double Slowdown => _members.PresentCount < LargeMesh ? 1 : Math.Min(_ackLatency.Factor, GossipSlowdownMax);
 
     /// <summary>Whether the mesh is so large that gossip is left out where news has another way.</summary>
     /// <remarks>

@@ -157,7 +157,7 @@ public sealed partial class SwimEngine
 
     /// <summary>Returns until when a process that gossip has just named may introduce itself; <see langword="null"/> if it is asked at once.</summary>
     /// <remarks>A new member pings all others. If they pinged it too, it would need two handshakes for each, which overloads it in a large mesh.</remarks>
-    private MeshInstant? IntroductionEnd(MeshInstant now) => _members.PresentCount < LargeMesh ? null : now + (_introductionTime * GossipSlowdown);
+    private MeshInstant? IntroductionEnd(MeshInstant now) => _members.PresentCount < LargeMesh ? null : now + (_introductionTime * Slowdown);
 
     /// <summary>Adds a process that has answered itself as a member, if there is room.</summary>
     private MemberRecord? Admit(MeshInstant now, MemberId id, FactKey key, MemberAddress address)

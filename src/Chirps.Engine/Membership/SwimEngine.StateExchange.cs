@@ -209,7 +209,7 @@ public sealed partial class SwimEngine
             // For anything else it asks the owner, and so does this node, as long as the owner can be reached.
             var isOwners = owner is not null && owner == sender.Record;
             var lacks = node.MaxVersion < digest.MaxVersion || (node.IsRelayed && isOwners);
-            if (lacks && SavesGossip && node.GoneSince is null && !IsOutOfReach(now, owner!))
+            if (lacks && SavesGossip && node.MaxVersion > 0 && node.GoneSince is null && !IsOutOfReach(now, owner!))
             {
                 ScheduleRepairRound();
             }
@@ -425,7 +425,8 @@ public sealed partial class SwimEngine
                     break;
             }
 
-            isNews |= node.MaxVersion > before;
+            // Each member fetches its first copy itself, see ExchangeStates.
+            isNews |= node.MaxVersion > before && (before > 0 || !SavesGossip);
         }
 
         if (isNews && SavesGossip)

@@ -5,6 +5,9 @@ namespace Chirps.Node.Links;
 /// <summary>Callbacks from the connections to the rest of the node.</summary>
 internal interface IPeerEvents
 {
+    /// <inheritdoc cref="SwimEngine.Slowdown"/>
+    double Slowdown { get; }
+
     /// <summary>Called for each membership datagram. Must not keep the bytes.</summary>
     void DatagramReceived(MemberId from, MemberAddress address, ReadOnlySpan<byte> datagram);
 

@@ -57,7 +57,9 @@ internal sealed partial class LinkMonitor(Dialer dialer, MeshOptions options, IP
         // How long sent data has gone unacknowledged, see AckWatch.
         var silence = session.Connection.Unacknowledged;
         var roundTrip = silence == TimeSpan.Zero ? TimeSpan.Zero : session.Connection.GetStatistics().SmoothedRtt; // too costly to read for each idle link
-        if (session.Stall.Check(silence, roundTrip))
+
+        // In an overloaded mesh, most connections look stalled, and dialing them all would keep it overloaded.
+        if (session.Stall.Check(silence / events.Slowdown, roundTrip))
         {
             RedialStalled(link, session, silence);
         }

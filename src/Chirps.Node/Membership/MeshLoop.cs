@@ -44,6 +44,7 @@ internal sealed partial class MeshLoop : IDisposable
     private Generation _generation;
     private bool _knowsOlder; // whether a member of 0.1.0 was reported
     private long _statesProven;
+    private double _slowdown = 1;
     private volatile MembershipView _view;
     private volatile int _localHealth;
     private volatile Exclusion? _exclusion;
@@ -74,6 +75,9 @@ internal sealed partial class MeshLoop : IDisposable
     public MembershipView View => _view;
 
     public int LocalHealth => _localHealth;
+
+    /// <inheritdoc cref="SwimEngine.Slowdown"/>
+    public double Slowdown => Volatile.Read(ref _slowdown);
 
     /// <summary>How late the loop is at this moment; zero while it is on time. Any thread.</summary>
     public TimeSpan Lag => Volatile.Read(ref _wakeAt) switch
@@ -310,6 +314,7 @@ internal sealed partial class MeshLoop : IDisposable
         }
 
         _localHealth = _engine.LocalHealth;
+        Volatile.Write(ref _slowdown, _engine.Slowdown);
         NoteExclusion(now);
         if (_engine.IsJoined && !_awaitsSeeds && !Joined.IsCompleted)
         {

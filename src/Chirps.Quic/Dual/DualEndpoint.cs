@@ -200,7 +200,7 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
     {
         lock (_lock)
         {
-            var left = dial.Since + _fallbackDelay.At(Now()) - Now();
+            var left = dial.Since + _fallbackDelay.At(Now(), _overPreferred.Count) - Now();
             return left < TimeSpan.Zero || _overTcp.GetValueOrDefault(dial.Remote)?.Connection != null ? TimeSpan.Zero : left;
         }
     }

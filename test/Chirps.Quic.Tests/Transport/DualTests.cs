@@ -270,6 +270,10 @@ public sealed class DualTests : IDisposable
         start.Record(TimeSpan.FromSeconds(1), TimeSpan.FromMilliseconds(400));
         Assert.Equal(TimeSpan.FromMilliseconds(1600), start.At(TimeSpan.FromSeconds(2)));
 
+        start.Record(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(1));
+        Assert.Equal(TimeSpan.FromSeconds(2), start.At(TimeSpan.FromSeconds(3), connections: 15));
+        Assert.Equal(TimeSpan.FromSeconds(4), start.At(TimeSpan.FromSeconds(3), connections: 100));
+
         Assert.Equal(TimeSpan.FromMilliseconds(250), start.At(TimeSpan.FromSeconds(60)));
     }
 

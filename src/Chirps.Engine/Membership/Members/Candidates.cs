@@ -16,8 +16,6 @@ internal sealed class Candidates(int capacity, TimeSpan rttTimeout)
     /// <summary>The maximum number asked at a time.</summary>
     private const int AskedMax = 64;
 
-    private const int AskedMin = 4;
-
     private const int AttemptsMax = 3;
 
     /// <summary>How many members must have reached a name that does not answer this node itself. A single one could have invented it.</summary>
@@ -116,7 +114,7 @@ internal sealed class Candidates(int capacity, TimeSpan rttTimeout)
     /// <returns>Whether there is one.</returns>
     public bool TryNext(MeshInstant now, [NotNullWhen(true)] out Candidate? next, double slowness = 1)
     {
-        var most = Math.Clamp(rttTimeout / _handshakeCost / slowness, AskedMin, AskedMax);
+        var most = Math.Clamp(rttTimeout / _handshakeCost / slowness, 1, AskedMax);
         while (_deferred.TryPeek(out _, out var first) && first <= now)
         {
             _waiting.Enqueue(_deferred.Dequeue());
