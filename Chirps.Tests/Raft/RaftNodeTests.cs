@@ -65,6 +65,33 @@ public sealed class RaftNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_caller_may_reuse_the_buffer_of_a_command()
+    {
+        await StartAsync(["a"], ["a"]);
+        var (_, node) = await LeaderAsync();
+        using var hold = new ThreadHold();
+        node.Post(1, (_, _, _) => hold.Hold());
+        var buffer = new KvCommand(Guid.Empty, 0, KvOperation.Put, "key", new byte[] { 7 }).Encode();
+
+        var proposing = node.ProposeAsync(1, buffer);
+        Put(1).CopyTo(buffer, 0);
+        hold.Release();
+
+        Assert.Equal(AnswerKind.Applied, (await proposing).Kind);
+        await node.ReadAsync(1, state => buffer = state.Get("key").ToArray());
+        Assert.Equal([7], buffer);
+    }
+
+    [Fact]
+    public async Task A_node_can_be_disposed_twice()
+    {
+        await StartAsync(["a"], ["a"]);
+        await _nodes["a"].DisposeAsync();
+
+        Assert.Null(await Record.ExceptionAsync(() => _nodes["a"].DisposeAsync().AsTask()));
+    }
+
+    [Fact]
     public async Task A_voter_beyond_the_limit_is_refused_and_the_node_continues()
     {
         await StartAsync(["a", "b", "c", "d", "e"], ["a", "b", "c", "d", "e", "f", "g", "h", "i"]);

@@ -39,6 +39,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private List<Action<MeshInstant>> _inputs = [];
     private bool _ended;
+    private bool _isDisposed;
     private IReadOnlyList<GroupStatus> _status = [];
     private ulong _reads;
 
@@ -131,8 +132,13 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     /// <summary>Completes with the reason when the disk has failed, or after an unexpected error. The node then stops taking part, and the other voters elect a new leader. Dispose the node.</summary>
     public Task<Exception> Failure => _failure.Task;
 
-    /// <summary>Proposes a command. Completes when the result is known, or can no longer be known by this replica.</summary>
-    public Task<Answer> ProposeAsync(ulong group, ReadOnlyMemory<byte> command) => AskAsync(group, (_, replica, answer) => Propose(replica, command, answer));
+    /// <summary>Proposes a command, which is copied before this returns. Completes when the result is known, or can no longer be known by this replica.</summary>
+    public Task<Answer> ProposeAsync(ulong group, ReadOnlyMemory<byte> command)
+    {
+        // The log keeps it for slower followers, also after the answer. A command that is too long is only measured.
+        var kept = command.Length > CommandBytesMax ? command : command.ToArray();
+        return AskAsync(group, (_, replica, answer) => Propose(replica, kept, answer));
+    }
 
     /// <summary>Reads the state. The result is at least as recent as the call.</summary>
     /// <param name="group">The number of the group.</param>
@@ -220,6 +226,11 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
     /// <summary>Stops without notifying the other voters, which elect a new leader after a timeout.</summary>
     public async ValueTask DisposeAsync()
     {
+        if (Interlocked.Exchange(ref _isDisposed, true))
+        {
+            return;
+        }
+
         await _stopping.CancelAsync().ConfigureAwait(false);
         _wake.Set();
         _thread.Join();
