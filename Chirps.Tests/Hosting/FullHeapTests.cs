@@ -51,6 +51,20 @@ public sealed class FullHeapTests : IAsyncLifetime
         Assert.Equal([0, 1], _handled);
     }
 
+    [Fact]
+    public async Task A_replay_fails_instead_of_skipping_the_message()
+    {
+        var heap = new Heap("deserializing");
+        var mesh = await StartAsync(heap);
+        using var consumer = mesh.Consume<byte[]>("jobs", "witness", (_, _, _) => Handle(heap, 0));
+        await mesh.PublishAsync("jobs", 7);
+        await MeshFixture.Eventually("it is stored", () => !_handled.IsEmpty);
+
+        await Assert.ThrowsAsync<InsufficientMemoryException>(() => mesh.ReplayAsync<int>("jobs").AnyAsync().AsTask());
+
+        Assert.Equal(7, (await mesh.ReplayAsync<int>("jobs").SingleAsync()).Value);
+    }
+
     private ValueTask Handle(Heap heap, int job)
     {
         heap.FailWithRetry();

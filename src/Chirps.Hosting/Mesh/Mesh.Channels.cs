@@ -134,7 +134,7 @@ internal sealed partial class Mesh
             {
                 read = ToMessage(channel, item.Header, _values.ReadMessage<T>(channel, item.Payload), item.Partition, item.Offset, item.StoredAt);
             }
-            catch (Exception exception)
+            catch (Exception exception) when (exception is not OutOfMemoryException)
             {
                 LogReplayUnreadable(_logger, item.Partition, item.Offset, channel, exception);
                 continue;
