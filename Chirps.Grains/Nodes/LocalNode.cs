@@ -22,7 +22,11 @@ internal sealed class LocalNode(IMeshNode node) : IMeshOperations, IMemberQuerie
 
     public async Task Join(IReadOnlyList<string> seeds, CancellationToken cancellationToken) => await node.JoinAsync(seeds, cancellationToken);
 
-    public async Task Leave(CancellationToken cancellationToken) => await node.LeaveAsync(cancellationToken);
+    public async Task Leave(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        await node.LeaveAsync(cancellationToken);
+    }
 
     public async Task<StateOutcome> SetState(string key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive)
         => (await node.SetStateAsync(key, value, timeToLive)).ToOutcome();

@@ -139,6 +139,18 @@ public sealed class MeshGrainTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_leave_with_a_canceled_token_changes_nothing()
+    {
+        var (_, b) = await StartPair();
+        var inSilo = new Grains.Nodes.LocalNode(b.Node);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => inSilo.Leave(new CancellationToken(canceled: true)));
+
+        await b.Mesh.SetState("after", new byte[1]); // the loop takes its commands in order
+        Assert.True(b.Node.Membership.Self.IsPresent);
+    }
+
+    [Fact]
     public async Task The_membership_stream_has_suspicions_and_deaths_with_the_accuser()
     {
         var (a, b) = await StartPair();
