@@ -53,7 +53,19 @@ internal sealed unsafe partial class QuicEndpoint : ITransportEndpoint
         }
 
         _thread = new Thread(RunThread) { IsBackground = true, Name = $"quic-{Socket.LocalEndPoint.Port}" };
-        _thread.Start();
+        try
+        {
+            _thread.Start();
+        }
+        catch
+        {
+            // The process is out of threads. The next attempt needs the port.
+            first?._other = null;
+            Socket.Dispose();
+            Tls.Dispose();
+            throw;
+        }
+
         LogStarted(_logger, Provider, Socket.LocalEndPoint, Identity);
     }
 

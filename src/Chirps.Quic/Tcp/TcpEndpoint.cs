@@ -55,20 +55,21 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
         try
         {
             Loop = new SocketLoop($"tcp-{LocalEndPoint.Port}", period, Tick, () => HasConnections, e => LogCrashed(_logger, e));
+            if (_listener != null)
+            {
+                Loop.Watch(_listener, this);
+                LogStarted(_logger, Provider, LocalEndPoint, Identity);
+            }
+
+            Loop.Start();
         }
         catch
         {
+            Loop?.Dispose();
             _listener?.Dispose();
             throw;
         }
 
-        if (_listener != null)
-        {
-            Loop.Watch(_listener, this);
-            LogStarted(_logger, Provider, LocalEndPoint, Identity);
-        }
-
-        Loop.Start();
         if (first != null)
         {
             first._second = this;
