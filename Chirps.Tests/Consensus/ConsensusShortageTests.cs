@@ -46,6 +46,7 @@ public sealed class ConsensusShortageTests : IAsyncLifetime
 
         await hold.Held;
         Assert.DoesNotContain(true, await Task.WhenAll(usedPool).WaitAsync(ConsensusMesh.LongLease));
+        hold.Release(); // the holder waits for its thread
 
         void Block(string what)
         {
