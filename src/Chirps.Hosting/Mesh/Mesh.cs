@@ -75,7 +75,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
             value = _values.Read<T>(key, entry.Value);
             return true;
         }
-        catch (Exception exception)
+        catch (Exception exception) when (exception is not OutOfMemoryException)
         {
             throw new FormatException($"The value of key '{key}' of {node} cannot be deserialized as {typeof(T).Name}: {exception.Message}", exception);
         }
