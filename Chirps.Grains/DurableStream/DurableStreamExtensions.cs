@@ -21,6 +21,7 @@ public static class DurableStreamExtensions
         Register(silo.Services, options);
         StreamStop.AddTo(silo.Services);
         DurableDeliveryFilter.AddTo(silo.Services, isSilo: true);
+        GrainFailureFilter.AddTo(silo.Services);
         silo.Services.TryAddSingleton<OrleansStreams>();
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, SubscriptionFilter>());
         return silo.AddPersistentStreams(ChirpsStreams.DurableProvider, CreateForSilo, static streams =>

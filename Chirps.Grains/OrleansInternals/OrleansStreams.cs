@@ -23,6 +23,8 @@ internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeRes
     private readonly Func<object, QualifiedStreamId, Task<PubSubSubscriptionState[]>> _consumers
         = Bind<Func<object, QualifiedStreamId, Task<PubSubSubscriptionState[]>>>(Find(RendezvousInterface), "DiagGetConsumers");
 
+    public static Type Consumer => field ??= Find(ConsumerInterface);
+
     public static Type Rendezvous => field ??= Find(RendezvousInterface);
 
     /// <summary>Delivers a batch with a handshake. Pass the completed task to <see cref="AnswerOf"/>.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Orleans.Streams;
 
 namespace Chirps.Grains.DurableStream;
 
@@ -17,7 +18,7 @@ internal interface IDurableDelivery
 }
 
 /// <summary>
-/// Corrects two things that Orleans does with a durable message on the side of the subscriber. That can be another process, where a call filter is the only code of Chirps in the call.
+/// Corrects what Orleans does with a message on the side of the subscriber. That can be another process, where a call filter is the only code of Chirps in the call.
 /// </summary>
 /// <remarks>
 /// <para>Orleans repeats a call that takes longer than its timeout, and a reentrant grain would handle the message a second time. So an attempt waits for the earlier one.</para>
@@ -37,8 +38,29 @@ internal sealed class DurableDeliveryFilter(bool isSilo) : IIncomingGrainCallFil
 
     public static void AddTo(IServiceCollection services, bool isSilo = false) => services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter>(new DurableDeliveryFilter(isSilo)));
 
+    /// <summary>Calls a subscriber that is not a dead client. Orleans would end its subscription for a <see cref="ClientNotAvailableException"/>, whichever client that is about.</summary>
+    public static async Task InvokeLiveSubscriberAsync(IGrainCallContext context)
+    {
+        try
+        {
+            await context.Invoke();
+        }
+        catch (ClientNotAvailableException exception)
+        {
+            throw new InvalidOperationException($"The subscriber has called a client that is not available: {exception.Message}", exception);
+        }
+    }
+
     public Task Invoke(IIncomingGrainCallContext context)
-        => context.Request.GetArgumentCount() > BatchArgument && context.Request.GetArgument(BatchArgument) is IDurableDelivery delivery ? DeliverAsync(context, delivery) : context.Invoke();
+    {
+        var batch = context.Request.GetArgumentCount() > BatchArgument ? context.Request.GetArgument(BatchArgument) : null;
+        return batch switch
+        {
+            IDurableDelivery delivery => DeliverAsync(context, delivery),
+            IBatchContainer => InvokeLiveSubscriberAsync(context),
+            _ => context.Invoke(),
+        };
+    }
 
     private async Task DeliverAsync(IIncomingGrainCallContext context, IDurableDelivery delivery)
     {
@@ -53,7 +75,7 @@ internal sealed class DurableDeliveryFilter(bool isSilo) : IIncomingGrainCallFil
 
         try
         {
-            await context.Invoke();
+            await InvokeLiveSubscriberAsync(context);
         }
         finally
         {
