@@ -1,0 +1,100 @@
+using System.Reflection;
+using Chirps.Grains.Cluster;
+using Chirps.Node;
+using Chirps.Tests.Cluster;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Streams;
+
+namespace Chirps.Tests.StreamProvider;
+
+/// <summary>Orleans ends a subscription whose delivery fails with <see cref="ClientNotAvailableException"/>.</summary>
+public sealed class DeadClientTests
+{
+    private readonly Ledger _ledger = new();
+
+    [Theory]
+    [InlineData(ChirpsStreams.Provider)]
+    [InlineData(ChirpsStreams.DurableProvider)]
+    [Expects("Orleans")]
+    public async Task A_subscriber_that_calls_a_dead_client_gets_the_message_again(string provider)
+    {
+        await using var cluster = await SiloCluster.StartAsync(silos: 1, after: silo => silo.Services.AddSingleton(_ledger), options: SiloCluster.WithoutDeaths, isDurable: true);
+        var hosted = cluster.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>();
+        await RelayingGrain.AttachAsync(cluster.Client.GetStreamProvider(provider), "client", _ledger, isNew: true);
+        await RelayingGrain.AttachAsync(hosted.GetStreamProvider(provider), "hosted", _ledger, isNew: true);
+        string[] subscribers = ["client", "hosted", "grain"];
+        foreach (var name in subscribers.Append("activation"))
+        {
+            var attempts = 0;
+            _ledger.Of(name).Handler = _ => Interlocked.Increment(ref attempts) == 1 ? DeadClient() : Task.CompletedTask;
+        }
+
+        await hosted.GetGrain<IRelayingGrain>(provider).Subscribe();
+        await cluster.Outside.BroadcastAsync(new byte[] { 1 }, Profile.Control, "orders");
+        await hosted.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders")).OnNextAsync(new DurableEntry(new byte[] { 1 }));
+
+        await Task.WhenAll(subscribers.Select(name => _ledger.Of(name).AssertGetsAsync(1)));
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task The_subscription_of_a_dead_client_ends()
+    {
+        await using var cluster = await SiloCluster.StartAsync(
+            silos: 1, after: static silo => silo.AddOutgoingGrainCallFilter(static call => call.MethodName == "DeliverBatch" ? DeadClient() : call.Invoke()), options: SiloCluster.WithoutDeaths);
+        var (stream, table) = (ChirpsStreams.Messages("orders"), cluster.Silos[0].ServiceProvider.GetRequiredService<SubscriptionTable>());
+        await cluster.SubscribeAsync<MeshMessage>(stream);
+        await MeshFixture.Eventually("the subscription is known", () => table.IsSubscribed(stream));
+
+        await cluster.Outside.BroadcastAsync(new byte[1], Profile.Control, "orders");
+
+        await MeshFixture.Eventually("the subscription has ended", () => !table.IsSubscribed(stream));
+    }
+
+    private static Task DeadClient()
+        => Task.FromException((Exception)Activator.CreateInstance(typeof(ClientNotAvailableException), BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic, null, ["gone"], null)!);
+}
+
+public interface IRelayingGrain : IGrainWithStringKey
+{
+    Task Subscribe();
+}
+
+/// <summary>Subscribes with the provider that its key names, and deactivates.</summary>
+public sealed class RelayingGrain(Ledger ledger) : Grain, IRelayingGrain
+{
+    private IStreamProvider Provider => this.GetStreamProvider(this.GetPrimaryKeyString());
+
+    public static Task AttachAsync(IStreamProvider provider, string name, Ledger ledger, bool isNew)
+    {
+        return provider.Name == ChirpsStreams.Provider
+            ? ToAsync<MeshMessage>(ChirpsStreams.Messages("orders"), null)
+            : ToAsync<DurableEntry>(ChirpsStreams.Durable("orders"), DurableToken.Resume(name));
+
+        async Task ToAsync<T>(StreamId id, StreamSequenceToken? token)
+        {
+            var stream = provider.GetStream<T>(id);
+            Func<T, StreamSequenceToken?, Task> handler = (_, _) => ledger.Of(name).OnNextAsync(1);
+            if (isNew)
+            {
+                await stream.SubscribeAsync(handler, token!);
+                return;
+            }
+
+            foreach (var handle in await stream.GetAllSubscriptionHandles())
+            {
+                await ledger.Of("activation").OnNextAsync(1);
+                await handle.ResumeAsync(handler, token);
+            }
+        }
+    }
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken) => AttachAsync(Provider, "grain", ledger, isNew: false);
+
+    public async Task Subscribe()
+    {
+        await AttachAsync(Provider, "grain", ledger, isNew: true);
+        DeactivateOnIdle();
+    }
+}
