@@ -26,41 +26,58 @@ internal static class CommandTree
     /// <remarks>Only a shutdown that hangs reaches it: the host gives up after 30 seconds, and service managers have their own limit.</remarks>
     public static TimeSpan ShutdownTimeout { get; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>The commands that work without the rest of the tree, in the order of the help.</summary>
+    internal static OrderedDictionary<string, Func<NodeAccess, Command>> Commands { get; } = new()
+    {
+        ["run"] = static _ => RunCommand.Make(),
+        ["demo"] = static _ => DemoCommand.Make(),
+        ["test"] = static _ => CheckoutCommands.MakeTest(),
+        ["bench"] = static _ => CheckoutCommands.MakeBench(),
+        ["status"] = StatusCommand.Make,
+        ["members"] = MembersCommand.Make,
+        ["watch"] = WatchCommand.Make,
+        ["send"] = SendCommand.Make,
+        ["broadcast"] = BroadcastCommand.Make,
+        ["emit"] = EmitCommand.Make,
+        ["ask"] = AskCommand.Make,
+        ["reach"] = ReachCommand.Make,
+        ["subscribe"] = SubscribeCommand.Make,
+        ["state"] = StateCommand.Make,
+        ["join"] = JoinLeaveCommands.MakeJoin,
+        ["leave"] = JoinLeaveCommands.MakeLeave,
+        ["publish"] = PublishCommand.Make,
+        ["replay"] = ReplayCommand.Make,
+        ["channels"] = ChannelsCommand.Make,
+        ["lag"] = LagCommand.Make,
+        ["lock"] = LockCommand.Make,
+        ["leases"] = LeasesCommand.Make,
+        ["config"] = static _ => ConfigCommand.Make(),
+        ["certs"] = CertsCommand.Make,
+        ["keys"] = KeysCommand.Make,
+        ["iggy"] = IggyCommands.Make,
+        ["data"] = static _ => DataCommand.Make(),
+    };
+
     /// <summary>Creates the command tree.</summary>
-    public static Command Make()
+    /// <param name="first">The first argument. If it names a command, the others are left out, which shortens the start.</param>
+    public static Command Make(string? first = null)
     {
         var access = new NodeAccess();
-        var root = new Command(HelpText.Program, "Chirps: a cluster messaging mesh. Without a command, it runs a node.")
+        var root = new Command(HelpText.Program, "Chirps: a cluster messaging mesh. Without a command, it runs a node.");
+        if (first is not null && Commands.TryGetValue(first, out var only))
         {
-            RunCommand.Make(),
-            DemoCommand.Make(),
-            CheckoutCommands.MakeTest(),
-            CheckoutCommands.MakeBench(),
-            StatusCommand.Make(access),
-            MembersCommand.Make(access),
-            WatchCommand.Make(access),
-            SendCommand.Make(access),
-            BroadcastCommand.Make(access),
-            EmitCommand.Make(access),
-            AskCommand.Make(access),
-            ReachCommand.Make(access),
-            SubscribeCommand.Make(access),
-            StateCommand.Make(access),
-            JoinLeaveCommands.MakeJoin(access),
-            JoinLeaveCommands.MakeLeave(access),
-            PublishCommand.Make(access),
-            ReplayCommand.Make(access),
-            ChannelsCommand.Make(access),
-            LagCommand.Make(access),
-            LockCommand.Make(access),
-            LeasesCommand.Make(access),
-            ConfigCommand.Make(),
-            CertsCommand.Make(access),
-            KeysCommand.Make(access),
-            IggyCommands.Make(access),
-            DataCommand.Make(),
-            CompletionCommand.Make(),
-        };
+            root.Add(only(access));
+        }
+        else
+        {
+            foreach (var make in Commands.Values)
+            {
+                root.Add(make(access));
+            }
+
+            root.Add(CompletionCommand.Make());
+        }
+
         root.TreatUnmatchedTokensAsErrors = false;
         root.Options.Add(VersionText.MakeOption());
         HelpText.AddTo(root);
@@ -78,7 +95,7 @@ internal static class CommandTree
     {
         configuration ??= new InvocationConfiguration();
         // Without response files: a name or a text that starts with @ is not a path.
-        var parsed = CopyCommand.Parse(Make(), args, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        var parsed = CopyCommand.Parse(Make(args is [var first, ..] ? first : null), args, new ParserConfiguration { ResponseFileTokenReplacer = null });
         // Commands that take settings read unmatched tokens themselves. For all others, an unmatched token is an error.
         var isStray = parsed.UnmatchedTokens.Count > 0 && parsed.CommandResult.Command.TreatUnmatchedTokensAsErrors;
         if (parsed.Action is not ParseErrorAction && (!isStray || parsed.Action is HelpText))

@@ -44,7 +44,7 @@ internal sealed class NodeClient : IDisposable
     }
 
     /// <summary>The JSON format between commands and nodes. Non-ASCII characters are not escaped.</summary>
-    public static JsonSerializerOptions Json { get; } = CreateJson();
+    public static JsonSerializerOptions Json => field ??= CreateJson();
 
     /// <summary>How long a request may take before a health check of the node.</summary>
     public TimeSpan CheckAfter { get; init; } = TimeSpan.FromSeconds(5);
@@ -78,6 +78,10 @@ internal sealed class NodeClient : IDisposable
 
     /// <summary>Sends a GET request.</summary>
     public Task<T> GetAsync<T>(string path, CancellationToken cancellationToken) => AskAsync<T>(new HttpRequestMessage(HttpMethod.Get, Below(path)), cancellationToken);
+
+    /// <summary>Returns the members as the node sees them.</summary>
+    public Task<MembersReply> MembersAsync(CancellationToken cancellationToken)
+        => AskAsync(new HttpRequestMessage(HttpMethod.Get, Below("/api/members")), reply => MembersJson.Read(reply) ?? throw Unreadable(), cancellationToken);
 
     /// <summary>Sends a POST request.</summary>
     public Task<T> PostAsync<T>(string path, object? body, CancellationToken cancellationToken)
@@ -169,7 +173,9 @@ internal sealed class NodeClient : IDisposable
 
     private static JsonContent? ContentOf(object? body) => body is null ? null : JsonContent.Create(body, body.GetType(), options: Json);
 
-    private async Task<T> AskAsync<T>(HttpRequestMessage message, CancellationToken cancellationToken)
+    private Task<T> AskAsync<T>(HttpRequestMessage message, CancellationToken cancellationToken) => AskAsync(message, Read<T>, cancellationToken);
+
+    private async Task<T> AskAsync<T>(HttpRequestMessage message, Func<JsonElement, T> read, CancellationToken cancellationToken)
     {
         using var request = message;
         using var response = await Guard(() => SendAsync(request, cancellationToken));
@@ -180,7 +186,7 @@ internal sealed class NodeClient : IDisposable
 
         await using var body = await Guard(() => response.Content.ReadAsStreamAsync(cancellationToken));
         using var reply = await Guard(() => JsonDocument.ParseAsync(body, cancellationToken: cancellationToken));
-        return Read<T>(reply.RootElement);
+        return read(reply.RootElement);
     }
 
     private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

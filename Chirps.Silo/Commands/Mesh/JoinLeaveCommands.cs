@@ -30,7 +30,7 @@ internal static class JoinLeaveCommands
     public static Command MakeLeave(NodeAccess access)
         => access.Serve(new Command("leave", "Leave the mesh; the process keeps running"), async (call, cancellationToken) =>
         {
-            var node = (await call.Node.GetAsync<MembersReply>("/api/members", cancellationToken)).Node;
+            var node = (await call.Node.MembersAsync(cancellationToken)).Node;
             await call.Node.PostAsync<JsonElement>("/api/leave", null, cancellationToken);
             if (call.Json)
             {

@@ -45,7 +45,7 @@ internal static class MembersCommand
                 return ExitCode.Ok;
             }
 
-            var reply = await call.Node.GetAsync<MembersReply>("/api/members", cancellationToken);
+            var reply = await call.Node.MembersAsync(cancellationToken);
             var (wantedRole, wanted) = (call.Get(role), call.Get(where) ?? []);
             reply = reply with { Members = [.. reply.Members.Where(member => (wantedRole is null || member.Roles.Contains(wantedRole)) && Array.TrueForAll(wanted, one => Has(member, one)))] };
             if (call.Json)

@@ -24,7 +24,7 @@ internal static class StateCommand
             var all = await All(call, cancellationToken);
             if (call.Get(of) is { } unknown
                 && !all.ContainsKey(unknown)
-                && !(await call.Node.GetAsync<MembersReply>("/api/members", cancellationToken)).Members.Any(member => member.Id.Value == unknown))
+                && !(await call.Node.MembersAsync(cancellationToken)).Members.Any(member => member.Id.Value == unknown))
             {
                 throw new CommandException(ExitCode.Negative, $"there is no member '{unknown}'; see: chirps members");
             }
@@ -54,7 +54,7 @@ internal static class StateCommand
         var of = new Option<string?>("--of") { Description = "The member that owns the key (default: the node)", HelpName = "member" };
         return access.Serve(new Command("get", "Print the value of one key") { key, of }, async (call, cancellationToken) =>
         {
-            var owner = call.Get(of) ?? (await call.Node.GetAsync<MembersReply>("/api/members", cancellationToken)).Node.Value;
+            var owner = call.Get(of) ?? (await call.Node.MembersAsync(cancellationToken)).Node.Value;
             var entry = (await All(call, cancellationToken)).GetValueOrDefault(owner)?.FirstOrDefault(one => one.Key == call.Get(key))
                 ?? throw new CommandException(ExitCode.Negative, $"{owner} has no key '{call.Get(key)}'; see: chirps state list");
             if (call.Json)

@@ -37,7 +37,7 @@ internal static class StatusCommand
     {
         try
         {
-            return await call.Node.GetAsync<MembersReply>("/api/members", cancellationToken);
+            return await call.Node.MembersAsync(cancellationToken);
         }
         catch (CommandException exception) when (exception.ExitCode == ExitCode.Refused || exception.Status == HttpStatusCode.ServiceUnavailable)
         {
