@@ -18,8 +18,10 @@ public sealed record NodeStateView(MemberId Owner, Generation Generation, ulong 
     /// <returns>The entry, or <see langword="null"/> when the owner has no such key.</returns>
     public StateEntry? Find(string key)
     {
-        foreach (var entry in Entries)
+        // By index, because an enumerator would be allocated for each member that a caller searches.
+        for (var index = 0; index < Entries.Count; index++)
         {
+            var entry = Entries[index];
             if (string.Equals(entry.Key, key, StringComparison.Ordinal))
             {
                 return entry;

@@ -1,6 +1,7 @@
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
+using Chirps.Engine.State;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
@@ -13,6 +14,10 @@ internal sealed class FirstUse(INodeContext node, TimeProvider time)
 
     private readonly ChangeSignal _changed = new();
     private readonly Dictionary<MemberId, long> _silentSince = [];
+
+    // The snapshots of the last check.
+    private IReadOnlyList<Member> _members = [];
+    private IReadOnlyList<NodeStateView> _states = [];
 
     /// <summary>Waits until a member uses or hosts durable messages, or has an old version that expects a server.</summary>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
@@ -45,38 +50,48 @@ internal sealed class FirstUse(INodeContext node, TimeProvider time)
 
         var view = node.Membership;
         var isAwaited = MeshHosting.Of(node).Users.Any(user => !user.HasPublished && view.TryGet(user.Member, out var member) && now - view.Since(member) < _stateTimeout);
-        return isAwaited || IsAnnounced(node);
+        return isAwaited || MeshHosting.StatesOf(node).Any(state => AnnouncesUse(state, node.Self));
     }
 
-    private static bool IsAnnounced(INodeContext node) => MeshHosting.StatesOf(node).Any(state => AnnouncedServer.Read(state) is not null
-        || (state.Owner != node.Self && state.Find(ServerUser.Key) is { } published && Encoding.UTF8.GetString(published.Value.Span) != ServerUser.None));
+    private static bool AnnouncesUse(NodeStateView state, MemberId self)
+        => AnnouncedServer.Read(state) is not null || (state.Owner != self && state.Find(ServerUser.Key) is { } published && Encoding.UTF8.GetString(published.Value.Span) != ServerUser.None);
 
+    /// <summary>Returns at least the items of a snapshot that the previous one did not have. An unchanged item is the same object, and usually keeps its place.</summary>
+    private static IEnumerable<T> NewIn<T>(IReadOnlyList<T> items, IReadOnlyList<T> before)
+        where T : class
+        => items.Where((item, index) => index >= before.Count || !ReferenceEquals(item, before[index]));
+
+    /// <summary>Checks only the members that have changed or are silent, because each join causes a check on every node.</summary>
     private bool IsUsed()
     {
-        var view = node.Membership;
-        var states = MeshHosting.StatesOf(node).ToDictionary(static state => state.Owner);
-        if (IsAnnounced(node))
+        var (view, states) = (node.Membership, node.ClusterState);
+        HashSet<MemberId> due = [.. NewIn(view.Members, _members).Select(static member => member.Id), .. NewIn(states, _states).Select(static state => state.Owner), .. _silentSince.Keys];
+        foreach (var id in due)
         {
-            return true;
+            var isPresent = view.TryGet(id, out var member) && member.IsPresent;
+            var state = isPresent && states.Of(id) is { } found && found.Generation == member.Generation ? found : null;
+            if (state is not null && AnnouncesUse(state, node.Self))
+            {
+                return true;
+            }
+
+            if (isPresent && id != node.Self && IsSilent(member, state))
+            {
+                _silentSince.TryAdd(id, time.GetTimestamp());
+            }
+            else
+            {
+                _silentSince.Remove(id);
+            }
         }
 
-        // Versions before 0.3 publish neither their version nor the server that they use. A member that announces its interest is newer, and its key-values are only late.
-        var silent = view.Members.Where(member => member.Id != view.Self.Id && member.IsPresent)
-            .Where(member => states.GetValueOrDefault(member.Id)?.Find(ServerUser.Key) is null && MemberVersion.Of(states.GetValueOrDefault(member.Id)) == MemberVersion.Old)
-            .Where(member => node.FeaturesOf(member)?.HasFlag(PeerFeatures.Interest) != true)
-            .Select(static member => member.Id).ToHashSet();
-        foreach (var member in _silentSince.Keys.Where(member => !silent.Contains(member)).ToArray())
-        {
-            _silentSince.Remove(member);
-        }
-
-        foreach (var member in silent)
-        {
-            _silentSince.TryAdd(member, time.GetTimestamp());
-        }
-
+        (_members, _states) = (view.Members, states);
         return _silentSince.Any(one => time.GetElapsedTime(one.Value) >= _stateTimeout && view.TryGet(one.Key, out var member) && !IsUnreached(member));
     }
+
+    /// <summary>Versions before 0.3 publish neither their version nor the server that they use. A member that announces its interest is newer, and its key-values are only late.</summary>
+    private bool IsSilent(Member member, NodeStateView? state)
+        => state?.Find(ServerUser.Key) is null && MemberVersion.Of(state) == MemberVersion.Old && node.FeaturesOf(member)?.HasFlag(PeerFeatures.Interest) != true;
 
     /// <summary>Whether only other members have reached this one, so that its key-values could not arrive. Over plain UDP, they need no connection.</summary>
     private bool IsUnreached(Member member) => node.Options.Swim.Carrier != MembershipCarrier.Udp && node.FeaturesOf(member) is null;

@@ -58,8 +58,8 @@ internal static class SharedSettings
         var differences =
             from own in states.Of(view.Self.Id)?.Entries ?? []
             where own.Key.StartsWith(Prefix, StringComparison.Ordinal)
-            from state in states.Where(IsLive)
-            from difference in Compare(own.Value, state.Find(own.Key)?.Value ?? own.Value)
+            from state in states.Where(state => state.Find(own.Key) is { } other && !other.Value.Span.SequenceEqual(own.Value.Span) && IsLive(state))
+            from difference in Compare(own.Value, state.Find(own.Key)!.Value)
             group state.Owner.ToString() by difference into members
             select new SettingDifference(members.Key.Name, members.Key.Own, members.Key.Other, Names([.. members.Order(StringComparer.Ordinal)]));
         return [.. differences.Take(DifferencesMax)];
@@ -69,11 +69,6 @@ internal static class SharedSettings
 
     private static IEnumerable<(string Name, string Own, string Other)> Compare(ReadOnlyMemory<byte> own, ReadOnlyMemory<byte> other)
     {
-        if (own.Span.SequenceEqual(other.Span))
-        {
-            return [];
-        }
-
         var (here, there) = (Decode(own), Decode(other));
         return here.Keys.Union(there.Keys)
             .Select(name => (Name: name, Own: here.GetValueOrDefault(name, DefaultOf(name)), Other: there.GetValueOrDefault(name, DefaultOf(name))))

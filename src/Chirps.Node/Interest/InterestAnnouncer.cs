@@ -147,9 +147,10 @@ internal sealed class InterestAnnouncer : IGuardedWork, IDisposable
             _isTimerSet = false;
             Interlocked.Exchange(ref _queued, 0);
             var hasWritten = false;
+            var frames = new ArrayBufferWriter<byte>();
             foreach (var link in _node.Connections.Links)
             {
-                hasWritten |= Update(link);
+                hasWritten |= Update(link, frames);
             }
 
             var confirmed = _hasWaiters ? ConfirmedVersion() : 0;
@@ -169,7 +170,7 @@ internal sealed class InterestAnnouncer : IGuardedWork, IDisposable
     }
 
     /// <summary>Sends a peer the update that is due, if any.</summary>
-    private bool Update(PeerLink link)
+    private bool Update(PeerLink link, ArrayBufferWriter<byte> frames)
     {
         if (link.Session is not { IsConfirmed: true, IsPeerKnown: true } session || !TakesInterest(session))
         {
@@ -182,7 +183,7 @@ internal sealed class InterestAnnouncer : IGuardedWork, IDisposable
             return false;
         }
 
-        var frames = new ArrayBufferWriter<byte>();
+        frames.ResetWrittenCount();
         InterestUpdate update;
         lock (_gate)
         {
