@@ -33,6 +33,13 @@ internal sealed unsafe partial class QuicConnection
     private void WatchProgress(ulong now, in NgConnectionInfo info)
     {
         _timerRanOut = false;
+        _watch.Check(now, info.BytesInFlight, info.LatestRtt, OldestUnacknowledged());
+        Volatile.Write(ref _unacknowledgedSince, _watch.Since);
+    }
+
+    /// <summary>Returns the earliest time since when a stream has been waiting for an acknowledgement; 0 if none is.</summary>
+    private ulong OldestUnacknowledged()
+    {
         ulong oldest = 0;
         foreach (var stream in _streams)
         {
@@ -42,8 +49,7 @@ internal sealed unsafe partial class QuicConnection
             }
         }
 
-        _watch.Check(now, info.BytesInFlight, info.LatestRtt, oldest);
-        Volatile.Write(ref _unacknowledgedSince, _watch.Since);
+        return oldest;
     }
 
     private void DatagramEnded(ulong id, bool arrived)

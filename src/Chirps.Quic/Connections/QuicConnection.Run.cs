@@ -215,14 +215,18 @@ internal sealed unsafe partial class QuicConnection
                 (_packetsAnswered, _answeredAt) = (_packetsReceived, now);
             }
 
+            if (_hasReceivedData || _hasSentData || _hasSentDatagram)
+            {
+                _lastUse = now;
+            }
+
             _hasReceivedData = false;
             RecordVolume(now);
             PublishInfo(now);
         }
         while (result == RunResult.Idle && Volatile.Read(ref _work) != 0);
 
-        var expiry = _delayed is null ? Ngtcp2.GetExpiry(_native) : Math.Min(Ngtcp2.GetExpiry(_native), _lastTime);
-        SetExpiry(CanWait ? Math.Min(expiry, ulong.MaxValue - AckDelayMax) + AckDelayMax : expiry);
+        SetExpiry(NextExpiry());
         return result;
     }
 

@@ -146,7 +146,8 @@ internal sealed unsafe partial class QuicConnection
             AllowEarlyData(ticket);
             if (_options.KeepAlive > TimeSpan.Zero)
             {
-                Ngtcp2.SetKeepAlive(native, Nanoseconds(_options.KeepAlive));
+                // The server waits longer, so that it usually only acknowledges the client's.
+                Ngtcp2.SetKeepAlive(native, Nanoseconds(_options.KeepAlive) + (_isServer ? KeepAliveSlack : 0));
             }
 
             AddId(new ReadOnlySpan<byte>(scid.Data, (int)scid.Length));

@@ -137,6 +137,7 @@ internal sealed unsafe partial class QuicConnection
             return;
         }
 
+        _lastUse = _lastTime;
         if (stream.TryTakeReset(out var code))
         {
             _ready.Remove(stream);
