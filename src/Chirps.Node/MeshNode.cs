@@ -384,6 +384,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
 
     double IPeerEvents.Slowdown => _loop.Slowdown;
 
+    int IPeerEvents.SizeFactor => _loop.SizeFactor;
+
     void IPeerEvents.SendWaits() => _ticker.SpeedUp();
 
     private void Tick()

@@ -43,6 +43,8 @@ internal sealed class CrowdNode : IDisposable
             case ["send"]:
                 _ = SendAsync();
                 return [0];
+            case ["alive"]:
+                return [_mesh.Members.Count(static member => member.State == MemberState.Alive)];
             case ["totals"]:
                 return [Environment.CpuUsage.TotalTime.Ticks, Environment.WorkingSet, _packets.Value, _connections.Value, _falseDeaths, _delivered, _undelivered];
             default:

@@ -48,6 +48,9 @@ public sealed class SimNode
     /// <summary>The number of datagrams that have arrived and wait to be processed.</summary>
     public int Waiting => Inbox.Count;
 
+    /// <summary>The indexes of the nodes whose datagrams are waiting.</summary>
+    public IEnumerable<int> WaitingSenders => Inbox.Select(static datagram => datagram.From).Distinct();
+
     internal int Process { get; set; }
 
     internal long WakeOrder { get; set; }

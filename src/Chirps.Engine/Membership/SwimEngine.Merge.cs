@@ -155,10 +155,6 @@ public sealed partial class SwimEngine
         }
     }
 
-    /// <summary>Returns until when a process that gossip has just named may introduce itself; <see langword="null"/> if it is asked at once.</summary>
-    /// <remarks>A new member pings all others. If they pinged it too, it would need two handshakes for each, which overloads it in a large mesh.</remarks>
-    private MeshInstant? IntroductionEnd(MeshInstant now) => _members.PresentCount < LargeMesh ? null : now + (_introductionTime * Slowdown);
-
     /// <summary>Adds a process that has answered itself as a member, if there is room.</summary>
     private MemberRecord? Admit(MeshInstant now, MemberId id, FactKey key, MemberAddress address)
     {
@@ -184,41 +180,6 @@ public sealed partial class SwimEngine
         Emit(now, MembershipChangeKind.Joined, record, oldStatus: null);
         Enqueue(record, isToldToAll: true);
         return record;
-    }
-
-    /// <summary>Pings the names that other members reported. The ping carries this node's own fact, so both know each other after one round trip.</summary>
-    private void PingCandidates(MeshInstant now)
-    {
-        while (!IsLeaving && _candidates.Count > 0 && _candidates.TryNext(now, out var next, _ackLatency.Factor))
-        {
-            var message = Head(MessageKind.Ping, ++_sequence);
-            message.TargetName = next.NameUtf8;
-            message.TargetGeneration = next.Key.Generation;
-            Send(message, new Peer(_members.Find(next.NameUtf8), next.Id, next.Address), urgent: true, _self);
-            _ackLatency.Sent(_sequence, now);
-            _counters.PingsSent++;
-
-            // An ack through a helper is recognized by this number.
-            next.Sequence = _sequence;
-            if (next.Attempts > 1 && _ackLatency.Lateness == TimeSpan.Zero)
-            {
-                AskHelpersToPing(now, next);
-            }
-        }
-    }
-
-    /// <summary>Asks helpers to ping a name that does not answer. Perhaps only this node cannot reach it, and other members can vouch for it.</summary>
-    private void AskHelpersToPing(MeshInstant now, Candidates.Candidate candidate)
-    {
-        foreach (var helper in _picker.Pick(now, _settings.IndirectProbes, PeerFilter.Alive, _self))
-        {
-            var message = Head(MessageKind.PingRequest, candidate.Sequence);
-            message.TargetName = candidate.NameUtf8;
-            message.TargetGeneration = candidate.Key.Generation;
-            message.TargetAddress = candidate.Address;
-            Send(message, Peer.Of(helper), urgent: true);
-            _counters.PingRequestsSent++;
-        }
     }
 
     /// <summary>Adds a reported process that has proved to be running, for the first time or again. Its address comes from the report until its own fact corrects it.</summary>
@@ -287,7 +248,7 @@ public sealed partial class SwimEngine
             {
                 record.Trust.Cleared = (now - record.Trust.Cleared.At < _accusationRetention ? record.Trust.Cleared.Count + 1 : 1, now);
                 record.Probing.Refuted = (record.Probing.Refuted.Count + 1, now);
-                _lastRefutation = now;
+                _refutations.Add(now, record.Id);
             }
         }
 
@@ -367,13 +328,17 @@ public sealed partial class SwimEngine
     private void BeginSuspicion(MeshInstant now, MemberRecord suspect)
     {
         var members = _members.PresentCount;
+
+        // All members ping a suspect before its time is up. In a large mesh that is overloaded, these pings would delay its refutation, and cause further suspicions.
+        var shortest = SwimFormulas.SuspicionMin(_settings, members);
+        var extension = SavesGossip ? shortest * (_refutations.FactorAt(now) - 1) : TimeSpan.Zero;
         suspect.Suspicion = new Suspicion(
             suspect.Accuser == _self && suspect.Probing.Unanswered is { } silent ? silent : now,
             suspect.Accuser,
             Confirmers,
             SwimFormulas.Confirmations(_settings, Confirmers),
-            SwimFormulas.SuspicionMin(_settings, members),
-            SwimFormulas.SuspicionMax(_settings, members))
+            shortest + extension,
+            SwimFormulas.SuspicionMax(_settings, members) + extension)
         {
             NotBefore = suspect.Probing.LastAck is null ? suspect.KnownSince + StartGrace(now) : MeshInstant.Zero,
         };
@@ -411,7 +376,7 @@ public sealed partial class SwimEngine
     private void Reap(MeshInstant now)
     {
         // Backwards: Forget removes the record from the table.
-        for (var index = _members.Count - 1; index >= 0; index--)
+        for (var index = _members.Count - 1; index >= 0 && _members.Count > _members.PresentCount; index--)
         {
             var record = _members.Records[index];
             if (!record.IsPresent && record != _self && now - record.Since >= _settings.TombstoneTime)

@@ -375,7 +375,9 @@ public sealed partial class SwimEngine
     private void OnPingRequest(MeshInstant now, scoped in SwimMessage message, Peer sender)
     {
         var target = _members.Find(message.TargetName);
-        if (target == _self)
+
+        // In a large mesh, a new member that is slow would get a handshake from each helper that it has not reached yet.
+        if (target == _self || (target is null && CandidateFactor > 1))
         {
             return;
         }

@@ -14,8 +14,8 @@ public sealed partial class SwimEngine
     /// <summary>A refutation shows for this long that machines may be overloaded.</summary>
     private static readonly TimeSpan _refutationMemory = TimeSpan.FromMinutes(1);
 
+    private readonly RecentRefutations _refutations = new();
     private int _pauses; // since the last answered probe
-    private MeshInstant? _lastRefutation; // by any member
 
     /// <summary>Reports that this process itself was slow. The engine then distrusts its own findings and accuses no member for a period.</summary>
     /// <remarks>
@@ -93,7 +93,7 @@ public sealed partial class SwimEngine
     /// On an overloaded machine, the scheduler still runs the mostly idle members at once, so their answers are
     /// not late. Only starting processes fall behind, and refute accusations.
     /// </remarks>
-    private TimeSpan StartGrace(MeshInstant now) => now - _lastRefutation < _refutationMemory ? _settings.BusyStartGrace : _settings.StartGrace;
+    private TimeSpan StartGrace(MeshInstant now) => now - _refutations.Last < _refutationMemory ? _settings.BusyStartGrace : _settings.StartGrace;
 
     /// <summary>Whether a silent member is not accused, because this process may be the cause of the silence.</summary>
     /// <remarks>Limited, because in a mesh of two no other member could accuse it, and a process under load may suspect itself all the time.</remarks>

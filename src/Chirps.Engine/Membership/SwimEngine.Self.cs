@@ -71,7 +71,7 @@ public sealed partial class SwimEngine
     {
         BeginIncarnation(now, rumor.Incarnation, _self.Address);
         _health.Refuted();
-        _lastRefutation = now;
+        _refutations.Add(now, _self.Id);
         _counters.Refutations++;
         (_self.Accusations ??= new AccusationLog()).Begin(now, rumor, accuser?.Id ?? source.Record?.Id);
         _self.Accusations.End(now, AccusationOutcome.Refuted, by: null);

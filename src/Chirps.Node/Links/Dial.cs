@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
@@ -14,7 +15,10 @@ internal sealed class Dial(MemberAddress address, PeerLink? link, MeshMetrics me
     private const int DatagramsMax = 64;
 
     private readonly Queue<(byte[] Bytes, bool Urgent)> _datagrams = new();
+    private readonly long _started = Stopwatch.GetTimestamp();
     private bool _ended;
+
+    public TimeSpan Age => Stopwatch.GetElapsedTime(_started);
 
     public MemberAddress Address { get; } = address;
 

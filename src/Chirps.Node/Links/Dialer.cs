@@ -12,8 +12,14 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
     /// <summary>How many unanswered dials to a connected member cause a warning.</summary>
     public const int UnansweredMax = 2;
 
+    /// <summary>With so many handshakes in progress, a probe starts no other in a large mesh.</summary>
+    private const int ProbeDialsMax = 12;
+
     /// <summary>The <see cref="ITransportConnection.State"/> of the connections that <see cref="TryEndCheck"/> has closed.</summary>
     public static readonly object CheckedAddress = new();
+
+    /// <summary>An older handshake probably has no peer, and does not hold up others.</summary>
+    private static readonly TimeSpan _countedAge = TimeSpan.FromSeconds(2);
 
     // The handshakes in progress, by the address dialed.
     private readonly ConcurrentDictionary<MemberAddress, Dial> _dials = new();
@@ -93,6 +99,13 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
         if (link is null && _deadSeeds.Contains(address))
         {
             _seedRedial(address, datagram.ToArray());
+        }
+
+        // In a large mesh, each node would otherwise dial all members that have just failed or returned. Gossip is repeated, and probes have helpers.
+        var isLimited = link is not null && events.SizeFactor > 1 && PeerConnections.IsMembership(datagram) && !IsDialing(address);
+        if (isLimited && _dials.Count(one => one.Value.Age < _countedAge * events.Slowdown) >= (urgent ? ProbeDialsMax : 1))
+        {
+            return false;
         }
 
         return Begin(address, link) is { } dial && dial.TrySend(datagram, urgent);

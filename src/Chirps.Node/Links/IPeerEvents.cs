@@ -8,6 +8,9 @@ internal interface IPeerEvents
     /// <inheritdoc cref="SwimEngine.Slowdown"/>
     double Slowdown { get; }
 
+    /// <inheritdoc cref="SwimEngine.SizeFactor"/>
+    int SizeFactor { get; }
+
     /// <summary>Called for each membership datagram. Must not keep the bytes.</summary>
     void DatagramReceived(MemberId from, MemberAddress address, ReadOnlySpan<byte> datagram);
 
@@ -26,7 +29,7 @@ internal interface IPeerEvents
     /// <summary>Called when a connection has begun to carry the messages of a peer.</summary>
     void SessionAdmitted();
 
-    /// <summary>Called when a link starts to send, or is created: <see cref="PeerConnections.CheckSends"/> must then run often. Any thread.</summary>
+    /// <summary>Called when a link starts to send: <see cref="PeerConnections.CheckSends"/> must then run often. Any thread.</summary>
     void SendWaits();
 
     /// <summary>Returns whether the membership has this process of a peer, or a later one, as alive or suspect.</summary>

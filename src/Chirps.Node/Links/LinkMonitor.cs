@@ -59,7 +59,9 @@ internal sealed partial class LinkMonitor(Dialer dialer, MeshOptions options, IP
         var roundTrip = silence == TimeSpan.Zero ? TimeSpan.Zero : session.Connection.GetStatistics().SmoothedRtt; // too costly to read for each idle link
 
         // In an overloaded mesh, most connections look stalled, and dialing them all would keep it overloaded.
-        if (session.Stall.Check(silence / events.Slowdown, roundTrip))
+        // And all nodes find a paused member stalled at once, so those without messages for it wait longer.
+        var factor = silence > TimeSpan.Zero && link.Pending == 0 ? events.SizeFactor : 1;
+        if (session.Stall.Check(silence / events.Slowdown / factor, roundTrip) && session != link.KeptSession)
         {
             RedialStalled(link, session, silence);
         }

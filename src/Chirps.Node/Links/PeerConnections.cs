@@ -26,6 +26,8 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     /// <summary>The same for a peer that has never answered.</summary>
     private static readonly TimeSpan _unusedLinkRetention = TimeSpan.FromSeconds(30);
 
+    private static readonly TimeSpan _prunePeriod = TimeSpan.FromSeconds(10);
+
     /// <summary>One link for each peer. It outlives its connections.</summary>
     private readonly ConcurrentDictionary<MemberId, PeerLink> _links = new();
 
@@ -51,6 +53,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     private readonly TimeProvider _wallClock;
     private string? _sendProblem;
     private long _dialedAt;
+    private long _prunedAt;
     private ITransportEndpoint? _endpoint;
     private int _connections;
     private volatile bool _stopping;
@@ -109,6 +112,9 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
 
     /// <summary>Whether <see cref="CheckSends"/> has work.</summary>
     public bool IsSending => !_sending.IsEmpty;
+
+    /// <summary>Whether the last <see cref="Tick"/> found a connection whose data is not being acknowledged.</summary>
+    public bool HasSilentLink { get; private set; }
 
     /// <summary>Starts using the endpoint, which was opened with this object as its handler. Its callbacks wait until then.</summary>
     /// <param name="endpoint">The endpoint.</param>
@@ -174,6 +180,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     public void SendDatagram(MemberId target, MemberAddress address, ReadOnlySpan<byte> datagram, bool urgent)
     {
         var link = target.IsDefault ? null : Link(target);
+        CloseIfDeadAndStalled(link);
         var connection = link is null ? ConnectionTo(address) : link.ConnectionTo(address);
         if (connection is { IsOpen: true })
         {
@@ -192,6 +199,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     public void SendCopy(MemberId target, ReadOnlySpan<byte> datagram, bool urgent)
     {
         var link = Link(target);
+        CloseIfDeadAndStalled(link);
         if (link.Connection is { IsOpen: true } connection)
         {
             connection.TrySendDatagram(datagram, default, urgent ? DatagramClass.Probe : DatagramClass.Data);
@@ -229,15 +237,31 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         }
     }
 
-    /// <summary>Checks all links. Called a few times a second.</summary>
+    /// <summary>Checks all links. Called at least once a second.</summary>
     public void Tick()
     {
         _hellos.Check();
-        _byAddress.RemoveStale(static link => Stopwatch.GetElapsedTime(link.LastChange) > _unusedLinkRetention);
         WarnOfSending();
-        foreach (var link in Links)
+        HasSilentLink = false;
+        foreach (var (_, link) in _links)
         {
             _monitor.Check(link, IsRevoked);
+            HasSilentLink |= link.Connection?.Unacknowledged > TimeSpan.Zero;
+        }
+
+        if (Stopwatch.GetElapsedTime(_prunedAt) > _prunePeriod)
+        {
+            _prunedAt = Stopwatch.GetTimestamp();
+            Prune();
+        }
+    }
+
+    /// <summary>Forgets the addresses and links of peers that have been gone for long.</summary>
+    private void Prune()
+    {
+        _byAddress.RemoveStale(static link => Stopwatch.GetElapsedTime(link.LastChange) > _unusedLinkRetention);
+        foreach (var link in Links)
+        {
             if (link.Connection is null
                 && link.Pending == 0
                 && Stopwatch.GetElapsedTime(link.LastChange) > (link.IsUnused ? _unusedLinkRetention : _linkRetention)
@@ -485,6 +509,15 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
 
     void ITransportHandler.BatchEnded(ITransportConnection connection) => (connection.State as PeerSession)?.Acknowledge();
 
+    /// <summary>Closes the connection to a dead member if it has stalled, because only a dial finds a new process at that address.</summary>
+    private void CloseIfDeadAndStalled(PeerLink? link)
+    {
+        if (link?.KeptSession?.Connection.Unacknowledged > StallWatch.Least * _events.SizeFactor)
+        {
+            link.CloseKept();
+        }
+    }
+
     private void WarnOfDuplicateName(IPEndPoint remote)
     {
         // System.Net.Quic does not carry the reason of a close, so there only the address shows that a node has reached itself.
@@ -516,11 +549,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         _events.SendWaits();
     }
 
-    private PeerLink MakeLink(MemberId peer)
-    {
-        _events.SendWaits(); // the ticker runs rarely while a node is alone
-        return new PeerLink(_self, peer, BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)), _settings);
-    }
+    private PeerLink MakeLink(MemberId peer) => new(_self, peer, BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)), _settings);
 
     private static bool TrySendNow(ITransportConnection? connection, ReadOnlySpan<byte> datagram, bool urgent)
         => connection is { IsOpen: true } && connection.TrySendDatagram(datagram, default, urgent ? DatagramClass.Probe : DatagramClass.Data);

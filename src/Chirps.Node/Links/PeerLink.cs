@@ -30,6 +30,8 @@ internal sealed class PeerLink
     /// <summary>How many ids of repeatable messages are remembered for each peer.</summary>
     public const int RepeatableIds = 4096;
 
+    private const string DeadReason = "the peer was declared dead";
+
     private readonly MemberId _self;
     private readonly LinkSettings _settings;
     private readonly ConcurrentQueue<Decision> _decisions = new();
@@ -109,6 +111,9 @@ internal sealed class PeerLink
 
     /// <summary>The connection that carries the messages.</summary>
     public PeerSession? Session => Volatile.Read(ref _current);
+
+    /// <summary>The connection that stays open although the peer was declared dead, see <see cref="KeepAfterDeath"/>.</summary>
+    public PeerSession? KeptSession { get; private set; }
 
     /// <summary>When the link last gained or lost a connection, in <see cref="Stopwatch"/> ticks. What it knows of the peer is kept for a while after that.</summary>
     public long LastChange { get; private set; } = Stopwatch.GetTimestamp();
@@ -293,7 +298,7 @@ internal sealed class PeerLink
     /// everything sent on them would be lost, including the messages that let the peer rejoin.
     /// </summary>
     /// <param name="reason">The close reason, which the peer reads if it still runs.</param>
-    public void Abandon(string reason = "the peer was declared dead")
+    public void Abandon(string reason = DeadReason)
     {
         ITransportConnection?[] connections;
         lock (_sessions)
@@ -305,6 +310,30 @@ internal sealed class PeerLink
         {
             connection?.Close(CloseReplaced, reason);
         }
+    }
+
+    /// <summary>Replaces <see cref="Abandon"/> in a large mesh. There, a member that was only slow would return to a handshake with every node, and be declared dead again.</summary>
+    public void KeepAfterDeath()
+    {
+        lock (_sessions)
+        {
+            KeptSession = _current;
+        }
+    }
+
+    /// <summary>Closes <see cref="KeptSession"/>, if there is one.</summary>
+    public void CloseKept() => KeptSession?.Connection.Close(CloseReplaced, DeadReason);
+
+    /// <summary>Handles the news that a process of the peer is a member.</summary>
+    public void PeerPresent(ulong generation)
+    {
+        if (KeptSession?.Generation < generation)
+        {
+            CloseKept();
+        }
+
+        KeptSession = null;
+        Session?.Connection.Wake(); // its interest may wait for an acknowledgment, see InLane
     }
 
     /// <summary>Rejects waiting sends and all later ones, because this node stops.</summary>
@@ -411,6 +440,11 @@ internal sealed class PeerLink
             if (ReferenceEquals(_former, session))
             {
                 _former = null;
+            }
+
+            if (ReferenceEquals(KeptSession, session))
+            {
+                KeptSession = null;
             }
 
             if (!ReferenceEquals(_current, session))

@@ -4,13 +4,13 @@ namespace Chirps.Node.Links;
 internal sealed class StallWatch
 {
     /// <summary>Shorter silences are pauses of a process, or retransmissions of a lost packet.</summary>
-    private static readonly TimeSpan _least = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan Least = TimeSpan.FromSeconds(1);
 
     private const int RoundTrips = 4;
 
     private bool _seen;
 
-    /// <summary>Checks the connection. Must be called a few times a second.</summary>
+    /// <summary>Checks the connection. Must be called twice a second while data is unacknowledged.</summary>
     /// <param name="unacknowledged">How long sent data has gone unacknowledged.</param>
     /// <param name="roundTrip">The usual round-trip time.</param>
     /// <returns>Whether to dial.</returns>
@@ -18,7 +18,7 @@ internal sealed class StallWatch
     {
         // Two stalled checks in a row are needed: after a pause of this process, the first check sees old times, while acknowledgements still wait to be read.
         var before = _seen;
-        _seen = unacknowledged >= _least && unacknowledged >= roundTrip * RoundTrips;
+        _seen = unacknowledged >= Least && unacknowledged >= roundTrip * RoundTrips;
         return before && _seen;
     }
 }

@@ -47,6 +47,7 @@ internal sealed partial class MeshLoop : IDisposable
     private double _slowdown = 1;
     private volatile MembershipView _view;
     private volatile int _localHealth;
+    private volatile int _sizeFactor = 1;
     private volatile Exclusion? _exclusion;
     private volatile bool _awaitsSeeds;
     private volatile bool _failed;
@@ -78,6 +79,9 @@ internal sealed partial class MeshLoop : IDisposable
 
     /// <inheritdoc cref="SwimEngine.Slowdown"/>
     public double Slowdown => Volatile.Read(ref _slowdown);
+
+    /// <inheritdoc cref="SwimEngine.SizeFactor"/>
+    public int SizeFactor => _sizeFactor;
 
     /// <summary>How late the loop is at this moment; zero while it is on time. Any thread.</summary>
     public TimeSpan Lag => Volatile.Read(ref _wakeAt) switch
@@ -314,6 +318,7 @@ internal sealed partial class MeshLoop : IDisposable
         }
 
         _localHealth = _engine.LocalHealth;
+        _sizeFactor = _engine.SizeFactor;
         Volatile.Write(ref _slowdown, _engine.Slowdown);
         NoteExclusion(now);
         if (_engine.IsJoined && !_awaitsSeeds && !Joined.IsCompleted)
@@ -478,13 +483,17 @@ internal sealed partial class MeshLoop : IDisposable
 
         if (change.NewStatus is MemberStatus.Alive or MemberStatus.Suspect)
         {
-            link.Session?.Connection.Wake(); // its interest may wait for an acknowledgment, see InLane
+            link.PeerPresent(change.Member.Generation.Value);
             return;
         }
 
         // No more acknowledgements will come.
         link.GiveUp(FailureReason.NodeDead);
-        if (change.NewStatus == MemberStatus.Dead)
+        if (change.NewStatus == MemberStatus.Dead && _engine.SizeFactor > 1)
+        {
+            link.KeepAfterDeath();
+        }
+        else if (change.NewStatus == MemberStatus.Dead)
         {
             link.Abandon();
         }

@@ -11,10 +11,11 @@ internal sealed class NodeTicker : IAsyncDisposable
 {
     private static readonly TimeSpan _busyPeriod = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The period while there are peers: short enough to replace a stalled connection in time.</summary>
+    /// <summary>The period while a connection may have stalled: short enough to replace it in time.</summary>
     private static readonly TimeSpan _slowPeriod = TimeSpan.FromMilliseconds(500);
 
-    private static readonly TimeSpan _alonePeriod = TimeSpan.FromSeconds(1);
+    /// <summary>Not longer than the shortest stall, see <see cref="StallWatch"/>.</summary>
+    private static readonly TimeSpan _idlePeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>The shortest time between two calls of the node, whose work grows with the members.</summary>
     private static readonly TimeSpan _nodePeriodMin = TimeSpan.FromMilliseconds(250);
@@ -41,7 +42,7 @@ internal sealed class NodeTicker : IAsyncDisposable
 
     public void Start() => SetPeriod(_busyPeriod);
 
-    /// <summary>Switches to the short period, because a send waits or a link was created. Any thread.</summary>
+    /// <summary>Switches to the short period, because a send waits. Any thread.</summary>
     public void SpeedUp()
     {
         if (!_isSlow)
@@ -113,8 +114,8 @@ internal sealed class NodeTicker : IAsyncDisposable
             var period = _connections switch
             {
                 { IsSending: true } => _busyPeriod,
-                _ when _connections.Links.Any() => _slowPeriod,
-                _ => _alonePeriod,
+                { HasSilentLink: true } => _slowPeriod,
+                _ => _idlePeriod,
             };
             _isSlow = period != _busyPeriod;
             if (period != _period)

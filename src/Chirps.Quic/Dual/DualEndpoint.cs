@@ -33,6 +33,7 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
     /// <summary>Whether this is the second endpoint of a node. It is connected only to some peers, so it cannot tell whether UDP fails with all.</summary>
     private readonly bool _isSecond;
 
+    private int _overPreferredMax; // not the current number: a node that was paused has lost them all
     private int _disposed;
 
     /// <param name="options">The options of both endpoints, with their common address.</param>
@@ -200,7 +201,7 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
     {
         lock (_lock)
         {
-            var left = dial.Since + _fallbackDelay.At(Now(), _overPreferred.Count) - Now();
+            var left = dial.Since + _fallbackDelay.At(Now(), _overPreferredMax) - Now();
             return left < TimeSpan.Zero || _overTcp.GetValueOrDefault(dial.Remote)?.Connection != null ? TimeSpan.Zero : left;
         }
     }
@@ -213,7 +214,7 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
             return;
         }
 
-        // A new member dials all others at once. Only the first of those handshakes show how slow the rest are.
+        // Other handshakes may have shown since that answers are slow.
         var left = UntilFallback(dial);
         if (left > TimeSpan.Zero)
         {
@@ -259,6 +260,7 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
         lock (_lock)
         {
             _overPreferred.Add(connection);
+            _overPreferredMax = Math.Max(_overPreferredMax, _overPreferred.Count);
             _isWarned = false;
             if (_dials.Remove(connection, out var dial))
             {

@@ -8,6 +8,7 @@ internal sealed class FallbackDelay
 {
     private const int Handshakes = 4;
     private const int ManyConnections = 16;
+    private const int LeastFactorMax = 8;
 
     private static readonly TimeSpan _least = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan _most = TimeSpan.FromSeconds(2);
@@ -27,10 +28,11 @@ internal sealed class FallbackDelay
 
     /// <summary>Returns how long to wait: some usual handshakes, within limits.</summary>
     /// <param name="now">The current time.</param>
-    /// <param name="connections">The connections over the preferred transport. Many of them show that it works, and raise the upper limit.</param>
+    /// <param name="connections">The connections over the preferred transport. Many of them show that it works, and raise the limits.</param>
     public TimeSpan At(TimeSpan now, int connections = 0)
     {
         var delay = now - _samples > _memory ? TimeSpan.Zero : _usual * Handshakes;
-        return TimeSpan.FromTicks(Math.Clamp(delay.Ticks, _least.Ticks, _most.Ticks * (1 + (connections / ManyConnections))));
+        var factor = connections / ManyConnections;
+        return TimeSpan.FromTicks(Math.Clamp(delay.Ticks, _least.Ticks * Math.Clamp(factor, 1, LeastFactorMax), _most.Ticks * (1 + factor)));
     }
 }

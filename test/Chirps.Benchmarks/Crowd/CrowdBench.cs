@@ -10,6 +10,8 @@ internal static class CrowdBench
     private const int Victims = 3;
     private const int StartedTogether = 8;
 
+    private static readonly TimeSpan _freezeTime = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan _recoveryMax = TimeSpan.FromMinutes(2);
     private static readonly string _program = Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..", "..", "..", "crowd", "Chirps.Crowd"));
 
     public static int[] Sizes => [16, 32, 64, 128];
@@ -32,6 +34,7 @@ internal static class CrowdBench
             if (size == sizes[^1])
             {
                 await ReplaceAsync(crowd, quick ? size / 8 : crowd.Nodes.Count, table);
+                await FreezeAsync(crowd, size / 8, table);
             }
         }
 
@@ -113,6 +116,22 @@ internal static class CrowdBench
         table.Figure($"{count} nodes replaced under traffic, each in", $"{Stopwatch.GetElapsedTime(start).TotalSeconds / count,9:F2} s");
         totals.AddRange(await crowd.TotalsAsync());
         table.Figure("messages delivered, and not delivered", $"{totals.Sum(static node => node.Delivered),9} {totals.Sum(static node => node.Undelivered)}");
-        table.AtMost("false deaths in the whole run", totals.Sum(static node => node.FalseDeaths), 0, "");
+        table.AtMost("false deaths until here", totals.Sum(static node => node.FalseDeaths), 0, "");
+    }
+
+    /// <summary>Freezes nodes until they are declared dead. Their return must not overload the mesh for good.</summary>
+    private static async Task FreezeAsync(NodeCrowd crowd, int count, GoalTable table)
+    {
+        var frozen = crowd.Nodes[..count];
+        frozen.ForEach(static node => node.Signal("STOP"));
+        await Task.Delay(_freezeTime);
+        frozen.ForEach(static node => node.Signal("CONT"));
+        var watch = Stopwatch.StartNew();
+        while (watch.Elapsed <= _recoveryMax && !await crowd.HasOneViewAsync())
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1));
+        }
+
+        table.AtMost($"{count} nodes frozen for {_freezeTime.TotalSeconds} s: all see all after", watch.Elapsed.TotalSeconds, _recoveryMax.TotalSeconds, "s");
     }
 }

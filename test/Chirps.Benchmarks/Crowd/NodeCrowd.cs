@@ -34,6 +34,10 @@ internal sealed class NodeCrowd(string program) : IDisposable
         return Stopwatch.GetElapsedTime(start, last).TotalSeconds;
     }
 
+    /// <summary>Returns whether every node sees all others alive now.</summary>
+    public async Task<bool> HasOneViewAsync()
+        => Array.TrueForAll(await Task.WhenAll(Nodes.Select(static node => node.AskAsync("alive"))), answer => int.Parse(answer[0], null) == Nodes.Count);
+
     public Task<NodeTotals[]> TotalsAsync() => Task.WhenAll(Nodes.Select(NodeTotals.OfAsync));
 
     public void Dispose()

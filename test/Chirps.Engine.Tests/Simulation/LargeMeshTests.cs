@@ -83,6 +83,37 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
         output.WriteLine($"known to all: partition {healed:F1} s, restart {restart:F1} s, large {large:F1} s");
     });
 
+    [Fact]
+    public void A_slow_new_member_is_not_dialed_by_all_at_once()
+    {
+        const int Newcomer = 96;
+        var world = Settled(seed: 1, members: 96).Start(Newcomer, 0);
+        var newcomer = world.Nodes[Newcomer];
+        world.RunUntil(w => w.Nodes[0].StatusOf(newcomer) is not null, _window).Pause(Newcomer, _window).RunFor(_window * 0.99);
+
+        // The members that it has reached already have a connection.
+        var unreached = world.Running.Where(node => node.StatusOf(newcomer) is null).Select(static node => node.Index).ToList();
+        var dialing = unreached.Intersect(newcomer.WaitingSenders).Count();
+        Assert.True(dialing < unreached.Count / 4, $"{dialing} of {unreached.Count} members have dialed");
+        world.RunUntil(static w => w.HasOneView, TimeSpan.FromSeconds(3));
+    }
+
+    [Fact]
+    public void After_several_false_suspicions_a_member_has_more_time_until_the_mesh_is_calm() => Simulate.EachSeed(3, seed =>
+    {
+        var world = Settled(seed, members: 48);
+        world.Invariants.NoFalseDeaths = true;
+        for (var node = 0; node < 12; node++)
+        {
+            world.Pause(node, TimeSpan.FromSeconds(0.9)).RunFor(TimeSpan.FromSeconds(0.5));
+        }
+
+        world.Pause(20, TimeSpan.FromSeconds(2.5)).RunFor(TimeSpan.FromSeconds(20));
+
+        Assert.DoesNotContain(world.Running.SelectMany(static node => node.Changes), static change => change.NewStatus == MemberStatus.Dead);
+        Seconds(world.Crash(30), node => node.StatusOf(world.Nodes[30]) == MemberStatus.Dead, limit: 3);
+    });
+
     /// <summary>Returns a mesh whose members each have a key, and one more node that is not started.</summary>
     private static SimWorld Settled(ulong seed, int members)
     {

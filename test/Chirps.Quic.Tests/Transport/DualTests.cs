@@ -275,6 +275,8 @@ public sealed class DualTests : IDisposable
         Assert.Equal(TimeSpan.FromSeconds(4), start.At(TimeSpan.FromSeconds(3), connections: 100));
 
         Assert.Equal(TimeSpan.FromMilliseconds(250), start.At(TimeSpan.FromSeconds(60)));
+        Assert.Equal(TimeSpan.FromMilliseconds(250), start.At(TimeSpan.FromSeconds(60), connections: 31));
+        Assert.Equal(TimeSpan.FromSeconds(2), start.At(TimeSpan.FromSeconds(60), connections: 1000));
     }
 
     [Fact]

@@ -39,6 +39,12 @@ internal sealed class Candidates(int capacity, TimeSpan rttTimeout)
     /// <summary>The number of names.</summary>
     public int Count => _byName.Count;
 
+    /// <summary>Whether an answer is awaited.</summary>
+    public bool IsAsking => _unanswered > 0;
+
+    /// <summary>Whether names wait for their turn.</summary>
+    public bool HasWaiting => _waiting.Count > 0;
+
     /// <summary>Adds a name that another member reported, or updates it with a newer fact. A new one is not asked before <paramref name="notBefore"/>.</summary>
     /// <returns><see langword="false"/> when there are too many, or the name is invalid.</returns>
     public bool TryAdd(ReadOnlySpan<byte> name, FactKey key, MemberAddress address, MeshInstant? notBefore = null)
@@ -111,17 +117,19 @@ internal sealed class Candidates(int capacity, TimeSpan rttTimeout)
     /// <param name="now">The current instant.</param>
     /// <param name="next">The name to ask.</param>
     /// <param name="slowness">How many times slower than usual answers are. Then fewer names are asked at a time, and each has that much more time.</param>
+    /// <param name="sizeFactor">How many times fewer names to ask, because other members ask the same ones. Their time only doubles, or dead names would hold up the rest.</param>
     /// <returns>Whether there is one.</returns>
-    public bool TryNext(MeshInstant now, [NotNullWhen(true)] out Candidate? next, double slowness = 1)
+    public bool TryNext(MeshInstant now, [NotNullWhen(true)] out Candidate? next, double slowness = 1, int sizeFactor = 1)
     {
-        var most = Math.Clamp(rttTimeout / _handshakeCost / slowness, 1, AskedMax);
+        var most = Math.Clamp(rttTimeout / _handshakeCost / slowness / sizeFactor, 1, AskedMax);
+        var timeout = _answerTimeout * slowness * Math.Min(sizeFactor, 2);
         while (_deferred.TryPeek(out _, out var first) && first <= now)
         {
             _waiting.Enqueue(_deferred.Dequeue());
         }
 
         // The queues may still hold names that have been settled. Skipping them when their turn comes is cheaper than searching for them.
-        while (_asked.TryPeek(out var oldest) && (oldest.IsSettled || now - oldest.AskedAt >= _answerTimeout * slowness))
+        while (_asked.TryPeek(out var oldest) && (oldest.IsSettled || now - oldest.AskedAt >= timeout))
         {
             _asked.Dequeue();
             if (oldest.IsSettled)
