@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json;
-using Chirps.Hosting.Http;
 using Chirps.Silo.Commands.Client;
 
 namespace Chirps.Silo.Commands.Mesh;
