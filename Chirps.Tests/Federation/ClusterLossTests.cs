@@ -42,7 +42,7 @@ public sealed class ClusterLossTests
     private long _last;
 
     [Fact]
-    [Expects(LogEvent.ClusterNameInUse, "Orleans")]
+    [Expects(LogEvent.ClusterNameInUse, "Orleans", "Polly")]
     public async Task Callers_know_what_was_executed()
     {
         await using var clusters = new ClusterPair();
