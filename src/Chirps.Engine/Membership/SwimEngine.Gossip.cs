@@ -54,7 +54,12 @@ public sealed partial class SwimEngine
         }
 
         // Every datagram carries updates, including pings and acks, so they spread without extra messages (SWIM paper, section 4.1).
-        _gossip.Fill(ref writer, lead ?? buddy, SwimFormulas.Transmissions(_settings, _members.PresentCount));
+        // But a large mesh has few to spare: after a crash of many members, the silent ones would get most of them.
+        if (!SavesGossip || (buddy is null && to.Record?.Probing.Unanswered is null))
+        {
+            _gossip.Fill(ref writer, lead ?? buddy, SwimFormulas.Transmissions(_settings, _members.PresentCount));
+        }
+
         Post(buffer, writer.Written, to, urgent);
     }
 

@@ -328,17 +328,13 @@ public sealed partial class SwimEngine
     private void BeginSuspicion(MeshInstant now, MemberRecord suspect)
     {
         var members = _members.PresentCount;
-
-        // All members ping a suspect before its time is up. In a large mesh that is overloaded, these pings would delay its refutation, and cause further suspicions.
-        var shortest = SwimFormulas.SuspicionMin(_settings, members);
-        var extension = SavesGossip ? shortest * (_refutations.FactorAt(now) - 1) : TimeSpan.Zero;
         suspect.Suspicion = new Suspicion(
-            suspect.Accuser == _self && suspect.Probing.Unanswered is { } silent ? silent : now,
+            suspect.Accuser == _self && suspect.Probing.Unanswered is { } silent ? MeshInstant.Max(silent, now - QuietTime(now)) : now,
             suspect.Accuser,
             Confirmers,
             SwimFormulas.Confirmations(_settings, Confirmers),
-            shortest + extension,
-            SwimFormulas.SuspicionMax(_settings, members) + extension)
+            SwimFormulas.SuspicionMin(_settings, members),
+            SwimFormulas.SuspicionMax(_settings, members))
         {
             NotBefore = suspect.Probing.LastAck is null ? suspect.KnownSince + StartGrace(now) : MeshInstant.Zero,
         };

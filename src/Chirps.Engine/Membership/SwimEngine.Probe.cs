@@ -202,7 +202,14 @@ public sealed partial class SwimEngine
     {
         _pauses = 0;
         probe.Target!.Probing.LastAck = now;
+        probe.Target.Probing.Unanswered = null;
         probe.Target.Probing.AccusationsWithheld = 0;
+        if (probe.Target.Trust.ReportedLeave is { } leave && leave.Key > probe.Target.Key && now - leave.At < _settings.LeaveTimeout)
+        {
+            // A member answers until its leave is complete, and by then the gossip about it has ended.
+            probe.Target.Probing.LastProbe = (now, Rounds: 0);
+        }
+
         var suspectedSelf = _health.SuspectsSelf;
         _health.ProbeSucceeded();
         if (suspectedSelf)
@@ -238,12 +245,10 @@ public sealed partial class SwimEngine
             return;
         }
 
-        var isWitnessed = probe.HelperCount > 0 && probe.NackCount == probe.HelperCount;
-        if (target.Status == MemberStatus.Alive && target.Probing.Unanswered is null && !isWitnessed)
+        if (target.Status == MemberStatus.Alive && IsEarlyToAccuse(now, probe, target))
         {
-            // If some helpers did not answer either, datagrams were lost or a node is slow: the target is probed once more before it is
-            // accused. The suspicion counts from this moment, so a crash is declared no later.
-            target.Probing.Unanswered = now;
+            // The suspicion will count from this moment, so a crash is declared no later.
+            target.Probing.Unanswered ??= now;
             _probeList.TryAddUrgent(target);
             ProbeSilentHelpers(now, probe);
             return;
@@ -252,6 +257,18 @@ public sealed partial class SwimEngine
         // About the incarnation that was probed: a member that has refuted another accusation meanwhile is alive, and this one is stale.
         ApplyOwn(now, target, key with { Rank = MemberStatus.Suspect });
         CountHelperReports(now, probe, target);
+    }
+
+    /// <summary>Whether a silent member is probed once more before it is accused.</summary>
+    private bool IsEarlyToAccuse(MeshInstant now, ProbeCycle probe, MemberRecord target)
+    {
+        if (target.Probing.Unanswered is { } since)
+        {
+            return SavesGossip && now + _settings.Period - since <= QuietTime(now);
+        }
+
+        // If some helpers did not answer either, datagrams were lost or a node is slow.
+        return SavesGossip || probe.HelperCount == 0 || probe.NackCount < probe.HelperCount;
     }
 
     /// <summary>Returns how long this node refrains from accusing a member that has refuted accusations. The time grows while only this node cannot reach it.</summary>
@@ -281,7 +298,6 @@ public sealed partial class SwimEngine
                 _counters.Confirmations++;
                 target.Accusations?.Confirm(now, helper.Id, isWitness: true);
             }
-
         }
 
         ProbeSilentHelpers(now, probe);
@@ -491,14 +507,17 @@ public sealed partial class SwimEngine
     }
 
     /// <summary>Reports to each requester that its target has not answered (Lifeguard paper), and probes the target itself next.</summary>
-    /// <remarks>The helper's own probe confirms a real crash within a period or two. If only the requester's path is lossy, there is no confirmation.</remarks>
+    /// <remarks>
+    /// The helper's own probe confirms a real crash within a period or two. If only the requester's path is lossy, there is no confirmation.
+    /// In a large mesh the nack is enough: during the <see cref="QuietTime"/>, each helper would involve further ones.
+    /// </remarks>
     private void SendNacks(MeshInstant now)
     {
         while (_relayedProbes.TryTakeNack(now, out var probe))
         {
             Send(Head(MessageKind.Nack, probe.RequesterSequence), new Peer(_members.Find(probe.Requester), probe.Requester, probe.RequesterAddress), urgent: true);
             _counters.NacksSent++;
-            if (_members.Find(probe.Target) is { Status: MemberStatus.Alive } target && target.Key.Generation == probe.TargetGeneration)
+            if (!SavesGossip && _members.Find(probe.Target) is { Status: MemberStatus.Alive } target && target.Key.Generation == probe.TargetGeneration)
             {
                 ProbeSoon(now, target);
             }
@@ -538,7 +557,7 @@ public sealed partial class SwimEngine
     /// </remarks>
     private void RequestNews(MeshInstant now, MemberRecord suspect)
     {
-        foreach (var other in _picker.Pick(now, _settings.IndirectProbes, PeerFilter.Alive, _self, suspect))
+        foreach (var other in _picker.Pick(now, SavesGossip ? 1 : _settings.IndirectProbes, PeerFilter.Alive, _self, suspect))
         {
             Send(Head(MessageKind.Gossip, 0, MessageFlags.RequestNews), Peer.Of(other), urgent: true, suspect);
         }
@@ -576,6 +595,7 @@ public sealed partial class SwimEngine
         {
             var suspicion = _members.Suspects[index].Suspicion!;
             suspicion.Expect(Confirmers);
+            suspicion.AllowForOverload(OverloadAllowance(_now));
             var deadline = suspicion.NextPing is { } call && call < DeadlineOf(suspicion) ? call : DeadlineOf(suspicion);
             next = next is { } earliest && earliest <= deadline ? earliest : deadline;
         }

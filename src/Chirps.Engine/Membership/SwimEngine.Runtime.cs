@@ -95,6 +95,15 @@ public sealed partial class SwimEngine
     /// </remarks>
     private TimeSpan StartGrace(MeshInstant now) => now - _refutations.Last < _refutationMemory ? _settings.BusyStartGrace : _settings.StartGrace;
 
+    /// <summary>Returns how much longer suspicions last, because members of a large mesh have just refuted others.</summary>
+    /// <remarks>All members ping a suspect before its time is up. Under overload, these pings would delay its refutation, and cause further suspicions.</remarks>
+    private TimeSpan OverloadAllowance(MeshInstant now)
+        => SavesGossip ? SwimFormulas.SuspicionMin(_settings, _members.PresentCount) * (_refutations.FactorAt(now) - 1) : TimeSpan.Zero;
+
+    /// <summary>Returns the part of a suspicion that may pass before the accusation, while only this node probes the member. The rest is left for a refutation.</summary>
+    /// <remarks>A large mesh uses all of it: each accusation costs every member dozens of datagrams, and most silences end sooner.</remarks>
+    private TimeSpan QuietTime(MeshInstant now) => (SwimFormulas.SuspicionMin(_settings, _members.PresentCount) + OverloadAllowance(now)) / 2;
+
     /// <summary>Whether a silent member is not accused, because this process may be the cause of the silence.</summary>
     /// <remarks>Limited, because in a mesh of two no other member could accuse it, and a process under load may suspect itself all the time.</remarks>
     private bool WithholdsAccusation(MeshInstant now, MemberRecord silent)

@@ -98,6 +98,35 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
         world.RunUntil(static w => w.HasOneView, TimeSpan.FromSeconds(3));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(4)]
+    public void Short_pauses_cause_no_suspicion(int membersWithoutPath) => Simulate.EachSeed(2, seed =>
+    {
+        const int Paused = 20;
+        var world = Settled(seed, members: 48);
+        for (var node = 0; node < membersWithoutPath; node++)
+        {
+            world.Network.Cut(Paused, node);
+        }
+
+        for (var pause = 0; pause < 40; pause++)
+        {
+            world.Pause(Paused, TimeSpan.FromSeconds(0.5)).RunFor(TimeSpan.FromSeconds(1.5));
+        }
+
+        Assert.DoesNotContain(world.Running.SelectMany(static node => node.Changes), static change => change.NewStatus == MemberStatus.Suspect);
+    });
+
+    [Fact]
+    public void A_member_that_misses_the_announcement_of_a_leave_learns_of_it_soon() => Simulate.EachSeed(8, seed =>
+    {
+        var world = Settled(seed, members: 48);
+        world.Network.Cut(2, 7);
+
+        Seconds(world.Leave(2), node => node.StatusOf(world.Nodes[2]) == MemberStatus.Left, limit: 3);
+    });
+
     [Fact]
     public void After_several_false_suspicions_a_member_has_more_time_until_the_mesh_is_calm() => Simulate.EachSeed(3, seed =>
     {
@@ -105,10 +134,10 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
         world.Invariants.NoFalseDeaths = true;
         for (var node = 0; node < 12; node++)
         {
-            world.Pause(node, TimeSpan.FromSeconds(0.9)).RunFor(TimeSpan.FromSeconds(0.5));
+            world.Pause(node, TimeSpan.FromSeconds(1.1)).RunFor(TimeSpan.FromSeconds(0.1));
         }
 
-        world.Pause(20, TimeSpan.FromSeconds(2.5)).RunFor(TimeSpan.FromSeconds(20));
+        world.RunFor(TimeSpan.FromSeconds(1)).Pause(20, TimeSpan.FromSeconds(2.5)).RunFor(TimeSpan.FromSeconds(20));
 
         Assert.DoesNotContain(world.Running.SelectMany(static node => node.Changes), static change => change.NewStatus == MemberStatus.Dead);
         Seconds(world.Crash(30), node => node.StatusOf(world.Nodes[30]) == MemberStatus.Dead, limit: 3);

@@ -33,6 +33,7 @@ internal sealed class Suspicion
     private int _pings;
     private MeshInstant _start; // moved forward by time that must not count against the suspect: a pause of this process, or its doubt about itself
     private TimeSpan _extendedBy;
+    private TimeSpan _allowance;
 
     /// <summary>Starts a suspicion.</summary>
     /// <param name="now">The current instant.</param>
@@ -70,7 +71,7 @@ internal sealed class Suspicion
     public bool IsReportedDead { get; set; }
 
     /// <summary>When a suspect that another member declared dead has had time to answer this node.</summary>
-    public MeshInstant ReportedDeadline => _start + (_min / ReportedShare);
+    public MeshInstant ReportedDeadline => _start + ReportedDuration;
 
     /// <summary>When the suspect is declared dead unless it refutes.</summary>
     public MeshInstant Deadline => _start + DurationWith(_expected);
@@ -91,10 +92,16 @@ internal sealed class Suspicion
                 return null;
             }
 
-            var duration = IsReportedDead ? _min / ReportedShare : DurationWith(_expected);
+            var duration = IsReportedDead ? ReportedDuration : DurationWith(_expected);
             return _start + (duration * ((_pings + 2.0) / (PingsMax + 2)));
         }
     }
+
+    /// <summary>Includes half of the allowance, because the member that declared the death may be new, and know nothing of an overload.</summary>
+    private TimeSpan ReportedDuration => (_min / ReportedShare) + (_allowance / 2);
+
+    /// <summary>Adds time because the mesh is overloaded. The highest value counts.</summary>
+    public void AllowForOverload(TimeSpan allowance) => _allowance = TimeSpan.FromTicks(Math.Max(_allowance.Ticks, allowance.Ticks));
 
     /// <summary>Updates the number of members that can confirm now. When most of them have crashed too, only the same share of K confirmations is expected.</summary>
     public void Expect(int confirmers) =>
@@ -155,11 +162,11 @@ internal sealed class Suspicion
     {
         if (Confirmations >= expected)
         {
-            return _min;
+            return _min + _allowance;
         }
 
         var share = Math.Log(Confirmations + 1) / Math.Log(expected + 1);
         var total = TimeSpan.FromMilliseconds(Math.Floor((_max - (share * (_max - _min))).TotalMilliseconds));
-        return total < _min ? _min : total;
+        return (total < _min ? _min : total) + _allowance;
     }
 }
