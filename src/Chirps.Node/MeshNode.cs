@@ -386,7 +386,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
 
     int IPeerEvents.SizeFactor => _loop.SizeFactor;
 
-    void IPeerEvents.SendWaits() => _ticker.SpeedUp();
+    void IPeerEvents.SendDueSoon() => _ticker.SpeedUp();
 
     private void Tick()
     {

@@ -51,4 +51,7 @@ internal readonly ref struct ControlMessage
 
     /// <summary>When the send must be settled, in <see cref="Stopwatch"/> ticks.</summary>
     public long Deadline { get; }
+
+    /// <summary>Whether the deadline may pass before the next tick of an idle node. Other sends are usually settled by then, and need no timer.</summary>
+    public bool IsDueSoon => Deadline - Started <= NodeTicker.IdleSeconds * Stopwatch.Frequency;
 }

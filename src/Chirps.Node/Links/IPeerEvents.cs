@@ -29,8 +29,8 @@ internal interface IPeerEvents
     /// <summary>Called when a connection has begun to carry the messages of a peer.</summary>
     void SessionAdmitted();
 
-    /// <summary>Called when a link starts to send: <see cref="PeerConnections.CheckSends"/> must then run often. Any thread.</summary>
-    void SendWaits();
+    /// <summary>Called when a send has a short deadline or no connection: <see cref="PeerConnections.CheckSends"/> must then run often. Any thread.</summary>
+    void SendDueSoon();
 
     /// <summary>Returns whether the membership has this process of a peer, or a later one, as alive or suspect.</summary>
     bool IsPresent(MemberId peer, ulong generation);

@@ -27,6 +27,9 @@ internal sealed record LinkSettings(ulong Generation, int DataLanes, LimitOption
     /// <summary>Called after a send on a link that is not watched yet, see <see cref="PeerLink.CheckSends"/>.</summary>
     public Action<PeerLink> Waits { get; init; } = static _ => { };
 
+    /// <inheritdoc cref="IPeerEvents.SendDueSoon"/>
+    public Action DueSoon { get; init; } = static () => { };
+
     /// <summary>Called when a link has chosen the connection for its messages.</summary>
     public Action Admitted { get; init; } = static () => { };
 

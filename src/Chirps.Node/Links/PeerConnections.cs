@@ -67,7 +67,8 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         _duplicates = new DuplicateNameWatch(wallClock, WarnOfDuplicateName);
         _settings = new LinkSettings(generation, options.Backends.Quic.DataLanes, options.Limits, metrics, link => _dialer.Connect(link))
         {
-            Waits = WatchSends,
+            Waits = _sending.Enqueue,
+            DueSoon = events.SendDueSoon,
             Admitted = events.SessionAdmitted,
             Clock = wallClock,
             Log = logger,
@@ -541,12 +542,6 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         }
 
         _sendProblem = problem;
-    }
-
-    private void WatchSends(PeerLink link)
-    {
-        _sending.Enqueue(link);
-        _events.SendWaits();
     }
 
     private PeerLink MakeLink(MemberId peer) => new(_self, peer, BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)), _settings);

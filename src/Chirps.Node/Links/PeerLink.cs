@@ -32,6 +32,9 @@ internal sealed class PeerLink
 
     private const string DeadReason = "the peer was declared dead";
 
+    /// <summary>How long messages in flight wait for a peer that has left.</summary>
+    private static readonly TimeSpan _lastAcknowledgements = TimeSpan.FromSeconds(1);
+
     private readonly MemberId _self;
     private readonly LinkSettings _settings;
     private readonly ConcurrentQueue<Decision> _decisions = new();
@@ -65,6 +68,7 @@ internal sealed class PeerLink
 
     private FailureReason _stopped;
     private volatile bool _delivered;
+    private long _leftAt; // a timestamp while sends wait for a peer that has left; otherwise 0
     private int _isWatched; // 1 while a call of CheckSends is owed
 
     public PeerLink(MemberId self, MemberId peer, ulong idHigh, LinkSettings settings)
@@ -243,6 +247,10 @@ internal sealed class PeerLink
         _settings.Metrics.MessageSent(Profile.Control, message.Payload.Length);
         Lane(message.Lane).Send(message, listener, index, cancellationToken);
         Watch();
+        if (message.IsDueSoon || Session is null)
+        {
+            _settings.DueSoon();
+        }
     }
 
     /// <summary>Returns an id for a message of this link.</summary>
@@ -270,6 +278,15 @@ internal sealed class PeerLink
         Interlocked.Exchange(ref _isWatched, 0);
         if (Pending == 0)
         {
+            Volatile.Write(ref _leftAt, 0);
+            return;
+        }
+
+        var leftAt = Volatile.Read(ref _leftAt);
+        if (leftAt != 0 && (Session is null || Stopwatch.GetElapsedTime(leftAt) > _lastAcknowledgements))
+        {
+            Volatile.Write(ref _leftAt, 0);
+            GiveUp(FailureReason.NodeDead);
             return;
         }
 
@@ -291,6 +308,15 @@ internal sealed class PeerLink
         {
             lane.GiveUpAll(reason);
         }
+    }
+
+    /// <summary>Rejects waiting sends. Those in flight wait a little, because a peer that leaves acknowledges them until it closes the connection.</summary>
+    public void PeerLeft()
+    {
+        Array.ForEach(_usedLanes, static lane => lane.RejectWaiting(FailureReason.NodeDead));
+        Volatile.Write(ref _leftAt, Stopwatch.GetTimestamp());
+        Watch();
+        _settings.DueSoon();
     }
 
     /// <summary>
@@ -333,6 +359,7 @@ internal sealed class PeerLink
         }
 
         KeptSession = null;
+        Volatile.Write(ref _leftAt, 0);
         Session?.Connection.Wake(); // its interest may wait for an acknowledgment, see InLane
     }
 
@@ -458,6 +485,8 @@ internal sealed class PeerLink
                 lane.Detach(session);
             }
         }
+
+        _settings.DueSoon();
     }
 
     /// <summary>Returns the receiver that counts the messages of one of the peer's lanes. Transport's thread.</summary>

@@ -40,6 +40,15 @@ internal sealed partial class SendLane
         }
     }
 
+    /// <summary>Rejects the sends that have not been written.</summary>
+    public void RejectWaiting(FailureReason reason)
+    {
+        lock (_writing)
+        {
+            RejectWaiting(long.MaxValue, reason);
+        }
+    }
+
     /// <summary>Settles all sends and rejects later ones, because this node stops.</summary>
     public void Stop()
     {
@@ -242,6 +251,11 @@ internal sealed partial class SendLane
             Finish(send, new SendResult(Outcome.Unknown, send.Id, sent));
         }
 
+        RejectWaiting(until, waiting);
+    }
+
+    private void RejectWaiting(long until, FailureReason reason)
+    {
         // Stops where no later send can be due. Senders wait for this lock, and the queue of a frozen peer is long.
         for (var send = _waiting.First; send is not null && send.Deadline - _waiting.DeadlineDisorder <= until;)
         {
@@ -249,7 +263,7 @@ internal sealed partial class SendLane
             if (send.Deadline <= until)
             {
                 _waiting.Remove(send);
-                Finish(send, SendResult.Rejected(waiting, send.Id));
+                Finish(send, SendResult.Rejected(reason, send.Id));
             }
 
             send = next;

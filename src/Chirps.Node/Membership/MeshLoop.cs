@@ -18,6 +18,7 @@ internal sealed partial class MeshLoop : IDisposable
     private const int BatchLimit = 64;
 
     private static readonly TimeSpan _retry = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan _clockTolerance = TimeSpan.FromMilliseconds(10);
 
     private readonly SwimEngine _engine;
     private readonly LoopInbox _inbox;
@@ -41,6 +42,7 @@ internal sealed partial class MeshLoop : IDisposable
     private long _poolDelay;
     private long _wakeAt = long.MaxValue;
     private ulong _version; // of the last membership change that was passed on
+    private DateTimeOffset _clockOrigin; // the wall clock at instant zero
     private Generation _generation;
     private bool _knowsOlder; // whether a member of 0.1.0 was reported
     private long _statesProven;
@@ -64,7 +66,7 @@ internal sealed partial class MeshLoop : IDisposable
         _metrics = metrics;
         _wallClock = wallClock;
         _logger = logger;
-        _view = Snapshot(Now());
+        _view = Snapshot();
         _generation = engine.Self.Generation;
         _thread = new Thread(Run) { IsBackground = true, Name = $"chirps-swim-{engine.Self.Id}" };
     }
@@ -376,7 +378,7 @@ internal sealed partial class MeshLoop : IDisposable
             // Forgotten members, and this node's own refutations, change the snapshot without an event.
             if (_engine.Members.Count != _view.Members.Count || !ReferenceEquals(_engine.Self, _view.Self))
             {
-                _view = Snapshot(now);
+                _view = Snapshot();
                 _log.Keep(_view);
             }
 
@@ -385,7 +387,7 @@ internal sealed partial class MeshLoop : IDisposable
 
         // The order matters: a reader of the snapshot finds its changes in the history, and a watcher finds at least its own change in the snapshot.
         records.ForEach(_log.Append);
-        _view = Snapshot(now);
+        _view = Snapshot();
         _log.Keep(_view);
         foreach (var record in records)
         {
@@ -487,13 +489,19 @@ internal sealed partial class MeshLoop : IDisposable
             return;
         }
 
+        if (change.NewStatus == MemberStatus.Left)
+        {
+            link.PeerLeft();
+            return;
+        }
+
         // No more acknowledgements will come.
         link.GiveUp(FailureReason.NodeDead);
-        if (change.NewStatus == MemberStatus.Dead && _engine.SizeFactor > 1)
+        if (_engine.SizeFactor > 1)
         {
             link.KeepAfterDeath();
         }
-        else if (change.NewStatus == MemberStatus.Dead)
+        else
         {
             link.Abandon();
         }
@@ -502,8 +510,18 @@ internal sealed partial class MeshLoop : IDisposable
     /// <summary>Returns whether a newer process has already replaced the member's. The link and the accusations then belong to the newer one.</summary>
     private bool IsReplaced(Member member) => _engine.TryGetMember(member.Id, out var held) && held.Generation > member.Generation;
 
-    private MembershipView Snapshot(MeshInstant now)
-        => new(_engine.Self, [.. _engine.Members], _version, _wallClock.GetUtcNow(), now);
+    private MembershipView Snapshot()
+    {
+        // Kept until the wall clock is adjusted. Otherwise the times of all members would differ slightly in each snapshot.
+        var (before, wall, after) = (Now(), _wallClock.GetUtcNow(), Now());
+        var origin = wall - (after - MeshInstant.Zero);
+        if ((origin - _clockOrigin).Duration() > _clockTolerance + (after - before))
+        {
+            _clockOrigin = origin;
+        }
+
+        return new(_engine.Self, [.. _engine.Members], _version, _clockOrigin, MeshInstant.Zero);
+    }
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

@@ -9,13 +9,15 @@ namespace Chirps.Node;
 /// </summary>
 internal sealed class NodeTicker : IAsyncDisposable
 {
+    /// <summary>The longest period. Not longer than the shortest stall, see <see cref="StallWatch"/>.</summary>
+    public const int IdleSeconds = 1;
+
     private static readonly TimeSpan _busyPeriod = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The period while a connection may have stalled: short enough to replace it in time.</summary>
     private static readonly TimeSpan _slowPeriod = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Not longer than the shortest stall, see <see cref="StallWatch"/>.</summary>
-    private static readonly TimeSpan _idlePeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _idlePeriod = TimeSpan.FromSeconds(IdleSeconds);
 
     /// <summary>The shortest time between two calls of the node, whose work grows with the members.</summary>
     private static readonly TimeSpan _nodePeriodMin = TimeSpan.FromMilliseconds(250);
@@ -42,7 +44,7 @@ internal sealed class NodeTicker : IAsyncDisposable
 
     public void Start() => SetPeriod(_busyPeriod);
 
-    /// <summary>Switches to the short period, because a send waits. Any thread.</summary>
+    /// <summary>Switches to the short period, because a send cannot wait for the next tick. Any thread.</summary>
     public void SpeedUp()
     {
         if (!_isSlow)
