@@ -55,6 +55,20 @@ public sealed class RoleTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_new_member_that_is_not_ready_leaves_the_ready_members_unchanged()
+    {
+        var mesh = await StartAsync("a", "west", "web");
+        await mesh.SetStateAsync("ready", "");
+        await MeshFixture.Eventually("a is ready", () => mesh.ReadyMembers().Count == 1);
+        var since = mesh.ReadyMembers()[0].Since;
+
+        await StartAsync("b", "west", "web");
+        await MeshFixture.Eventually("b has joined", () => mesh.Members.Count == 2);
+
+        Assert.Equal(since, Assert.Single(mesh.ReadyMembers()).Since);
+    }
+
+    [Fact]
     public async Task Only_ready_nodes_of_the_role_own_keys_and_the_plain_owners_stay_as_released()
     {
         var (web, ready, starting) = (await StartAsync("a", "", "web"), await StartAsync("b", "", "cache"), await StartAsync("c", "", "cache"));

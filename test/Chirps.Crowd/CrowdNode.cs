@@ -46,7 +46,7 @@ internal sealed class CrowdNode : IDisposable
             case ["alive"]:
                 return [_mesh.Members.Count(static member => member.State == MemberState.Alive)];
             case ["totals"]:
-                return [Environment.CpuUsage.TotalTime.Ticks, Environment.WorkingSet, _packets.Value, _connections.Value, _falseDeaths, _delivered, _undelivered];
+                return [Environment.CpuUsage.TotalTime.Ticks, Environment.WorkingSet, _packets.Value, _connections.Value, _falseDeaths, _delivered, _undelivered, GC.GetTotalPauseDuration().Ticks];
             default:
                 throw new ArgumentException($"Unknown question: {question}");
         }

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 // Without the defaults, which watch appsettings.json: Linux allows 128 such watchers for each user.
 var builder = Host.CreateEmptyApplicationBuilder(null);
 builder.Configuration.AddEnvironmentVariables().AddCommandLine(args);
-builder.Logging.SetMinimumLevel(LogLevel.Error).AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
+builder.Logging.SetMinimumLevel(LogLevel.Error).AddConfiguration(builder.Configuration.GetSection("Logging")).AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
 builder.Services.AddChirps(builder.Configuration);
 using var host = builder.Build();
 var mesh = host.Services.GetRequiredService<IMesh>();

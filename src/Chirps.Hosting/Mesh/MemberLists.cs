@@ -65,12 +65,12 @@ internal sealed class MemberLists
         }
 
         var byOwner = states.ToDictionary(static state => state.Owner);
-        var members = view.Members.Select(member => Describe(member, view, byOwner.GetValueOrDefault(member.Id))).ToArray();
-        var ready = Unchanged(latest.Ready, [.. members.Where(static one => one.IsReady).Select(static one => one.Info)]);
-        return _latest = new Snapshot(view, states, Unchanged(latest.All, [.. members.Select(static one => one.Info)]), ready)
+        Row[] rows = [.. view.Members.Select((member, index) => Describe(member, view, byOwner.GetValueOrDefault(member.Id), latest.Rows.ElementAtOrDefault(index)))];
+        var ready = Unchanged(latest.Ready, [.. rows.Where(static row => row.IsReady).Select(static row => row.Info)]);
+        return _latest = new Snapshot(view, states, Unchanged(latest.All, Array.ConvertAll(rows, static row => row.Info)), ready)
         {
+            Rows = rows,
             ByRole = ready == latest.Ready ? latest.ByRole : new(StringComparer.Ordinal),
-            ReadyByName = ready.ToDictionary(static member => member.Id.Value, StringComparer.Ordinal),
         };
     }
 
@@ -86,17 +86,27 @@ internal sealed class MemberLists
             && _isReady?.Invoke(former) == _isReady?.Invoke(current);
     }
 
-    private (MemberInfo Info, bool IsReady) Describe(Member member, MembershipView view, NodeStateView? state)
+    /// <summary>Reuses the former row at the member's place if it still holds. Every node sees each change, so new rows for all would cost the square of the members.</summary>
+    private Row Describe(Member member, MembershipView view, NodeStateView? state, Row? former)
     {
+        if (ReferenceEquals(former?.Member, member) && ReferenceEquals(former.State, state) && former.Info.Since == view.Since(member))
+        {
+            return former;
+        }
+
         var labels = member.Id == view.Self.Id ? MemberLabels.Of(member, _node) : MemberLabels.Of(member, state);
         var meetsRule = _isReady is null || (state?.Generation == member.Generation && _isReady(state));
-        return (member.ToInfo(view.Since(member), labels), member.IsPresent && meetsRule);
+        return new Row(member, state, member.ToInfo(view.Since(member), labels), member.IsPresent && meetsRule);
     }
+
+    private sealed record Row(Member Member, NodeStateView? State, MemberInfo Info, bool IsReady);
 
     private sealed record Snapshot(MembershipView? View, IReadOnlyList<NodeStateView> States, MemberInfo[] All, MemberInfo[] Ready)
     {
         public ConcurrentDictionary<string, MemberInfo[]> ByRole { get; init; } = new(StringComparer.Ordinal);
 
-        public Dictionary<string, MemberInfo> ReadyByName { get; init; } = [];
+        public Row[] Rows { get; init; } = [];
+
+        public Dictionary<string, MemberInfo> ReadyByName => field ??= Ready.ToDictionary(static member => member.Id.Value, StringComparer.Ordinal);
     }
 }

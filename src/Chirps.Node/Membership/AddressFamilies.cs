@@ -15,7 +15,9 @@ internal sealed partial class AddressFamilies(IPAddress listening, ILogger logge
     /// <summary>Why no seed can be reached; <see langword="null"/> if one has a usable address.</summary>
     public string? SeedProblem => _seedProblem;
 
-    private string Family => listening.AddressFamily == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
+    private bool IsIPv4 => listening.AddressFamily == AddressFamily.InterNetwork;
+
+    private string Family => IsIPv4 ? "IPv4" : "IPv6";
 
     /// <summary>Checks the addresses of the seeds. One usable address is enough, because a name often has both kinds.</summary>
     public void CheckSeeds(IReadOnlyList<MemberAddress> seeds)
@@ -46,7 +48,7 @@ internal sealed partial class AddressFamilies(IPAddress listening, ILogger logge
         }
     }
 
-    private bool CanReach(MemberAddress address) => address.IsDefault || listening.Equals(IPAddress.IPv6Any) || address.ToIPEndPoint().AddressFamily == listening.AddressFamily;
+    private bool CanReach(MemberAddress address) => address.IsDefault || listening.Equals(IPAddress.IPv6Any) || address.IsIPv4 == IsIPv4;
 
     [LoggerMessage(2071, LogLevel.Warning, "This node listens only on {Family}, so it cannot reach {Peer}. Use one address family on all nodes, or [::] in Chirps:Mesh:ListenAddress for both")]
     private partial void LogOtherFamily(string family, string peer);

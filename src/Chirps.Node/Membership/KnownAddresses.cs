@@ -43,13 +43,17 @@ internal sealed partial class KnownAddresses(string directory, MemberId self, IL
         }
     }
 
-    /// <summary>Stores the addresses of all other members, alive ones first. A node that is alone keeps what it had stored before.</summary>
+    /// <summary>Stores the addresses of all other members, present ones first. A node that is alone keeps what it had stored before.</summary>
     public void Save(MembershipView view)
     {
         lock (_writing)
         {
             (_kept, _keptAt) = (view, Stopwatch.GetTimestamp());
-            var addresses = view.Members.Where(member => member.Id != self).OrderBy(static member => member.Status).Select(static member => member.Address.ToString()).Distinct().Take(AddressesMax);
+            var addresses = view.Members.Where(member => member.Id != self)
+                .OrderBy(static member => member.IsPresent ? MemberStatus.Alive : member.Status) // a suspicion causes no write
+                .Select(static member => member.Address.ToString())
+                .Distinct()
+                .Take(AddressesMax);
             var text = string.Join('\n', addresses);
             if (text.Length == 0 || text == _text)
             {

@@ -36,7 +36,7 @@ internal sealed class MembershipLog(int feedCapacity)
     /// <summary>Removes the history of members that the engine has forgotten.</summary>
     public void Keep(MembershipView view)
     {
-        foreach (var id in _history.Keys)
+        foreach (var (id, _) in _history)
         {
             if (!view.TryGet(id, out _))
             {

@@ -116,6 +116,7 @@ internal static class CrowdBench
         table.Figure($"{count} nodes replaced under traffic, each in", $"{Stopwatch.GetElapsedTime(start).TotalSeconds / count,9:F2} s");
         totals.AddRange(await crowd.TotalsAsync());
         table.Figure("messages delivered, and not delivered", $"{totals.Sum(static node => node.Delivered),9} {totals.Sum(static node => node.Undelivered)}");
+        table.Figure("garbage collection paused a node for at most", $"{totals.Max(static node => node.GcPauses).TotalSeconds,9:F2} s in all");
         table.AtMost("false deaths until here", totals.Sum(static node => node.FalseDeaths), 0, "");
     }
 

@@ -49,11 +49,11 @@ internal sealed class NodeCrowd(string program) : IDisposable
 }
 
 /// <summary>What a node has used and seen since its start.</summary>
-internal sealed record NodeTotals(TimeSpan Processor, long Memory, long Packets, long Connections, long FalseDeaths, long Delivered, long Undelivered)
+internal sealed record NodeTotals(TimeSpan Processor, long Memory, long Packets, long Connections, long FalseDeaths, long Delivered, long Undelivered, TimeSpan GcPauses)
 {
     public static async Task<NodeTotals> OfAsync(ChildProcess node)
     {
         var fields = Array.ConvertAll(await node.AskAsync("totals"), static field => long.Parse(field, null));
-        return new(TimeSpan.FromTicks(fields[0]), fields[1], fields[2], fields[3], fields[4], fields[5], fields[6]);
+        return new(TimeSpan.FromTicks(fields[0]), fields[1], fields[2], fields[3], fields[4], fields[5], fields[6], TimeSpan.FromTicks(fields[7]));
     }
 }

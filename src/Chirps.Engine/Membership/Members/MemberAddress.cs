@@ -26,6 +26,9 @@ public readonly record struct MemberAddress : IComparable<MemberAddress>
     /// <summary>Whether this is the default value, which is not an address.</summary>
     public bool IsDefault => _high == 0 && _low == 0 && Port == 0;
 
+    /// <summary>Whether it is an IPv4 address.</summary>
+    public bool IsIPv4 => _high == 0 && _low >> 32 == 0xFFFF;
+
     /// <summary>Whether <paramref name="left"/> sorts before <paramref name="right"/>.</summary>
     public static bool operator <(MemberAddress left, MemberAddress right) => left.CompareTo(right) < 0;
 
