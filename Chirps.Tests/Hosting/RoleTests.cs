@@ -60,12 +60,12 @@ public sealed class RoleTests : IAsyncLifetime
         var mesh = await StartAsync("a", "west", "web");
         await mesh.SetStateAsync("ready", "");
         await MeshFixture.Eventually("a is ready", () => mesh.ReadyMembers().Count == 1);
-        var since = mesh.ReadyMembers()[0].Since;
+        var ready = mesh.ReadyMembers();
 
         await StartAsync("b", "west", "web");
         await MeshFixture.Eventually("b has joined", () => mesh.Members.Count == 2);
 
-        Assert.Equal(since, Assert.Single(mesh.ReadyMembers()).Since);
+        Assert.Same(ready, mesh.ReadyMembers());
     }
 
     [Fact]

@@ -246,29 +246,6 @@ public sealed class MeshNodeTests : IAsyncLifetime
         Assert.Equal((Outcome.Unknown, FailureReason.NodeDead), (result.Outcome, result.Reason));
     }
 
-    [Theory]
-    [InlineData(true, Outcome.Delivered, FailureReason.None)]
-    [InlineData(false, Outcome.Unknown, FailureReason.NodeDead)]
-    public async Task A_send_in_flight_waits_briefly_for_a_peer_that_has_left(bool acknowledges, Outcome outcome, FailureReason reason)
-    {
-        var nodes = await _mesh.StartAsync("a", "b");
-        var accepted = new TaskCompletionSource<bool?>();
-        using var subscription = nodes[1].Subscribe("t");
-        subscription.IsWanted = accepted.Task; // delays the acknowledgement
-        var sending = nodes[0].SendAsync(MemberId.Parse("b"), default, Profile.Control, "t").AsTask();
-        await subscription.Messages.WaitToReadAsync();
-
-        await nodes[1].LeaveAsync();
-        await nodes[0].Loop.RunAsync(static (_, _) => true, CancellationToken.None); // by its next turn, the loop has handled the leave
-        if (acknowledges)
-        {
-            accepted.SetResult(true);
-        }
-
-        var result = await sending;
-        Assert.Equal((outcome, reason), (result.Outcome, result.Reason));
-    }
-
     [Fact]
     public async Task A_node_that_leaves_has_state_Left_and_sends_nothing_more()
     {

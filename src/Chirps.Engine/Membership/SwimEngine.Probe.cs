@@ -247,7 +247,7 @@ public sealed partial class SwimEngine
 
         if (target.Status == MemberStatus.Alive && IsEarlyToAccuse(now, probe, target))
         {
-            // The suspicion will count from this moment, so a crash is declared no later.
+            // The suspicion will count from the first failure, see QuietTime.
             target.Probing.Unanswered ??= now;
             _probeList.TryAddUrgent(target);
             ProbeSilentHelpers(now, probe);

@@ -86,7 +86,8 @@ internal sealed class ProbeList(ulong self, TimeSpan period, SeededRandom random
         MemberRecord? first = null;
         foreach (var member in _members)
         {
-            var turn = member.Probing.LastProbe.At + (period * others * member.Probing.LastProbe.Rounds);
+            // A silent member stays due, because its probe out of turn may have found no room, or been abandoned.
+            var turn = member.Probing.Unanswered ?? (member.Probing.LastProbe.At + (period * others * member.Probing.LastProbe.Rounds));
             if (member.IsPresent && (next is null || turn < next))
             {
                 (first, next) = (member, turn);
