@@ -14,12 +14,18 @@ public sealed partial class SwimEngine
     /// <summary>Whether this node has asked all members that it learned of when it joined.</summary>
     private bool _isIntroduced;
 
+    /// <summary>Whether the names in the seed's table are settled. Later ones, which may be invented, must not delay verdicts.</summary>
+    private bool _hasAskedFirstNames;
+
     private int _introductionExchanges;
     private MeshInstant _lastAsking;
     private MeshInstant _nextIntroductionCheck;
 
     /// <summary>By how much to put off a dial that all members would make at once: 1 with up to 32 members, and 8 from 128 on.</summary>
     public int SizeFactor => SavesGossip ? Math.Min(_members.PresentCount / LargeMesh, SizeFactorMax) : 1;
+
+    /// <summary>Whether this node is busy with its first handshakes in a large mesh. It may still have only its seed as a member.</summary>
+    private bool IsJoiningLargeMesh => !_hasAskedFirstNames && _members.PresentCount + _candidates.Count > FullGossipMembersMax;
 
     /// <summary>By how much to slow down asking reported names. All members hear the same reports, except a new one, which must introduce itself.</summary>
     private int CandidateFactor => _isIntroduced ? SizeFactor : 1;
@@ -69,6 +75,7 @@ public sealed partial class SwimEngine
             _lastAsking = now;
         }
 
+        _hasAskedFirstNames |= _isIntroduced || (IsJoined && !_candidates.IsAsking && _members.PresentCount > 1);
         if (_isIntroduced || !SavesGossip || now < _nextIntroductionCheck)
         {
             return;

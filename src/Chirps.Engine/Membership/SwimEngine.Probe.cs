@@ -264,11 +264,11 @@ public sealed partial class SwimEngine
     {
         if (target.Probing.Unanswered is { } since)
         {
-            return SavesGossip && now + _settings.Period - since <= QuietTime(now);
+            return AccusesLate && now + _settings.Period - since <= QuietTime(now);
         }
 
         // If some helpers did not answer either, datagrams were lost or a node is slow.
-        return SavesGossip || probe.HelperCount == 0 || probe.NackCount < probe.HelperCount;
+        return AccusesLate || probe.HelperCount == 0 || probe.NackCount < probe.HelperCount;
     }
 
     /// <summary>Returns how long this node refrains from accusing a member that has refuted accusations. The time grows while only this node cannot reach it.</summary>

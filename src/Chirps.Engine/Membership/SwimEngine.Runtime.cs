@@ -17,6 +17,9 @@ public sealed partial class SwimEngine
     private readonly RecentRefutations _refutations = new();
     private int _pauses; // since the last answered probe
 
+    /// <summary>Whether <see cref="QuietTime"/> and <see cref="OverloadAllowance"/> delay this node's verdicts.</summary>
+    private bool AccusesLate => SavesGossip || IsJoiningLargeMesh;
+
     /// <summary>Reports that this process itself was slow. The engine then distrusts its own findings and accuses no member for a period.</summary>
     /// <remarks>
     /// One point of local health for a timer more than a period late, one for a garbage collection pause longer than the
@@ -95,10 +98,13 @@ public sealed partial class SwimEngine
     /// </remarks>
     private TimeSpan StartGrace(MeshInstant now) => now - _refutations.Last < _refutationMemory ? _settings.BusyStartGrace : _settings.StartGrace;
 
-    /// <summary>Returns how much longer suspicions last, because members of a large mesh have just refuted others.</summary>
+    /// <summary>Returns how much longer suspicions last, because members of a large mesh have just refuted others, or this node is joining one.</summary>
     /// <remarks>All members ping a suspect before its time is up. Under overload, these pings would delay its refutation, and cause further suspicions.</remarks>
     private TimeSpan OverloadAllowance(MeshInstant now)
-        => SavesGossip ? SwimFormulas.SuspicionMin(_settings, _members.PresentCount) * (_refutations.FactorAt(now) - 1) : TimeSpan.Zero;
+    {
+        var factor = IsJoiningLargeMesh ? RecentRefutations.FactorMax : _refutations.FactorAt(now);
+        return AccusesLate ? SwimFormulas.SuspicionMin(_settings, _members.PresentCount) * (factor - 1) : TimeSpan.Zero;
+    }
 
     /// <summary>Returns the part of a suspicion that may pass before the accusation, while only this node probes the member. The rest is left for a refutation.</summary>
     /// <remarks>A large mesh uses all of it: each accusation costs every member dozens of datagrams, and most silences end sooner.</remarks>

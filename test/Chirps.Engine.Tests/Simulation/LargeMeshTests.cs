@@ -119,6 +119,22 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
     });
 
     [Fact]
+    public void A_new_member_that_receives_nothing_during_its_first_handshakes_does_not_accuse_its_seed() => Simulate.EachSeed(3, seed =>
+    {
+        const int Newcomer = 48;
+        var world = Settled(seed, members: 48).Start(Newcomer, 0);
+        for (var node = 1; node < Newcomer; node++)
+        {
+            world.Network.Cut(node, Newcomer);
+        }
+
+        world.RunFor(TimeSpan.FromSeconds(0.5)).Network.Cut(0, Newcomer);
+        world.RunFor(TimeSpan.FromSeconds(1.2));
+
+        Assert.Equal(MemberStatus.Alive, world.Nodes[Newcomer].StatusOf(world.Nodes[0]));
+    });
+
+    [Fact]
     public void A_member_that_misses_the_announcement_of_a_leave_learns_of_it_soon() => Simulate.EachSeed(8, seed =>
     {
         var world = Settled(seed, members: 48);

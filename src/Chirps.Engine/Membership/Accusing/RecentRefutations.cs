@@ -5,8 +5,9 @@ namespace Chirps.Engine.Membership;
 /// <summary>Counts the accusations that members have lately refuted. Several show that silence currently proves little, also to a node whose own probes are answered in time.</summary>
 internal sealed class RecentRefutations
 {
+    public const double FactorMax = 4;
+
     private const double CountMax = 8;
-    private const double FactorMax = 4;
 
     private static readonly TimeSpan _halfLife = TimeSpan.FromSeconds(6);
 
