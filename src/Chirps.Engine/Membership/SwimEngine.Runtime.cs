@@ -11,8 +11,8 @@ public sealed partial class SwimEngine
     /// <summary>How many times in a row a late wake-up counts as a pause of this process. On an overloaded machine every wake-up is late, and no crash would ever be detected.</summary>
     private const int PausesMax = 2;
 
-    /// <summary>A refutation shows for this long that machines may be overloaded.</summary>
-    private static readonly TimeSpan _refutationMemory = TimeSpan.FromMinutes(1);
+    /// <summary>A refutation or a late answer shows for this long that machines may be overloaded.</summary>
+    private static readonly TimeSpan _overloadMemory = TimeSpan.FromMinutes(1);
 
     private readonly RecentRefutations _refutations = new();
     private int _pauses; // since the last answered probe
@@ -96,13 +96,15 @@ public sealed partial class SwimEngine
     /// On an overloaded machine, the scheduler still runs the mostly idle members at once, so their answers are
     /// not late. Only starting processes fall behind, and refute accusations.
     /// </remarks>
-    private TimeSpan StartGrace(MeshInstant now) => now - _refutations.Last < _refutationMemory ? _settings.BusyStartGrace : _settings.StartGrace;
+    private TimeSpan StartGrace(MeshInstant now) => now - _refutations.Last < _overloadMemory ? _settings.BusyStartGrace : _settings.StartGrace;
 
-    /// <summary>Returns how much longer suspicions last, because members of a large mesh have just refuted others, or this node is joining one.</summary>
+    /// <summary>Returns how much longer suspicions last, because a large mesh shows signs of overload, or this node is joining one.</summary>
     /// <remarks>All members ping a suspect before its time is up. Under overload, these pings would delay its refutation, and cause further suspicions.</remarks>
     private TimeSpan OverloadAllowance(MeshInstant now)
     {
-        var factor = IsJoiningLargeMesh ? RecentRefutations.FactorMax : _refutations.FactorAt(now);
+        // Several suspects on calm machines have crashed. On busy ones, they have more likely stalled, and no refutation can show that yet.
+        var isBusy = now - _ackLatency.LastLateAt < _overloadMemory || now - _refutations.Last < _overloadMemory;
+        var factor = IsJoiningLargeMesh || (isBusy && _members.Suspects.Count > 1) ? RecentRefutations.FactorMax : _refutations.FactorAt(now);
         return AccusesLate ? SwimFormulas.SuspicionMin(_settings, _members.PresentCount) * (factor - 1) : TimeSpan.Zero;
     }
 

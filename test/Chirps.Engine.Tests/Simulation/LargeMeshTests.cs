@@ -144,6 +144,25 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
     });
 
     [Fact]
+    public void Members_that_stall_together_in_a_busy_mesh_are_not_declared_dead() => Simulate.EachSeed(3, seed =>
+    {
+        var world = Settled(seed, members: 48);
+        world.Invariants.NoFalseDeaths = true;
+        for (var pause = 0; pause < 48 * 40; pause++)
+        {
+            world.Pause(pause % 48, TimeSpan.FromSeconds(0.2)).RunFor(TimeSpan.FromSeconds(0.02));
+        }
+
+        world.RunFor(TimeSpan.FromSeconds(10));
+        for (var node = 0; node < 8; node++)
+        {
+            world.Pause(node, TimeSpan.FromSeconds(3));
+        }
+
+        Assert.DoesNotContain(world.RunFor(TimeSpan.FromSeconds(10)).Running.SelectMany(static node => node.Changes), static change => change.NewStatus == MemberStatus.Dead);
+    });
+
+    [Fact]
     public void After_several_false_suspicions_a_member_has_more_time_until_the_mesh_is_calm() => Simulate.EachSeed(3, seed =>
     {
         var world = Settled(seed, members: 48);

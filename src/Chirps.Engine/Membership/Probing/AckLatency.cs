@@ -28,6 +28,9 @@ internal sealed class AckLatency(TimeSpan usual)
     /// <summary>How late answers are; zero while they are on time.</summary>
     public TimeSpan Lateness { get; private set; }
 
+    /// <summary>When an answer was last late.</summary>
+    public MeshInstant? LastLateAt { get; private set; }
+
     /// <summary>The factor by which to stretch the intervals between requests.</summary>
     public double Factor => 1 + (Lateness / usual);
 
@@ -64,7 +67,7 @@ internal sealed class AckLatency(TimeSpan usual)
         {
             // A single member that is late repeatedly is slow itself. Only a second one counts.
             var isAlone = _lastLate == 0;
-            _lastLate = sender;
+            (_lastLate, LastLateAt) = (sender, now);
             if (!isAlone && taken > Lateness)
             {
                 Lateness += (taken - Lateness) / 2;
