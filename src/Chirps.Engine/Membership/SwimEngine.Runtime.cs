@@ -91,20 +91,22 @@ public sealed partial class SwimEngine
         ArmSuspicion();
     }
 
+    /// <summary>Whether machines may be overloaded. In a large mesh, most silences end before an accusation, so late answers count too.</summary>
+    private bool SeemsBusy(MeshInstant now) => now - _refutations.Last < _overloadMemory || (SavesGossip && now - _ackLatency.LastLateAt < _overloadMemory);
+
     /// <summary>Returns how long a new process that has not answered a probe yet is not declared dead.</summary>
     /// <remarks>
     /// On an overloaded machine, the scheduler still runs the mostly idle members at once, so their answers are
     /// not late. Only starting processes fall behind, and refute accusations.
     /// </remarks>
-    private TimeSpan StartGrace(MeshInstant now) => now - _refutations.Last < _overloadMemory ? _settings.BusyStartGrace : _settings.StartGrace;
+    private TimeSpan StartGrace(MeshInstant now) => SeemsBusy(now) ? _settings.BusyStartGrace : _settings.StartGrace;
 
     /// <summary>Returns how much longer suspicions last, because a large mesh shows signs of overload, or this node is joining one.</summary>
     /// <remarks>All members ping a suspect before its time is up. Under overload, these pings would delay its refutation, and cause further suspicions.</remarks>
     private TimeSpan OverloadAllowance(MeshInstant now)
     {
         // Several suspects on calm machines have crashed. On busy ones, they have more likely stalled, and no refutation can show that yet.
-        var isBusy = now - _ackLatency.LastLateAt < _overloadMemory || now - _refutations.Last < _overloadMemory;
-        var factor = IsJoiningLargeMesh || (isBusy && _members.Suspects.Count > 1) ? RecentRefutations.FactorMax : _refutations.FactorAt(now);
+        var factor = IsJoiningLargeMesh || (SeemsBusy(now) && _members.Suspects.Count > 1) ? RecentRefutations.FactorMax : _refutations.FactorAt(now);
         return AccusesLate ? SwimFormulas.SuspicionMin(_settings, _members.PresentCount) * (factor - 1) : TimeSpan.Zero;
     }
 
