@@ -246,11 +246,7 @@ internal sealed class PeerLink
     {
         _settings.Metrics.MessageSent(Profile.Control, message.Payload.Length);
         Lane(message.Lane).Send(message, listener, index, cancellationToken);
-        Watch();
-        if (message.IsDueSoon || Session is null)
-        {
-            _settings.DueSoon();
-        }
+        Watch(isDueSoon: message.IsDueSoon || Session is null);
     }
 
     /// <summary>Returns an id for a message of this link.</summary>
@@ -315,8 +311,7 @@ internal sealed class PeerLink
     {
         Array.ForEach(_usedLanes, static lane => lane.RejectWaiting(FailureReason.NodeDead));
         Volatile.Write(ref _leftAt, Stopwatch.GetTimestamp());
-        Watch();
-        _settings.DueSoon();
+        Watch(isDueSoon: true);
     }
 
     /// <summary>
@@ -486,7 +481,7 @@ internal sealed class PeerLink
             }
         }
 
-        _settings.DueSoon();
+        Watch(isDueSoon: true);
     }
 
     /// <summary>Returns the receiver that counts the messages of one of the peer's lanes. Transport's thread.</summary>
@@ -539,16 +534,19 @@ internal sealed class PeerLink
         return receiver;
     }
 
-    private void Watch()
+    private void Watch(bool isDueSoon = false)
     {
-        if (Volatile.Read(ref _isWatched) != 0 || Interlocked.Exchange(ref _isWatched, 1) != 0)
-        {
-            return;
-        }
-
         try
         {
-            _settings.Waits(this);
+            if (Volatile.Read(ref _isWatched) == 0 && Interlocked.Exchange(ref _isWatched, 1) == 0)
+            {
+                _settings.Waits(this);
+            }
+
+            if (isDueSoon)
+            {
+                _settings.DueSoon();
+            }
         }
         catch (OutOfMemoryException)
         {
