@@ -146,20 +146,24 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
     [Fact]
     public void Members_that_stall_together_in_a_busy_mesh_are_not_declared_dead() => Simulate.EachSeed(3, seed =>
     {
-        var world = Settled(seed, members: 48);
-        world.Invariants.NoFalseDeaths = true;
-        for (var pause = 0; pause < 48 * 40; pause++)
-        {
-            world.Pause(pause % 48, TimeSpan.FromSeconds(0.2)).RunFor(TimeSpan.FromSeconds(0.02));
-        }
-
-        world.RunFor(TimeSpan.FromSeconds(10));
+        var world = RecentlyBusy(seed, members: 48);
         for (var node = 0; node < 8; node++)
         {
             world.Pause(node, TimeSpan.FromSeconds(3));
         }
 
         Assert.DoesNotContain(world.RunFor(TimeSpan.FromSeconds(10)).Running.SelectMany(static node => node.Changes), static change => change.NewStatus == MemberStatus.Dead);
+    });
+
+    [Fact]
+    public void A_new_member_that_stalls_in_a_busy_mesh_is_not_declared_dead() => Simulate.EachSeed(3, seed =>
+    {
+        const int Newcomer = 48;
+        var world = RecentlyBusy(seed, members: 48).Start(Newcomer, 0);
+
+        world.RunUntil(static w => w.HasOneView, _window).Pause(Newcomer, TimeSpan.FromSeconds(12)).RunFor(TimeSpan.FromSeconds(15));
+
+        Assert.DoesNotContain(world.Running.SelectMany(static node => node.Changes), static change => change.NewStatus == MemberStatus.Dead);
     });
 
     [Fact]
@@ -188,6 +192,19 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
         }
 
         return world.RunUntil(static w => w.HasOneView, TimeSpan.FromSeconds(10)).RunFor(TimeSpan.FromSeconds(25));
+    }
+
+    /// <summary>Returns a mesh whose members have seen late answers.</summary>
+    private static SimWorld RecentlyBusy(ulong seed, int members)
+    {
+        var world = Settled(seed, members);
+        world.Invariants.NoFalseDeaths = true;
+        for (var pause = 0; pause < members * 40; pause++)
+        {
+            world.Pause(pause % members, TimeSpan.FromSeconds(0.2)).RunFor(TimeSpan.FromSeconds(0.02));
+        }
+
+        return world.RunFor(TimeSpan.FromSeconds(10));
     }
 
     private static bool Has(SimNode node, SimNode owner, string value)
