@@ -35,7 +35,7 @@ public sealed class LostSilosTests
     {
         var stored = rows.Select(static row => Tuple.Create(new MembershipEntry { SiloAddress = SiloAddress.New(IPAddress.Loopback, 1, 1), Status = row.Status }, row.Process.ToEtag(1))).ToArray();
         var table = new MembershipTableData([.. stored], new TableVersion(1, "1"));
-        LostSilos.Mark(table, new MembershipView(members[0], members, 1, _start, MeshInstant.Zero), _start.AddSeconds(seconds));
+        LostSilos.Mark(table, new MembershipView(members[0], members, 1, _start), _start.AddSeconds(seconds));
         return [.. stored.Select(static row => row.Item1.Status)];
     }
 

@@ -23,7 +23,7 @@ public sealed class SeedElectorsTests
         var options = new NodeOptions { ListenAddress = "127.0.0.1:1", Seeds = { Nodes = seeds.Split(' ', StringSplitOptions.RemoveEmptyEntries) } };
         Member[] members = [Member("a", "127.0.0.1:1"), Member("gone", "127.0.0.2:1", MemberStatus.Left), Member("b", "127.0.0.2:1")];
 
-        var found = new SeedElectors(options, Resolve, TimeProvider.System).Find(new MembershipView(members[0], members, 1, default, MeshInstant.Zero), CancellationToken.None);
+        var found = new SeedElectors(options, Resolve, TimeProvider.System).Find(new MembershipView(members[0], members, 1, default), CancellationToken.None);
 
         Assert.Equal((electors, needed), (string.Join(' ', found.Electors.Select(static elector => elector.Node.IsDefault ? elector.Name : elector.Node.ToString())), found.Needed));
     }

@@ -1,6 +1,5 @@
 using System.Net;
 using Chirps.Engine.Membership;
-using Chirps.Engine.Time;
 using Chirps.Node;
 using Chirps.Quic;
 
@@ -53,7 +52,7 @@ public sealed class IsolationTests
     private static HealthCheck? Explain(DateTimeOffset until, (CloseKind, PeerRefusal)? refusal, params MemberStatus[] others)
     {
         var self = Member(0, MemberStatus.Alive);
-        var view = new MembershipView(self, [self, .. others.Select((status, index) => Member(index + 1, status))], 1, _now, MeshInstant.Zero);
+        var view = new MembershipView(self, [self, .. others.Select((status, index) => Member(index + 1, status))], 1, _now);
         return IsolationDiagnosis.Explain(view, () => until, _now, _ => refusal);
     }
 

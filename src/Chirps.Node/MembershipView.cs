@@ -6,19 +6,16 @@ namespace Chirps.Node;
 public sealed class MembershipView
 {
     private readonly Dictionary<MemberId, Member> _byId;
+    private readonly DateTimeOffset _clockOrigin; // the wall clock at instant zero
 
-    internal MembershipView(Member self, IReadOnlyList<Member> members, ulong version, DateTimeOffset at, Engine.Time.MeshInstant instant)
+    internal MembershipView(Member self, IReadOnlyList<Member> members, ulong version, DateTimeOffset clockOrigin)
     {
         Self = self;
         Members = members;
         Version = version;
         _byId = members.ToDictionary(static member => member.Id);
-        _at = at;
-        _instant = instant;
+        _clockOrigin = clockOrigin;
     }
-
-    private readonly DateTimeOffset _at;
-    private readonly Engine.Time.MeshInstant _instant;
 
     /// <summary>This node.</summary>
     public Member Self { get; }
@@ -36,5 +33,5 @@ public sealed class MembershipView
     public int Count(MemberStatus status) => Members.Count(member => member.Status == status);
 
     /// <summary>Returns since when a member has had its status, on this node's wall clock.</summary>
-    public DateTimeOffset Since(Member member) => _at - (_instant - member.Since);
+    public DateTimeOffset Since(Member member) => _clockOrigin + (member.Since - Engine.Time.MeshInstant.Zero);
 }

@@ -589,13 +589,14 @@ public sealed partial class SwimEngine
     private void ArmSuspicion()
     {
         MeshInstant? next = null;
+        var allowance = OverloadAllowance(_now);
 
         // Over all suspects each time: their deadlines change with confirmations, with the members left to confirm, with doubt, and with this node's health.
         for (var index = 0; index < _members.Suspects.Count && !IsLeaving; index++)
         {
             var suspicion = _members.Suspects[index].Suspicion!;
             suspicion.Expect(Confirmers);
-            suspicion.AllowForOverload(OverloadAllowance(_now));
+            suspicion.AllowForOverload(allowance);
             var deadline = suspicion.NextPing is { } call && call < DeadlineOf(suspicion) ? call : DeadlineOf(suspicion);
             next = next is { } earliest && earliest <= deadline ? earliest : deadline;
         }

@@ -520,7 +520,7 @@ internal sealed partial class MeshLoop : IDisposable
             _clockOrigin = origin;
         }
 
-        return new(_engine.Self, [.. _engine.Members], _version, _clockOrigin, MeshInstant.Zero);
+        return new(_engine.Self, [.. _engine.Members], _version, _clockOrigin);
     }
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
