@@ -6,6 +6,9 @@ namespace Chirps.Quic.Native;
 /// <summary>Loads the native library and checks that the structs here match its layout. Must run before any other native call.</summary>
 internal static unsafe class LayoutCheck
 {
+    /// <summary>Whether native calls are allowed.</summary>
+    public static bool HasPassed { get; private set; }
+
     /// <summary>Loads and checks the library. Call it once per process.</summary>
     /// <returns>The versions in the library, for logs.</returns>
     /// <exception cref="QuicUnavailableException">The library is missing, too old, or has another layout.</exception>
@@ -19,6 +22,7 @@ internal static unsafe class LayoutCheck
         NativeLibraries.Load();
         CheckSizes();
         CheckDefaults();
+        HasPassed = true;
         return $"ngtcp2 {Marshal.PtrToStringUTF8((nint)Ngtcp2.Version(0)->VersionText)}, OpenSSL {Marshal.PtrToStringUTF8((nint)TlsLibrary.Version())}";
     }
 

@@ -70,6 +70,11 @@ internal static class ChainVerifier
                 return ChainProblems.Untrusted;
             }
 
+            if (NativeChains.Confirms(presented, authorities, now))
+            {
+                return ChainProblems.None;
+            }
+
             chain.ChainPolicy = CreatePolicy(authorities, peerIsClient: false);
             chain.ChainPolicy.ExtraStore.AddRange(presented);
             chain.ChainPolicy.VerificationTime = now.LocalDateTime;
