@@ -267,6 +267,11 @@ public sealed partial class SwimEngine
         }
 
         _state.SetPresent(now, record.State, record.IsPresent);
+        if (key.Rank == MemberStatus.Dead)
+        {
+            _state.RecordCrash(record.State);
+        }
+
         if (key.Rank == MemberStatus.Suspect)
         {
             // After Change, which removes the suspect from the number of possible confirmers, and before ArmSuspicion, which reads the suspicion of every suspect.

@@ -20,7 +20,7 @@ public sealed partial class SwimEngine
     /// <summary>In the sequence number of a comparison: the sender asks each owner itself. Nodes of 0.1.0 write 0, and are sent the key-values of all members.</summary>
     private const uint AsksOwners = 1;
 
-    /// <summary>How often a new member asks for the key-values of one that was gone before it joined.</summary>
+    /// <summary>How often a node asks for the key-values of a member that has crashed, or was gone before the node joined.</summary>
     private const int DepartedRequestsMax = 8;
 
     /// <summary>How often it asks again while the answer is not proven: the owner may have signed, and the member that answered may have omitted the signature.</summary>
@@ -272,7 +272,7 @@ public sealed partial class SwimEngine
 
     private static bool IsOutOfReach(MeshInstant now, MemberRecord owner) => owner.Sync.SilentSince is { } since && now - since >= _ownerTimeout;
 
-    /// <summary>Asks for the key-values of members that were gone before this node joined. Summaries cover only present members.</summary>
+    /// <summary>Asks for the key-values of members that have crashed, or were gone before this node joined. Summaries cover only present members.</summary>
     private void AskForDeparted(MeshInstant now, Peer to)
     {
         if (!_state.MissesDeparted)
@@ -289,6 +289,7 @@ public sealed partial class SwimEngine
             {
                 { MaxVersion: 0 } => DepartedRequestsMax,
                 { IsUnverified: true } when _state.CanVerify => UnprovenRequestsMax,
+                { HasCrashed: true } => DepartedRequestsMax,
                 _ => 0,
             };
             if (node.GoneSince is null || node.Requests >= requests || !_state.IsShared(now, node))
@@ -297,10 +298,14 @@ public sealed partial class SwimEngine
             }
 
             _state.MissesDeparted = true;
-            if (WireDigest.FixedBytes + node.NameUtf8.Length <= writer.Room)
+
+            // A member that was only slow returns soon, and would have to replace a relayed copy as a whole.
+            var mayReturn = node.HasCrashed && now - node.GoneSince < _ownerTimeout;
+            if (!mayReturn && WireDigest.FixedBytes + node.NameUtf8.Length <= writer.Room)
             {
                 node.Requests++;
-                EmptyDigestOf(node).Write(ref writer);
+                var digest = node.IsUnverified || node.IsPartial ? EmptyDigestOf(node) : DigestOf(node);
+                digest.Write(ref writer);
             }
         }
 

@@ -102,7 +102,10 @@ internal sealed class NodeState
     /// <summary>Whether it was evicted in favor of other nodes and must not be fetched again.</summary>
     public bool WasEvicted { get; set; }
 
-    /// <summary>How often other members were asked for it. For nodes that were gone before this one joined.</summary>
+    /// <summary>Whether the owner ended without a leave, so that its last writes may have reached only other members.</summary>
+    public bool HasCrashed { get; set; }
+
+    /// <summary>How often other members were asked for it since its owner is gone.</summary>
     public int Requests { get; set; }
 
     /// <summary>The last result of the readiness rule.</summary>

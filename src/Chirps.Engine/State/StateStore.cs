@@ -49,7 +49,7 @@ internal sealed partial class StateStore
     /// <summary>All states, in the order they were opened. Callers must not modify the list.</summary>
     public List<NodeState> Nodes => _nodes;
 
-    /// <summary>Whether the states of nodes that were gone before this one joined are still to be requested.</summary>
+    /// <summary>Whether states of nodes that are gone are still to be requested.</summary>
     public bool MissesDeparted { get; set; }
 
     /// <summary>The size of all states, as counted by the quotas.</summary>
@@ -146,10 +146,14 @@ internal sealed partial class StateStore
             ToggleFingerprint(node);
             node.GoneSince = isPresent ? null : now;
             node.WasEvicted &= !isPresent;
+            node.HasCrashed = false;
             ToggleFingerprint(node);
             CheckReady(node);
         }
     }
+
+    /// <summary>Records that a node was declared dead. Other members are then asked for its last writes.</summary>
+    public void RecordCrash(NodeState node) => (node.HasCrashed, node.Requests, MissesDeparted) = (true, 0, true);
 
     /// <summary>Drops the writes of an earlier process of the node.</summary>
     public void Renew(NodeState node, Generation generation)

@@ -83,6 +83,23 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
         output.WriteLine($"known to all: partition {healed:F1} s, restart {restart:F1} s, large {large:F1} s");
     });
 
+    [Theory]
+    [InlineData(8)]
+    [InlineData(64)]
+    public void The_last_write_of_a_crashed_member_reaches_those_that_missed_it(int members) => Simulate.EachSeed(4, seed =>
+    {
+        const int Owner = 1;
+        var world = Settled(seed, members);
+        for (var node = members / 2; node < members; node++)
+        {
+            world.Network.Cut(Owner, node);
+        }
+
+        world.Set(Owner, "key", "last").RunFor(TimeSpan.FromSeconds(0.25)).Crash(Owner);
+
+        Seconds(world, node => Has(node, world.Nodes[Owner], "last"), limit: 15);
+    });
+
     [Fact]
     public void A_slow_new_member_is_not_dialed_by_all_at_once()
     {
