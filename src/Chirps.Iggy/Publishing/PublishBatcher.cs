@@ -149,21 +149,29 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
 
     private async Task SendAllAsync(ChannelQueue channel, PartitionQueue partition)
     {
-        while (TakeBatch(channel, partition))
+        while (await SendNextAsync(channel, partition).ConfigureAwait(false))
         {
-            if (await SendAsync(channel.Name, partition.Number, partition.ChosenAmong, partition.Batch).ConfigureAwait(false) is not { } failure)
-            {
-                continue;
-            }
+        }
+    }
 
-            lock (_gate)
-            {
-                // The channel may have been deleted and created again with another number of partitions.
-                channel.Known = default;
-            }
+    /// <summary>Passes failed messages to the rules, and then those that wait behind them and would otherwise overtake them.</summary>
+    private async Task FailAsync(ChannelQueue channel, PartitionQueue partition, List<OutgoingMessage> failed, Exception failure, bool isUnknown)
+    {
+        lock (_gate)
+        {
+            // The channel may have been deleted and created again with another number of partitions.
+            channel.Known = default;
+        }
 
-            // If the waiting messages were sent now, they would overtake the failed batch.
-            await rules.NotStoredAsync(channel.Name, TakeAll(partition.Waiting), failure, isUnknown: false).ConfigureAwait(false);
+        // Taken first: a message that is published after the receipt of a failed one gets its own attempt.
+        var waiting = TakeAll(partition.Waiting);
+        try
+        {
+            await rules.NotStoredAsync(channel.Name, failed, failure, isUnknown).ConfigureAwait(false);
+        }
+        finally
+        {
+            await rules.NotStoredAsync(channel.Name, waiting, failure, isUnknown: false).ConfigureAwait(false);
         }
     }
 
@@ -207,17 +215,23 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
     }
 
     /// <summary>Sends a batch and completes its messages.</summary>
-    /// <returns>An error if the messages after the batch must not be sent now.</returns>
+    /// <returns><see langword="false"/> if no message was waiting.</returns>
     [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
-    private async ValueTask<Exception?> SendAsync(string channel, uint partition, int chosenAmong, List<OutgoingMessage> batch)
+    private async ValueTask<bool> SendNextAsync(ChannelQueue owner, PartitionQueue queue)
     {
+        if (!TakeBatch(owner, queue))
+        {
+            return false;
+        }
+
+        var (channel, partition, batch) = (owner.Name, queue.Number, queue.Batch);
         var encoded = ArrayPool<IggyMessage>.Shared.Rent(batch.Count);
         try
         {
             if (await rules.MustWaitAsync(channel, partition).ConfigureAwait(false))
             {
                 await rules.NotStoredAsync(channel, batch, null, isUnknown: false).ConfigureAwait(false);
-                return null;
+                return true;
             }
 
             for (var index = 0; index < batch.Count; index++)
@@ -226,7 +240,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
             }
 
             var client = server.Client;
-            var result = await writer.WriteAsync(channel, partition, encoded.AsMemory(0, batch.Count), chosenAmong).ConfigureAwait(false);
+            var result = await writer.WriteAsync(channel, partition, encoded.AsMemory(0, batch.Count), queue.ChosenAmong).ConfigureAwait(false);
             foreach (var part in result.Parts)
             {
                 var messages = part.Count == batch.Count ? batch : batch[part.Start..(part.Start + part.Count)];
@@ -243,21 +257,20 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
 
             if (result.Failure is not null)
             {
-                await rules.NotStoredAsync(channel, batch[result.Settled..], result.Failure, result.IsUnknown).ConfigureAwait(false);
+                await FailAsync(owner, queue, batch[result.Settled..], result.Failure, result.IsUnknown).ConfigureAwait(false);
             }
-
-            return result.Failure;
         }
         catch (Exception failure)
         {
             // An unexpected error. Complete the remaining messages, so that no sender waits forever.
-            await rules.NotStoredAsync(channel, batch.FindAll(static message => !message.Result.IsCompleted), failure, isUnknown: true).ConfigureAwait(false);
-            return failure;
+            await FailAsync(owner, queue, batch.FindAll(static message => !message.Result.IsCompleted), failure, isUnknown: true).ConfigureAwait(false);
         }
         finally
         {
             ArrayPool<IggyMessage>.Shared.Return(encoded, clearArray: true);
         }
+
+        return true;
     }
 
     private static void CompleteStored(List<OutgoingMessage> messages, uint partition, in WrittenPart part, IggyClient? client)
