@@ -71,6 +71,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
     [InlineData("0.2")]
     [InlineData("0.3")]
     [InlineData("0.4")]
+    [InlineData("0.5")]
     public async Task A_named_reader_of_a_grain_resumes_where_it_stopped(string version)
     {
         await UnpackAsync(version);
@@ -98,7 +99,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
     public async Task Each_node_starts_with_a_higher_generation(string version)
     {
         await UnpackAsync(version);
-        var stored = Names.ToDictionary(name => name, name => ulong.Parse(File.ReadAllText(Path.Combine(Data, $"generation-{name}")).Split(' ')[0], CultureInfo.InvariantCulture));
+        var stored = Names.ToDictionary(name => name, name => ulong.Parse(NodeFile.Generation.Read(Data, name).Text.Split(' ')[0], CultureInfo.InvariantCulture));
 
         // With a clock that was set back, only the stored number ensures a higher generation.
         Assert.All(stored, one => Assert.Equal(one.Value + 1, NodeIdentity.Next(Data, one.Key, DateTimeOffset.UnixEpoch).Generation.Value));

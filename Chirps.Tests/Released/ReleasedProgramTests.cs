@@ -66,6 +66,30 @@ public sealed class ReleasedProgramTests : IDisposable
             "ready: a west depot", "replicas: a", "http: 9 to 5", "scheduled: 0 True");
     }
 
+    [Fact]
+    public async Task A_compiled_silo_with_leader_classes_and_adapters_runs()
+    {
+        var printed = await RunAsync("Harbor.dll", "--Chirps:Mesh:NodeId=a", "--urls=http://127.0.0.1:0", $"--SiloPort={FreePort.Take()}", $"--GatewayPort={FreePort.Take()}");
+
+        AssertPrinted(printed, "duties: job 1, leader pilot, shard 0", "locked: False", "cached: 12 True", "added: south fog", "removed: False", "metrics: OK");
+    }
+
+    /// <summary>The program wrote this data with the libraries of 0.5.0. <c>Logbook.cs</c> describes it.</summary>
+    [Fact]
+    public async Task Stored_stream_events_tokens_and_schedules_continue_where_they_stopped()
+    {
+        await ReleasedVersion.Of("0.5").UnpackAsync("data/events-and-schedules.tar.gz", _directory);
+
+        var printed = await RunAsync("Harbor.dll", "resume", "--Chirps:Mesh:NodeId=e1", $"--SiloPort={FreePort.Take()}", $"--GatewayPort={FreePort.Take()}");
+
+        AssertPrinted(
+            printed,
+            "pending: 13 14 15 16 17 18 19 20; Größe 20 for 42",
+            "rewound: 10 11 12 13 14 15 16 17 18 19 20; 10 are newer",
+            "crashed: 2026-01-01 03:00:00Z attempt 2",
+            "finished: 2026-01-02 03:00:00Z attempt 1");
+    }
+
     private static void AssertPrinted(string[] printed, params string[] expected)
         => Assert.True(!expected.Except(printed).Any(), $"missing: {string.Join(" | ", expected.Except(printed))}\n{string.Join('\n', printed)}");
 

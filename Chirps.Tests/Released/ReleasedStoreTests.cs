@@ -4,45 +4,55 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Released;
 
-/// <summary>Opens the headers, the record of a periodic job and the backup that 0.4.0 stored. <c>h1</c> is a single node, and <c>store.tar</c> its backup.</summary>
-public sealed class ReleasedStoreTests : IAsyncLifetime
+/// <summary>Opens the headers, the record of a periodic job and the backup that releases stored. <c>h1</c> is a single node, and <c>store.tar</c> its backup.</summary>
+public sealed class ReleasedStoreTests : IDisposable
 {
-    private static readonly (Guid, string, MessageHeaders)[] _letters =
-    [
-        (new("ddc95c1c-430c-4685-86c4-cc5ab53bc9a1"), "one", new() { ["tenant"] = "größe", ["empty"] = "", ["long"] = string.Join(',', Enumerable.Range(1, 200)) }),
-        (new("ac334d43-751a-48fe-aabc-44e53b0ffa14"), "two", MessageHeaders.Empty),
-    ];
+    private const string Archive = "data/headers-schedules-and-backup.tar.gz";
+
+    private static readonly MessageHeaders _headers = new() { ["tenant"] = "größe", ["empty"] = "", ["long"] = string.Join(',', Enumerable.Range(1, 200)) };
+
+    private static readonly Dictionary<string, (Guid, string, MessageHeaders)[]> _letters = new()
+    {
+        ["0.4"] = [(new("ddc95c1c-430c-4685-86c4-cc5ab53bc9a1"), "one", _headers), (new("ac334d43-751a-48fe-aabc-44e53b0ffa14"), "two", MessageHeaders.Empty)],
+        ["0.5"] = [(new("40d6072a-aec6-4819-b485-2b1d1001ba66"), "one", _headers), (new("caacb063-3b75-4106-8845-e579c3c7fdb0"), "two", MessageHeaders.Empty)],
+    };
 
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-released-").FullName;
 
+    public static TheoryData<string> Releases => [.. _letters.Keys];
+
     private string Data => Path.Combine(_directory, "h1");
 
-    public Task InitializeAsync() => ReleasedVersion.Of("0.4").UnpackAsync("data/headers-schedules-and-backup.tar.gz", _directory);
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    public Task DisposeAsync()
+    [Theory]
+    [MemberData(nameof(Releases))]
+    public async Task Messages_keep_their_ids_and_headers(string release)
     {
-        Directory.Delete(_directory, recursive: true);
-        return Task.CompletedTask;
+        await ReleasedVersion.Of(release).UnpackAsync(Archive, _directory);
+
+        Assert.Equal(_letters[release], await ReplayAsync(Data));
     }
 
-    [Fact]
-    public async Task Messages_keep_their_ids_and_headers() => Assert.Equal(_letters, await ReplayAsync(Data));
-
-    [Fact]
-    public async Task A_backup_is_restored_with_all_messages()
+    [Theory]
+    [MemberData(nameof(Releases))]
+    public async Task A_backup_is_restored_with_all_messages(string release)
     {
+        await ReleasedVersion.Of(release).UnpackAsync(Archive, _directory);
         var empty = Path.Combine(_directory, "empty");
 
         var restored = await RunningSilo.TypeAsync(CancellationToken.None, "iggy", "restore", Path.Combine(_directory, "store.tar"), "--data", Path.Combine(empty, "iggy", "h1"));
 
         Assert.Equal(ExitCode.Ok, restored.Code);
-        Assert.Equal(_letters, await ReplayAsync(empty));
+        Assert.Equal(_letters[release], await ReplayAsync(empty));
     }
 
-    [Fact]
+    [Theory]
+    [MemberData(nameof(Releases))]
     [NeedsLinux]
-    public async Task A_periodic_job_that_has_run_is_skipped()
+    public async Task A_periodic_job_that_has_run_is_skipped(string release)
     {
+        await ReleasedVersion.Of(release).UnpackAsync(Archive, _directory);
         await using var silo = await SiloUnderTest.StartAsync("h1", Data, SiloUnderTest.NoDashboard);
         var mark = Path.Combine(_directory, "ran");
 
