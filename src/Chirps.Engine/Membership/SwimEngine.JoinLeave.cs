@@ -6,12 +6,6 @@ namespace Chirps.Engine.Membership;
 /// <content>Joining and leaving.</content>
 public sealed partial class SwimEngine
 {
-    /// <summary>How long a node without seeds waits for an answer of the members it knew before its start.</summary>
-    private static readonly TimeSpan _rejoinTime = TimeSpan.FromSeconds(2);
-
-    /// <summary>How long it keeps trying them.</summary>
-    private static readonly TimeSpan _formerRetention = TimeSpan.FromMinutes(10);
-
     /// <summary>Joins the cluster through seeds. Asks them until one answers, with backoff and jitter. Can be called again with more seeds.</summary>
     /// <param name="now">The current instant.</param>
     /// <param name="seeds">The addresses of members; this node's own is ignored. They also serve to find the cluster again after a partition.</param>
@@ -26,29 +20,6 @@ public sealed partial class SwimEngine
 
         now = BeginInput(now);
         if (_seeds.Add(seeds, _self.Address))
-        {
-            AskSeeds(now);
-        }
-    }
-
-    /// <summary>
-    /// Tries the members that the previous process knew, as if they were seeds, for ten minutes. Until one answers,
-    /// a node without seeds forms a separate mesh, which then joins theirs.
-    /// </summary>
-    /// <param name="now">The current instant.</param>
-    /// <param name="former">Their addresses.</param>
-    public void Rejoin(MeshInstant now, IReadOnlyList<MemberAddress> former)
-    {
-        ArgumentNullException.ThrowIfNull(former);
-        now = BeginInput(now);
-        if (IsLeaving || former.Count == 0)
-        {
-            return;
-        }
-
-        _aloneFrom = _seeds.Count == 0 ? now + _rejoinTime : null;
-        _formerUntil = now + _formerRetention;
-        if (_seeds.Add(former, _self.Address, areFormer: true))
         {
             AskSeeds(now);
         }
@@ -113,20 +84,16 @@ public sealed partial class SwimEngine
         _deadlines.Set(SwimDeadline.Join, now + _seeds.NextDelay());
     }
 
-    /// <summary>Drops former members after their time: machines that no longer exist must not be contacted forever.</summary>
-    private void ForgetFormer(MeshInstant now)
-    {
-        if (now >= _formerUntil)
-        {
-            _formerUntil = null;
-            _seeds.ForgetFormer();
-        }
-    }
-
     private void AskSeed(MemberAddress seed)
     {
-        Send(Head(MessageKind.Join, ++_sequence), Peer.At(seed), urgent: false, _self);
         _counters.JoinsSent++;
+        if (_seeds.NeedsProof(seed))
+        {
+            AskWhoIsAt(seed);
+            return;
+        }
+
+        Send(Head(MessageKind.Join, ++_sequence), Peer.At(seed), urgent: false, _self);
     }
 
     private void AnnounceLeave(MeshInstant now)

@@ -26,6 +26,10 @@ public sealed partial class SwimEngine
         }
 
         _counters.Receive(message.Kind, datagram.Length);
+        if (message.Kind == MessageKind.AntiEntropy && !AcceptsTable(from, message.SenderName, message.Facts, message.Flags))
+        {
+            return;
+        }
 
         // Facts first: if a ping carries a suspicion about this node, its ack then already refutes it.
         ApplyFacts(now, message.Facts, SourceOf(message, from), isExchange: message.Kind == MessageKind.AntiEntropy);

@@ -55,9 +55,15 @@ public sealed partial class SwimEngine
             return;
         }
 
+        var flags = (MessageFlags)bytes[2];
+        if (!AcceptsTable(from, from.Id.ToUtf8(), body, flags))
+        {
+            return;
+        }
+
         ApplyFacts(now, body, SourceOf(from), isExchange: true);
         PingCandidates(now);
-        if (((MessageFlags)bytes[2] & MessageFlags.Answer) != 0)
+        if ((flags & MessageFlags.Answer) != 0)
         {
             CompleteJoin(now, _members.Find(from.Id));
         }

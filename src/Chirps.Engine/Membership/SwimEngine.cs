@@ -51,8 +51,6 @@ public sealed partial class SwimEngine
     private MeshInstant _lastStateRound;
     private MeshInstant _detectionSuppressedUntil; // until then silence is not evidence, because this process was slow; see SwimEngine.Runtime.cs
     private MeshInstant _lateRound; // the probe round that was already counted as late
-    private MeshInstant? _aloneFrom; // when a node without seeds stops waiting for members it knew before its start
-    private MeshInstant? _formerUntil; // when it stops trying them
     private MeshInstant _introducedBy; // until when a joining node waits for the members its seed named before it counts as joined
     private MemberRecord? _exchangeNext; // the partner of the next table exchange, instead of a random member
     private Incarnation _headerIncarnation; // sent in datagram headers; see BeginIncarnation

@@ -15,7 +15,7 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
 
     private readonly KnownAddresses _known = new(options.Mesh.DataDirectory, self, loggers.CreateLogger<KnownAddresses>());
     private readonly long _started = Stopwatch.GetTimestamp();
-    private IReadOnlyList<MemberAddress> _former = [];
+    private FormerMembers _former = FormerMembers.None; // until they are contacted
     private SeedWatch? _seeds;
     private volatile bool _hasSignerAnswered;
 
@@ -29,12 +29,12 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     public bool AwaitsSigner => Signer is not null && !_hasSignerAnswered;
 
     /// <summary>Whether the node has neither seeds nor former members, and therefore begins a mesh. Valid between <see cref="Load"/> and <see cref="Start"/>.</summary>
-    public bool IsFirstNode => options.Mesh.Seeds.Nodes.Count == 0 && _former.Count == 0;
+    public bool IsFirstNode => options.Mesh.Seeds.Nodes.Count == 0 && Former.Count == 0;
 
     /// <summary>The addresses of the members that the previous process knew, alive ones first. Valid between <see cref="Load"/> and <see cref="Start"/>.</summary>
-    public IReadOnlyList<MemberAddress> Former => _former;
+    public IReadOnlyList<MemberAddress> Former => _former.Addresses;
 
-    /// <summary>Reads the addresses that the previous process has stored.</summary>
+    /// <summary>Reads the members that the previous process has stored.</summary>
     public void Load() => _former = _known.Read();
 
     /// <summary>Begins to join. Called before the loop starts.</summary>
@@ -48,8 +48,7 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
         var seeds = options.Mesh.Seeds;
         if (seeds.Nodes.Count == 0)
         {
-            loop.TryRejoin(_former);
-            _former = [];
+            Rejoin(loop);
             return;
         }
 
@@ -59,6 +58,12 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
         bool TryJoin(IReadOnlyList<MemberAddress> addresses)
         {
             Families.CheckSeeds(addresses);
+            if (addresses.Count > 0 && addresses.All(address => address == loop.View.Self.Address))
+            {
+                // This node is its only seed. It has not joined while the members that it knew may still run.
+                Rejoin(loop);
+            }
+
             return loop.TryJoin(addresses);
         }
     }
@@ -71,14 +76,9 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
             _hasSignerAnswered = true;
         }
 
-        if (_former.Count == 0 || Stopwatch.GetElapsedTime(_started) <= _seedsTimeout)
+        if (Former.Count > 0 && !loop.Joined.IsCompleted && Stopwatch.GetElapsedTime(_started) > _seedsTimeout)
         {
-            return;
-        }
-
-        if (loop.Joined.IsCompleted || loop.TryRejoin(_former))
-        {
-            _former = [];
+            Rejoin(loop);
         }
     }
 
@@ -89,4 +89,14 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     public void SaveIfDue(MembershipView view) => _known.SaveIfDue(view);
 
     public void Dispose() => _seeds?.Dispose();
+
+    /// <summary>Contacts the former members, once. Any thread.</summary>
+    private void Rejoin(MeshLoop loop)
+    {
+        var former = Interlocked.Exchange(ref _former, FormerMembers.None);
+        if (!loop.TryRejoin(former))
+        {
+            _former = former;
+        }
+    }
 }

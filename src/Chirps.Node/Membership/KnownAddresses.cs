@@ -1,16 +1,13 @@
 using System.Diagnostics;
-using System.Net;
 using Chirps.Engine.Membership;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node;
 
-/// <summary>Stores the addresses of known members in the data directory, so that nodes that all restart at once find each other again without seeds.</summary>
+/// <summary>Stores the addresses and names of known members in the data directory, so that nodes that all restart at once find each other again without seeds.</summary>
 /// <remarks>Includes members that have left: when all nodes stop in order, the last ones know no others.</remarks>
 internal sealed partial class KnownAddresses(string directory, MemberId self, ILogger logger)
 {
-    private const int AddressesMax = 64;
-
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
 
     private readonly Lock _writing = new();
@@ -18,19 +15,17 @@ internal sealed partial class KnownAddresses(string directory, MemberId self, IL
     private long _keptAt;
     private string _text = "";
 
-    /// <summary>Returns the addresses that the previous process has stored; empty if there are none, or if they cannot be read.</summary>
-    public IReadOnlyList<MemberAddress> Read()
+    /// <summary>Returns the members that the previous process has stored; none if they cannot be read.</summary>
+    public FormerMembers Read()
     {
         try
         {
-            var lines = NodeFile.Members.Read(directory, self).Text.Split('\n', StringSplitOptions.TrimEntries);
-            return [.. lines.Take(AddressesMax).Select(static line => IPEndPoint.TryParse(line, out var address) ? MemberAddress.FromIPEndPoint(address) : default)
-                .Where(static address => !address.IsDefault)];
+            return FormerMembers.Parse(NodeFile.Members.Read(directory, self).Text);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             LogNotRead(exception.Message);
-            return [];
+            return FormerMembers.None;
         }
     }
 
@@ -43,18 +38,13 @@ internal sealed partial class KnownAddresses(string directory, MemberId self, IL
         }
     }
 
-    /// <summary>Stores the addresses of all other members, present ones first. A node that is alone keeps what it had stored before.</summary>
+    /// <summary>Stores all other members. A node that is alone keeps what it had stored before.</summary>
     public void Save(MembershipView view)
     {
         lock (_writing)
         {
             (_kept, _keptAt) = (view, Stopwatch.GetTimestamp());
-            var addresses = view.Members.Where(member => member.Id != self)
-                .OrderBy(static member => member.IsPresent ? MemberStatus.Alive : member.Status) // a suspicion causes no write
-                .Select(static member => member.Address.ToString())
-                .Distinct()
-                .Take(AddressesMax);
-            var text = string.Join('\n', addresses);
+            var text = FormerMembers.Of(view).Format();
             if (text.Length == 0 || text == _text)
             {
                 return;

@@ -33,6 +33,9 @@ internal sealed partial class MeshLoop
     [LoggerMessage(2017, LogLevel.Warning, "{Node} runs version 0.1.0, which does not verify what members report about each other; upgrade all nodes")]
     private partial void LogOlderMember(string node);
 
+    [LoggerMessage(2038, LogLevel.Information, "{Node} answers at {Address}, where a member was before this start, but knows none of the former members. This node does not join it")]
+    private partial void LogStranger(string node, string address);
+
     [LoggerMessage(2018, LogLevel.Warning, "Ignored key-values that {Member} passed on, because their owner {Owner} has not signed them")]
     private partial void LogStateUnproven(string member, string owner);
 

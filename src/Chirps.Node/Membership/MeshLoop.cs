@@ -45,6 +45,7 @@ internal sealed partial class MeshLoop : IDisposable
     private DateTimeOffset _clockOrigin; // the wall clock at instant zero
     private Generation _generation;
     private bool _knowsOlder; // whether a member of 0.1.0 was reported
+    private bool _knowsStranger; // whether a node of another mesh was reported
     private long _statesProven;
     private double _slowdown = 1;
     private volatile MembershipView _view;
@@ -139,7 +140,7 @@ internal sealed partial class MeshLoop : IDisposable
 
     /// <summary>Contacts the members that were known before this start. Any thread.</summary>
     /// <returns><see langword="false"/>, with nothing changed, when the inbox is full or the loop has ended.</returns>
-    public bool TryRejoin(IReadOnlyList<MemberAddress> former) => former.Count == 0 || TryPost((engine, now) => engine.Rejoin(now, former));
+    public bool TryRejoin(FormerMembers former) => former.Addresses.Count == 0 || TryPost((engine, now) => engine.Rejoin(now, former.Addresses, former.Names));
 
     /// <summary>Reports how long work has waited in the thread pool. Any thread.</summary>
     public void ReportPoolDelay(TimeSpan delay) => Interlocked.Exchange(ref _poolDelay, delay.Ticks);
@@ -317,6 +318,12 @@ internal sealed partial class MeshLoop : IDisposable
         {
             _knowsOlder = true;
             LogOlderMember(older.ToString());
+        }
+
+        if (!_knowsStranger && _engine.Stranger is { } stranger)
+        {
+            _knowsStranger = true;
+            LogStranger(stranger.Id.ToString(), stranger.Address.ToString());
         }
 
         _localHealth = _engine.LocalHealth;

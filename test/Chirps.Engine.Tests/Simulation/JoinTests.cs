@@ -89,6 +89,50 @@ public sealed class JoinTests
         Assert.Equal(asked, world.Nodes[0].Engine.Counters.JoinsSent);
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(70)] // its table takes a transfer
+    public void A_node_of_another_mesh_at_a_remembered_address_is_not_joined(int strangers) => Simulate.EachWorld(
+        3,
+        seed => new SimWorld(seed, strangers + 1),
+        world =>
+        {
+            StartMesh(world, strangers);
+
+            world.Start(strangers).Do(strangers, engine => engine.Rejoin(world.Now, [world.Nodes[0].Address], [MemberId.Parse("gone")])).RunFor(TimeSpan.FromSeconds(20));
+
+            var restarted = world.Nodes[strangers].Engine;
+            Assert.Equal((true, 1, world.Nodes[0].Engine.Self.Id), (restarted.IsJoined, restarted.Members.Count, restarted.Stranger?.Id));
+            Assert.All(world.Nodes.Take(strangers), node => Assert.Equal(strangers, node.Engine.Members.Count));
+        });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void The_node_at_a_remembered_address_is_joined_if_it_is_or_knows_a_remembered_member(int remembered) => Simulate.EachWorld(
+        20,
+        seed => new SimWorld(seed, 3),
+        world =>
+        {
+            StartMesh(world, 2);
+
+            world.Start(2).Do(2, engine => engine.Rejoin(world.Now, [world.Nodes[0].Address], [world.Nodes[remembered].Engine.Self.Id]));
+
+            world.RunUntil(static w => w.HasOneView, TimeSpan.FromSeconds(2));
+            Assert.Null(world.Nodes[2].Engine.Stranger);
+        });
+
+    [Fact]
+    public void A_remembered_address_of_another_mesh_is_joined_when_it_becomes_a_seed()
+    {
+        var world = new SimWorld(1, 2).Start(0).Start(1);
+        world.Do(1, engine => engine.Rejoin(world.Now, [world.Nodes[0].Address], [MemberId.Parse("gone")])).RunFor(TimeSpan.FromSeconds(30));
+
+        world.Do(1, engine => engine.Join(world.Now, [world.Nodes[0].Address])).RunFor(TimeSpan.FromMilliseconds(500));
+
+        Assert.True(world.HasOneView);
+    }
+
     [Fact]
     public void A_restarted_node_rejoins_as_a_new_generation_without_waiting_for_its_death() => Simulate.EachWorld(
         100,
@@ -177,4 +221,16 @@ public sealed class JoinTests
 
     private static SimWorld StartUntilSeedKnows(SimWorld world, int index)
         => world.Start(index, 0).RunUntil(w => w.Nodes[0].StatusOf(w.Nodes[index]) == MemberStatus.Alive, TimeSpan.FromSeconds(5));
+
+    /// <summary>Starts the first nodes as one mesh.</summary>
+    private static void StartMesh(SimWorld world, int count)
+    {
+        world.Start(0);
+        for (var index = 1; index < count; index++)
+        {
+            world.Start(index, 0);
+        }
+
+        world.RunUntil(w => w.Nodes.Take(count).All(node => node.Engine.Members.Count == count), TimeSpan.FromMinutes(1));
+    }
 }

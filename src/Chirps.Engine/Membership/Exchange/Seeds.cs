@@ -16,6 +16,7 @@ internal sealed class Seeds(SwimSettings settings, SeededRandom random)
 
     private readonly List<MemberAddress> _addresses = [];
     private readonly HashSet<MemberAddress> _former = [];
+    private readonly HashSet<MemberAddress> _unproven = [];
     private int _cursor;
     private int _attempts;
 
@@ -28,26 +29,19 @@ internal sealed class Seeds(SwimSettings settings, SeededRandom random)
     /// <summary>Adds seeds, except duplicates and this node itself, and resets the backoff.</summary>
     /// <param name="addresses">The addresses.</param>
     /// <param name="self">The address of this node.</param>
-    /// <param name="areFormer">Whether the addresses are members known before the start, rather than seeds.</param>
-    /// <returns>Whether one of them was new.</returns>
-    public bool Add(IReadOnlyList<MemberAddress> addresses, MemberAddress self, bool areFormer = false)
+    /// <returns>Whether one of them was new, or was only remembered so far.</returns>
+    public bool Add(IReadOnlyList<MemberAddress> addresses, MemberAddress self)
     {
+        // A remembered address that becomes a seed is asked again, this time to join.
+        _addresses.RemoveAll(address => _unproven.Contains(address) && addresses.Contains(address));
         var before = _addresses.Count;
         foreach (var address in addresses)
         {
-            if (!address.IsDefault && address != self && !_addresses.Contains(address))
+            _former.Remove(address);
+            _unproven.Remove(address);
+            if (IsNew(address, self))
             {
-                if (areFormer && _addresses.Count == AddressesMax)
-                {
-                    break; // they never displace a seed
-                }
-
                 _addresses.Add(address);
-                _ = areFormer && _former.Add(address);
-            }
-            else if (!areFormer)
-            {
-                _former.Remove(address);
             }
         }
 
@@ -66,11 +60,39 @@ internal sealed class Seeds(SwimSettings settings, SeededRandom random)
         return _addresses.Count > before;
     }
 
+    /// <summary>Adds the addresses of members known before the start, in their order. They never displace a seed.</summary>
+    /// <param name="addresses">The addresses.</param>
+    /// <param name="self">The address of this node.</param>
+    /// <param name="needProof">Whether the node at each must show that it belongs to this mesh.</param>
+    /// <returns>Whether one of them was new.</returns>
+    public bool AddFormer(IReadOnlyList<MemberAddress> addresses, MemberAddress self, bool needProof)
+    {
+        var before = _addresses.Count;
+        foreach (var address in addresses.Where(address => IsNew(address, self)).Take(AddressesMax - before))
+        {
+            _addresses.Add(address);
+            _former.Add(address);
+            if (needProof)
+            {
+                _unproven.Add(address);
+            }
+        }
+
+        (_attempts, _cursor) = (0, before);
+        return _addresses.Count > before;
+    }
+
+    /// <summary>Returns whether an address is only remembered, and its node has not shown yet that it belongs to this mesh.</summary>
+    public bool NeedsProof(MemberAddress address) => _unproven.Contains(address);
+
+    public void Prove(MemberAddress address) => _unproven.Remove(address);
+
     /// <summary>Removes the members known before the start, unless they have been added as seeds since.</summary>
     public void ForgetFormer()
     {
         _addresses.RemoveAll(_former.Contains);
         _former.Clear();
+        _unproven.Clear();
     }
 
     /// <summary>Returns the next seed to ask, round robin.</summary>
@@ -91,4 +113,6 @@ internal sealed class Seeds(SwimSettings settings, SeededRandom random)
         var delay = doubled < settings.JoinRetryMax ? doubled : settings.JoinRetryMax;
         return delay + random.NextDuration(delay / 2);
     }
+
+    private bool IsNew(MemberAddress address, MemberAddress self) => !address.IsDefault && address != self && !_addresses.Contains(address);
 }

@@ -79,6 +79,8 @@ internal sealed class Candidates(int capacity, TimeSpan rttTimeout)
         return true;
     }
 
+    public bool Contains(ReadOnlySpan<byte> name) => _byName.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(name);
+
     /// <summary>Removes a name after a message from it.</summary>
     public bool TryTake(ReadOnlySpan<byte> name, [NotNullWhen(true)] out Candidate? candidate)
     {
