@@ -6,7 +6,8 @@ namespace Chirps.Grains.Cluster;
 
 /// <summary>Synchronizes the subscriptions and the observer between the silos of an Orleans cluster. Any thread.</summary>
 internal sealed partial class ClusterLink(
-    ClusterView view, SubscriptionTable subscriptions, TopicAnnouncements announcements, IMeshNode node, ClusterServiceClient client, NodePresenceProbe probe, ILogger<ClusterLink> log) : IDisposable
+    ClusterView view, SubscriptionTable subscriptions, TopicAnnouncements announcements, INodeContext node, ClusterServiceClient client, NodePresenceProbe probe, ILogger<ClusterLink> log)
+    : IDisposable
 {
     /// <summary>How long another silo may take to answer.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
@@ -26,6 +27,7 @@ internal sealed partial class ClusterLink(
     /// If so, Orleans did not ask that silo to start delivery to a new subscriber, although the silo may have the entry, if its answer was only late.
     /// </summary>
     private readonly ConcurrentDictionary<SiloAddress, ConcurrentDictionary<string, bool>> _missed = new();
+    private readonly SplitMeshWatch _split = new(node, TimeProvider.System, log);
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
     private Task _running = Task.CompletedTask;
@@ -143,6 +145,7 @@ internal sealed partial class ClusterLink(
             await HandshakeWithNewSilosAsync();
             await CatchUpAsync();
             view.Refresh();
+            await _split.CheckAsync(view.Others, card => AskAsync(card.Silo, static service => Completes(service.Published([]))));
             timer.Period = view.Others.Length + view.Unknown.Length > 0 ? _period : _alonePeriod;
             // Repeated, because a silo that missed it does not report that.
             AnnounceIfObserver();

@@ -14,7 +14,7 @@ namespace Chirps.Node;
 /// <content>What the node offers to its extensions.</content>
 public sealed partial class MeshNode : INodeContext
 {
-    private readonly ConcurrentQueue<Func<HealthCheck>> _addedChecks = [];
+    private readonly ConcurrentQueue<Func<HealthCheck?>> _addedChecks = [];
     private readonly ConcurrentQueue<Func<CancellationToken, Task>> _handovers = [];
 
     // Lazy, because a node without a host does not announce that it supports requests. The host disposes of them after its handlers.
@@ -81,7 +81,7 @@ public sealed partial class MeshNode : INodeContext
         return result;
     }
 
-    void INodeContext.AddCheck(Func<HealthCheck> check) => _addedChecks.Enqueue(check);
+    void INodeContext.AddCheck(Func<HealthCheck?> check) => _addedChecks.Enqueue(check);
 
     void INodeContext.OnLeaving(Func<CancellationToken, Task> handOver) => _handovers.Enqueue(handOver);
 }

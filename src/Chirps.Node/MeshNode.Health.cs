@@ -58,7 +58,7 @@ public sealed partial class MeshNode
         }
 
         checks.AddRange(Certificates.Health());
-        checks.AddRange(_addedChecks.Select(static check => check()));
+        checks.AddRange(_addedChecks.Select(static check => check()).OfType<HealthCheck>());
         if (_diskWatch.Health is { } disk)
         {
             checks.Add(disk);

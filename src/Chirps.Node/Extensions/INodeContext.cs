@@ -108,8 +108,8 @@ internal interface INodeContext : IMeshNode
     /// <summary>Counts the result of a durable send that has not passed through the node, and returns it.</summary>
     SendResult CountDurableResult(SendResult result);
 
-    /// <summary>Adds a check to the node's health. It must be cheap and thread-safe.</summary>
-    void AddCheck(Func<HealthCheck> check);
+    /// <summary>Adds a check to the node's health. It must be cheap and thread-safe, and returns <see langword="null"/> while it has nothing to report.</summary>
+    void AddCheck(Func<HealthCheck?> check);
 
     /// <summary>Adds work that each <see cref="IMeshNode.LeaveAsync"/> awaits first, while the node can still send.</summary>
     void OnLeaving(Func<CancellationToken, Task> handOver);

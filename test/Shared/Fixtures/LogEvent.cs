@@ -108,6 +108,7 @@ internal static class LogEvent
     public const int ProgressNotStored = 4111;
     public const int ImplicitClassDoesNotFit = 4113;
     public const int SiloWithoutNode = 4127;
+    public const int SilosInOtherMesh = 4129;
     public const int ClusterNameInUse = 4133;
     public const int ClusteringProviderReplaced = 4152;
     public const int MembershipTableNotStored = 4161;
