@@ -26,10 +26,18 @@ public sealed class MountTableTests
     [InlineData("/data/memory/run", DiskKind.Temporary)]
     [InlineData("/my volume/run", DiskKind.Lasting)]
     [InlineData("/twice", DiskKind.Lasting)]
-    public void The_innermost_mount_of_a_path_decides(string path, DiskKind expected) => Assert.Equal(expected, MountTable.DiskOf(path, _pod));
+    public void The_innermost_mount_of_a_path_decides(string path, DiskKind expected) => Assert.Equal(expected, MountTable.DiskOf(Mount.Of(path, _pod)));
 
     [Fact]
-    public void A_path_without_a_mount_lasts() => Assert.Equal(DiskKind.Lasting, MountTable.DiskOf("/run", []));
+    public void A_path_without_a_mount_lasts() => Assert.Equal(DiskKind.Lasting, MountTable.DiskOf(Mount.Of("/run", [])));
+
+    [Theory]
+    [InlineData("cifs //files/share rw,vers=3.1.1,cache=strict,nobrl,mfsymlinks", "nobrl")]
+    [InlineData("nfs files:/share rw,vers=3,hard,nolock,proto=tcp,local_lock=all", "nolock")]
+    [InlineData("nfs4 files:/share rw,vers=4.2,hard,local_lock=flock", "local_lock=flock")]
+    [InlineData("nfs4 files:/share rw,vers=4.2,hard,local_lock=none", null)]
+    public void A_share_whose_locks_other_machines_do_not_see_is_recognized(string system, string? option)
+        => Assert.Equal(option, Mount.Of("/data/lock-a", [$"90 30 0:52 / /data rw,relatime shared:5 - {system}"])!.LocalLockOption);
 
     [Fact]
     [NeedsLinux]

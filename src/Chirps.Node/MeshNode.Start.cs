@@ -36,6 +36,7 @@ public sealed partial class MeshNode
         MeshNode node;
         try
         {
+            credentials.Claim.WarnIfUnreliable(log);
             OtherNodesData.CheckStart(options.Mesh.DataDirectory, credentials.Claim.Self, log);
             NodeFile.Prepare(options.Mesh.DataDirectory, credentials.Claim.Self, log);
             var keys = UdpMembership.LoadKeys(options, wallClock);

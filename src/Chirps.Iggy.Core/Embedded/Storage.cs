@@ -120,6 +120,7 @@ internal sealed partial class Storage : IAsyncDisposable
         StoredCatalog stored;
         try
         {
+            held.WarnIfUnreliable(log);
             StoreSwap.Finish(root.FullPath);
 
             // Checked before anything is opened: a store that cannot be served must not change.
@@ -161,7 +162,7 @@ internal sealed partial class Storage : IAsyncDisposable
 
     /// <summary>Keeps other servers from using a data directory, until the result is disposed.</summary>
     /// <exception cref="IOException">A server uses it.</exception>
-    public static FileStream Lock(string directory)
+    public static LockFile.Held Lock(string directory)
         => LockFile.TryOpen(Path.Combine(directory, LockName)) ?? throw new IOException($"{directory}: another process uses this store. Stop its node or server first");
 
     public ulong Now() => IggyTime.ToMicroseconds(_time.GetUtcNow());

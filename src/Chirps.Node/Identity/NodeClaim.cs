@@ -17,9 +17,9 @@ internal sealed class NodeClaim : IDisposable
 
     private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(100);
 
-    private readonly FileStream _lock;
+    private readonly LockFile.Held _lock;
 
-    private NodeClaim(MemberId self, FileStream held)
+    private NodeClaim(MemberId self, LockFile.Held held)
     {
         Self = self;
         _lock = held;
@@ -92,17 +92,20 @@ internal sealed class NodeClaim : IDisposable
         throw new MeshConfigurationException("Chirps:Mesh:NodeId", $"{GeneratedNamesMax} processes without a configured name already use the data directory {Path.GetFullPath(directory)}");
     }
 
+    /// <inheritdoc cref="LockFile.Held.WarnIfUnreliable" />
+    public void WarnIfUnreliable(ILogger logger) => _lock.WarnIfUnreliable(logger);
+
     /// <inheritdoc />
     public void Dispose() => _lock.Dispose();
 
-    private static FileStream? TryHold(string path)
+    private static LockFile.Held? TryHold(string path)
     {
         DiskSync.MakeDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         return LockFile.TryOpen(path, AtomicFile.OwnerOnly);
     }
 
     /// <summary>A process that checks whether this node runs holds the lock for a moment.</summary>
-    private static FileStream? TryHoldLater(string path)
+    private static LockFile.Held? TryHoldLater(string path)
     {
         Thread.Sleep(_retryPause);
         return TryHold(path);

@@ -149,7 +149,7 @@ internal sealed class AuthorityFiles(string directory)
             .OfType<string>(),
     ];
 
-    private FileStream WaitForTurn()
+    private LockFile.Held WaitForTurn()
     {
         DiskSync.MakeDirectory(Directory);
         for (var attempt = 0; attempt < LockAttemptsMax; attempt++)
