@@ -104,6 +104,34 @@ public sealed class DataCommandTests : IDisposable
         Assert.StartsWith($"blocked     {Path.Combine(_directory, "n.crt")}: n.key is missing, or is not the key of n.crt", output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("s1/members-dump")]
+    [InlineData("s1/node-id-7")]
+    [InlineData("s1/certificates/dump.pem")]
+    [InlineData("s1/consensus/s1/log/000000000002.log")]
+    [InlineData("s1/consensus/s1/log/end.mark")]
+    [InlineData("s1/consensus/s1/snapshots/1/00000000000000000009.snapshot")]
+    [InlineData("s1/iggy/s1/catalog.json")]
+    [InlineData("s1/outbox/s1/refused/dump.json")]
+    [InlineData("certs/dump.crt")]
+    [NeedsLinux]
+    public async Task A_huge_stray_file_is_judged_without_reading_it_into_memory(string file)
+    {
+        await UnpackAsync("0.5", "consensus-and-certificates");
+        var path = Path.Combine(_directory, file);
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        await using (var sparse = File.Create(path))
+        {
+            sparse.SetLength(int.MaxValue + 1L); // more than an array holds
+        }
+
+        var (_, output, error) = await RunningSilo.TypeAsync(CancellationToken.None, "data", "check", Path.Combine(_directory, file.Split('/')[0]), "--json");
+
+        Assert.Equal("", error);
+        Assert.Contains($"\"{path}\"", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("too long", output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task What_an_interrupted_write_has_left_is_skipped()
     {

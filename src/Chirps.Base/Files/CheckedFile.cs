@@ -34,7 +34,7 @@ internal static class CheckedFile
     {
         try
         {
-            return Decode(File.ReadAllBytes(path), isReleased);
+            return SmallFile.TryReadBytes(path) is { } bytes ? Decode(bytes, isReleased) : FileContent.Damaged("it is far too large");
         }
         catch (IOException exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -67,6 +67,9 @@ internal static class LogBatches
         return -1;
     }
 
+    /// <summary>Returns whether bytes can begin a batch, without its checksum. No log reaches 2^48 batches.</summary>
+    public static bool MayBeHeader(ReadOnlySpan<byte> header) => BinaryPrimitives.ReadInt32LittleEndian(header) > 0 && NumberOf(header) is > 0 and < 1UL << 48;
+
     private static ulong NumberOf(ReadOnlySpan<byte> header) => BinaryPrimitives.ReadUInt64LittleEndian(header[(2 * sizeof(int))..]);
 
     private static bool IsSealed(ReadOnlySpan<byte> header, int length)

@@ -22,7 +22,7 @@ internal readonly record struct LogMark(long OldestFile, ulong NextBatch, bool I
     /// <returns>The mark; <see langword="null"/> if it is damaged, or missing as in the logs of 0.4.0.</returns>
     public static LogMark? Read(string directory)
     {
-        ReadOnlySpan<byte> bytes = FileIdentity.IsMissing(PathIn(directory)) ? [] : File.ReadAllBytes(PathIn(directory));
+        ReadOnlySpan<byte> bytes = FileIdentity.IsMissing(PathIn(directory)) ? [] : SmallFile.TryReadBytes(PathIn(directory));
         return bytes.Length == Bytes && Crc32C.Of(bytes[..ChecksumAt]) == BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChecksumAt..])
             ? new LogMark(BinaryPrimitives.ReadInt64LittleEndian(bytes), BinaryPrimitives.ReadUInt64LittleEndian(bytes[sizeof(long)..]), bytes[FlagAt] == 1)
             : null;

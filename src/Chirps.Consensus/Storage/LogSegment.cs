@@ -9,6 +9,9 @@ internal sealed record LogSegment(long Number, string Path)
 {
     private const string Extension = ".log";
 
+    /// <summary>Twice the size at which the next file begins. Only a huge batch makes a file larger.</summary>
+    private const int UsualBytesMax = 128 * 1024 * 1024;
+
     /// <summary>The last index of each group in the file.</summary>
     public Dictionary<ulong, ulong> Last { get; } = [];
 
@@ -22,6 +25,23 @@ internal sealed record LogSegment(long Number, string Path)
         .OrderBy(segment => segment.Number);
 
     public IDataFile Open(FileMode mode) => FileSystem.Open(Path, mode, FileShare.Read);
+
+    /// <exception cref="InvalidDataException">It is a large file of another program, which is not read.</exception>
+    public byte[] ReadAll()
+    {
+        using var file = File.OpenRead(Path);
+        Span<byte> header = stackalloc byte[LogBatches.HeaderBytes];
+        if (file.Length > UsualBytesMax)
+        {
+            file.ReadExactly(header);
+            if (!LogBatches.MayBeHeader(header))
+            {
+                throw new InvalidDataException("it is far too large, and does not begin like a log");
+            }
+        }
+
+        return File.ReadAllBytes(Path);
+    }
 
     /// <summary>Records that the file contains an entry of a group.</summary>
     public void RecordEntry(ulong group, ulong index) => Last[group] = Math.Max(Last.GetValueOrDefault(group), index);

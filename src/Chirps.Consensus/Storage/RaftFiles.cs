@@ -72,7 +72,7 @@ internal sealed class RaftFiles
         findings.AddRange(_log.Verified.Select(FileFinding.Intact));
         foreach (var snapshot in SnapshotFile.All(SnapshotFile.RootIn(_directory)))
         {
-            var damage = SnapshotFile.Read(snapshot, out _);
+            var damage = SnapshotFile.Verify(snapshot);
             findings.Add(damage is null ? FileFinding.Intact(snapshot) : new FileFinding(snapshot, FileVerdict.Repairable, damage.Problem, "The node does not use it"));
         }
 
@@ -88,6 +88,6 @@ internal sealed class RaftFiles
             return new FileDamage(StoredLog.DirectoryIn(_directory), $"the entries of group {group} after entry {image.Snapshot.Index} are missing");
         }
 
-        return image.Snapshot.Index == 0 ? null : SnapshotFile.Read(SnapshotFile.PathOf(SnapshotFile.DirectoryIn(_directory, group), image.Snapshot.Index), out _);
+        return image.Snapshot.Index == 0 ? null : SnapshotFile.Verify(SnapshotFile.PathOf(SnapshotFile.DirectoryIn(_directory, group), image.Snapshot.Index));
     }
 }

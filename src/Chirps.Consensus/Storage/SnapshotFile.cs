@@ -24,6 +24,19 @@ internal static class SnapshotFile
         ? [.. Directory.EnumerateFiles(directory, $"*{Extension}", SearchOption.AllDirectories).Where(static path => IndexOf(path) > 0).OrderByDescending(IndexOf)]
         : [];
 
+    /// <summary>Checks a file without keeping it in memory.</summary>
+    /// <returns>The damage; <see langword="null"/> if there is none.</returns>
+    public static FileDamage? Verify(string path)
+    {
+        if (FileIdentity.IsMissing(path))
+        {
+            return FileDamage.Missing(path);
+        }
+
+        using var file = File.OpenRead(path);
+        return file.Length > IdBytes + ChecksumBytes && HasChecksum(file) ? null : new FileDamage(path, "its checksum is wrong");
+    }
+
     /// <returns>The damage; <see langword="null"/> if the state was read.</returns>
     public static FileDamage? Read(string path, out ReadOnlyMemory<byte> state)
     {
@@ -34,12 +47,26 @@ internal static class SnapshotFile
         }
 
         var bytes = File.ReadAllBytes(path);
-        if (bytes.Length <= IdBytes + ChecksumBytes || Crc32C.Of(bytes.AsSpan(..^ChecksumBytes)) != BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(^ChecksumBytes)))
+        if (bytes.Length <= IdBytes + ChecksumBytes || !HasChecksum(new MemoryStream(bytes)))
         {
             return new FileDamage(path, "its checksum is wrong");
         }
 
         state = bytes.AsMemory(IdBytes..^ChecksumBytes);
         return null;
+    }
+
+    private static bool HasChecksum(Stream file)
+    {
+        var (buffer, checksum) = (new byte[64 * 1024], 0U);
+        for (var left = file.Length - ChecksumBytes; left > 0; left -= buffer.Length)
+        {
+            var part = buffer.AsSpan(0, (int)Math.Min(left, buffer.Length));
+            file.ReadExactly(part);
+            checksum = Crc32C.Of(part, checksum);
+        }
+
+        file.ReadExactly(buffer, 0, ChecksumBytes);
+        return checksum == BinaryPrimitives.ReadUInt32LittleEndian(buffer);
     }
 }

@@ -56,7 +56,7 @@ internal sealed class StoredLog
         {
             try
             {
-                var bytes = File.ReadAllBytes(segment.Path);
+                var bytes = segment.ReadAll();
                 Length = _replay.Read(segment, bytes, isNewest: segment == Segments[^1]);
                 TornBytes = bytes.Length - Length;
                 Verified.Add(segment.Path);

@@ -14,8 +14,10 @@ namespace Chirps.Iggy.Backend;
 /// <param name="time">The clock.</param>
 /// <param name="messagesMax">The maximum number of files.</param>
 /// <param name="bytesMax">The maximum size of all files.</param>
-internal sealed class RefusedMessages(string directory, TimeProvider time, int messagesMax = 1000, long bytesMax = 256 * 1024 * 1024)
+internal sealed class RefusedMessages(string directory, TimeProvider time, int messagesMax = 1000, long bytesMax = RefusedMessages.BytesMax)
 {
+    private const long BytesMax = 256 * 1024 * 1024;
+
     /// <summary>How long the number of files is cached. Operators delete them.</summary>
     private static readonly TimeSpan _countAge = TimeSpan.FromSeconds(1);
 
@@ -75,7 +77,7 @@ internal sealed class RefusedMessages(string directory, TimeProvider time, int m
     {
         try
         {
-            using var json = JsonDocument.Parse(File.ReadAllBytes(path));
+            using var json = JsonDocument.Parse(new FileInfo(path).Length > BytesMax ? [] : File.ReadAllBytes(path));
             _ = json.RootElement.GetProperty("base64").GetBytesFromBase64();
             return FileFinding.Intact(path);
         }

@@ -33,7 +33,7 @@ internal sealed class StoredCredentials(string path, TimeProvider clock) : ICred
     public static bool IsFile(string path) => Path.GetExtension(path) == Extension && Path.GetFileName(Path.GetDirectoryName(path)) == Folder;
 
     /// <summary>Checks a file that exists. Changes nothing.</summary>
-    public static FileFinding Check(string path) => StoredFile.ParseIntact(File.ReadAllText(path)) is null ? DamageOf(path) : FileFinding.Intact(path);
+    public static FileFinding Check(string path) => StoredFile.ParseIntact(SmallFile.ReadText(path)) is null ? DamageOf(path) : FileFinding.Intact(path);
 
     public static FileFinding DamageOf(string path) => new(
         path,
@@ -58,7 +58,7 @@ internal sealed class StoredCredentials(string path, TimeProvider clock) : ICred
     {
         try
         {
-            return File.Exists(path) ? File.ReadAllText(path) : null;
+            return File.Exists(path) ? SmallFile.ReadText(path) : null;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

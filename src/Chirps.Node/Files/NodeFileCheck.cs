@@ -59,7 +59,7 @@ internal static class NodeFileCheck
         return name switch
         {
             KeyFile.DefaultName => OfKeys(path),
-            _ when GeneratedName.IsFile(path) => GeneratedName.Resolve(path, File.ReadAllText(path).Trim()).Finding,
+            _ when GeneratedName.IsFile(path) => GeneratedName.Resolve(path, SmallFile.ReadText(path).Trim()).Finding,
             _ when StoredCredentials.IsFile(path) => StoredCredentials.Check(path),
 
             // Any content will do.

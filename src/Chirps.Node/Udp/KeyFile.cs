@@ -48,7 +48,7 @@ public sealed class KeyFile
             throw new KeyFileException($"{path}: other users can access the file; run 'chmod 600 {path}'.");
         }
 
-        return Parse(path, File.ReadAllText(path));
+        return Parse(path, SmallFile.ReadText(path));
     }
 
     /// <summary>Reads the file, or creates it with one new key. Several processes may do so at once: one creates the file, and all read it.</summary>

@@ -170,7 +170,7 @@ internal sealed class LogRecovery
         try
         {
             using var file = directory.Open(LogSegment.IndexNameOf(baseOffset));
-            var bytes = new byte[file.Length];
+            var bytes = new byte[SmallFile.IsTooLarge(file.Length) ? 0 : file.Length];
             return file.Read(bytes, 0) == bytes.Length ? SparseIndex.FromFile(bytes, strideBytes, out summary) : null;
         }
         catch (FileNotFoundException)

@@ -26,7 +26,7 @@ internal static class AuthorityCheck
         foreach (var path in files.NodePaths())
         {
             var problem = ProblemOf(path, needsKey: true);
-            if (problem is null && trusted is not null && !HasIssuer(File.ReadAllText(path), trusted))
+            if (problem is null && trusted is not null && !HasIssuer(SmallFile.ReadText(path), trusted))
             {
                 problem = "no authority in ca.crt has signed it";
             }
@@ -68,7 +68,7 @@ internal static class AuthorityCheck
             return $"{name} is missing";
         }
 
-        var text = File.ReadAllText(path);
+        var text = SmallFile.ReadText(path);
         if (!CertificateText.IsIntact(text))
         {
             return $"{name} contains no certificate, or an invalid one";

@@ -86,12 +86,12 @@ internal sealed class AuthorityFiles(string directory)
             return null;
         }
 
-        var old = File.Exists(OldPath) ? CertificateText.Split(File.ReadAllText(OldPath)) : [];
+        var old = File.Exists(OldPath) ? CertificateText.Split(SmallFile.ReadText(OldPath)) : [];
         return new AuthorityState(trusted, issuing, Pair(trusted, NextKeyPath), [.. old.Where(one => trusted.Contains(one) && one != issuing.CertificatePem)]);
     }
 
     /// <summary>Returns all trusted authorities; none if their file does not exist.</summary>
-    public IReadOnlyList<string> ReadTrusted() => File.Exists(TrustedPath) ? CertificateText.Split(File.ReadAllText(TrustedPath)) : [];
+    public IReadOnlyList<string> ReadTrusted() => File.Exists(TrustedPath) ? CertificateText.Split(SmallFile.ReadText(TrustedPath)) : [];
 
     public void WriteTrusted(IEnumerable<string> certificates) => AtomicFile.Write(TrustedPath, string.Concat(certificates), AtomicFile.Everybody);
 
@@ -117,7 +117,7 @@ internal sealed class AuthorityFiles(string directory)
             return null;
         }
 
-        var key = File.ReadAllText(keyPath);
+        var key = SmallFile.ReadText(keyPath);
         return trusted.FirstOrDefault(certificate => CertificateText.IsKeyOf(key, certificate)) is { } own ? new DevelopmentAuthority(own, key) : null;
     }
 
@@ -138,7 +138,7 @@ internal sealed class AuthorityFiles(string directory)
         return Match(certificatePath, keyPath + AtomicFile.TemporarySuffix) ? keyPath : null;
     }
 
-    private static bool Match(string certificatePath, string keyPath) => File.Exists(certificatePath) && Pair(CertificateText.Split(File.ReadAllText(certificatePath)), keyPath) is not null;
+    private static bool Match(string certificatePath, string keyPath) => File.Exists(certificatePath) && Pair(CertificateText.Split(SmallFile.ReadText(certificatePath)), keyPath) is not null;
 
     private string[] UnrenamedHalves() =>
     [
