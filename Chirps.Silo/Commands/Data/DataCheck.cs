@@ -52,6 +52,18 @@ internal sealed class DataCheck
             : throw new CommandException(ExitCode.Usage, $"{path} {problem}. Name the Mesh:DataDirectory of a node, or a backup");
     }
 
+    private static FileFinding[]? CheckPartOfAnyVersion(string folder)
+    {
+        try
+        {
+            return CheckPart(folder)?.ToArray();
+        }
+        catch (NewerFormatException newer)
+        {
+            return [newer.ToFinding()];
+        }
+    }
+
     /// <returns><see langword="null"/> if the folder is not that of one part.</returns>
     private static IEnumerable<FileFinding>? CheckPart(string folder) => KindOf(folder) switch
     {
@@ -111,6 +123,12 @@ internal sealed class DataCheck
         string[] files = [.. Directory.GetFiles(folder).Order(StringComparer.Ordinal)];
         RefuseIfHeld(files.Where(NodeFileCheck.IsLock));
 
+        if (NodeFileCheck.Newer(folder) is [_, ..] newer)
+        {
+            _findings.AddRange(newer);
+            return;
+        }
+
         // A link whose target is missing is listed as a file.
         var dangling = Array.FindAll(files, static file => File.ResolveLinkTarget(file, returnFinalTarget: true) is { Exists: false });
         const string Remedy = "The node cannot use the data behind it. Mount its disk, or correct the link";
@@ -121,7 +139,7 @@ internal sealed class DataCheck
         }
 
         // A part can share its folder with the node's own files, such as an authority in the data directory.
-        var part = CheckPart(folder);
+        var part = CheckPartOfAnyVersion(folder);
         _findings.AddRange(part ?? []);
         if (part is not null && !files.Any(NodeFileCheck.IsLock))
         {

@@ -15,6 +15,7 @@ internal sealed class LogReplay(SortedDictionary<ulong, GroupImage> images)
     /// <param name="isNewest">Whether the file was written to last. Only its end can be an incomplete write.</param>
     /// <returns>The number of valid bytes. The rest was being written when the process or the machine stopped.</returns>
     /// <exception cref="InvalidDataException">Stored data is damaged or missing. The message is a <see cref="FileDamage.Problem"/>.</exception>
+    /// <exception cref="NewerFormatException">An intact batch has an unknown record.</exception>
     public int Read(LogSegment segment, ReadOnlyMemory<byte> bytes, bool isNewest)
     {
         var position = 0;
@@ -22,7 +23,7 @@ internal sealed class LogReplay(SortedDictionary<ulong, GroupImage> images)
         {
             if (!LogRecords.TryApply(records, images, segment.RecordEntry))
             {
-                throw new InvalidDataException($"the batch at byte {position} has a record that this version cannot read");
+                throw new NewerFormatException(segment.Path, $"an unknown record in the batch at byte {position}");
             }
 
             _last = number;

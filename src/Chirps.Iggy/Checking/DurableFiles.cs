@@ -119,6 +119,10 @@ internal static class DurableFiles
         {
             return check();
         }
+        catch (NewerFormatException newer)
+        {
+            return [newer.In(path).ToFinding()];
+        }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             return [new FileFinding(path, FileVerdict.Blocked, exception.Message.TrimEnd('.'), "The node cannot open it")];

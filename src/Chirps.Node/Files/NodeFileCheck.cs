@@ -24,6 +24,10 @@ internal static class NodeFileCheck
         return isGenerated ? Directory.GetFiles(directory).Where(GeneratedName.IsFile) : [configured];
     }
 
+    /// <summary>Returns the marks of a newer version in a directory. Other checks would take its files for damaged ones.</summary>
+    public static FileFinding[] Newer(string directory)
+        => [.. NodeFile.Generation.NodesIn(directory).Select(node => FormatMark.Find(directory, node)?.ToFinding()).OfType<FileFinding>()];
+
     /// <summary>Returns the files whose absence from a directory a start would report.</summary>
     public static IEnumerable<FileFinding> Missing(string directory)
     {

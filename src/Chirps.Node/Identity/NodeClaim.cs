@@ -36,10 +36,11 @@ internal sealed class NodeClaim : IDisposable
     public static string PathOf(string directory, MemberId node) => Path.Combine(directory, Prefix + node);
 
     /// <summary>Claims a configured name.</summary>
-    /// <exception cref="MeshConfigurationException">Another process has claimed it, or its files are those of another name.</exception>
+    /// <exception cref="MeshConfigurationException">Another process has claimed it, or its files are those of another name or of a newer version.</exception>
     /// <exception cref="IOException">The directory cannot be written.</exception>
     public static NodeClaim Take(string directory, MemberId self)
     {
+        RefuseNewerData(directory, self);
         var held = TryHold(PathOf(directory, self)) ?? TryHoldLater(PathOf(directory, self)) ?? throw new MeshConfigurationException(
             "Chirps:Mesh:NodeId",
             $"another process runs node '{self}' with the data directory {Path.GetFullPath(directory)}, or another host in this process does; "
@@ -80,7 +81,9 @@ internal sealed class NodeClaim : IDisposable
 
             try
             {
-                return new NodeClaim(NameIn(held, existed, logger), held);
+                var name = NameIn(held, existed, logger);
+                RefuseNewerData(directory, name);
+                return new NodeClaim(name, held);
             }
             catch
             {
@@ -97,6 +100,14 @@ internal sealed class NodeClaim : IDisposable
 
     /// <inheritdoc />
     public void Dispose() => _lock.Dispose();
+
+    private static void RefuseNewerData(string directory, MemberId node)
+    {
+        if (FormatMark.Find(directory, node) is { } newer)
+        {
+            throw new MeshConfigurationException("Chirps:Mesh:DataDirectory", newer.Message.TrimEnd('.'), newer);
+        }
+    }
 
     private static LockFile.Held? TryHold(string path)
     {

@@ -66,6 +66,11 @@ internal readonly record struct FrameHeader(int BodyBytes, uint Count, ulong Bas
         return header.Count > 0 && (header.IsEmpty || header.BodyBytes >= (long)header.Count * StoredMessage.HeaderBytes);
     }
 
+    /// <summary>Returns whether bytes are an intact header of a later format, such as <c>CLF2</c>. The checksum covers the magic bytes, so damage does not look like that.</summary>
+    public static bool IsNewer(ReadOnlySpan<byte> bytes)
+        => bytes.Length >= Bytes && bytes.StartsWith(MagicBytes[..^1]) && !bytes.StartsWith(MagicBytes)
+            && BinaryPrimitives.ReadUInt64LittleEndian(bytes[ChecksumAt..]) == XxHash3.HashToUInt64(bytes[..ChecksumAt]);
+
     /// <summary>Whether a body matches this header: the right number of messages, each intact and at its offset.</summary>
     public bool Matches(ReadOnlySpan<byte> body)
     {

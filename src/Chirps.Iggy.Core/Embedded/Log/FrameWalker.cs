@@ -48,6 +48,7 @@ internal sealed class FrameWalker : IDisposable
         _window = [];
     }
 
+    /// <exception cref="NewerFormatException">The next frame is of a later format.</exception>
     public WalkStep Next()
     {
         Position = _next;
@@ -63,6 +64,11 @@ internal sealed class FrameWalker : IDisposable
             _next = Position + FrameHeader.Bytes + header.BodyBytes;
             NextOffset = header.NextOffset;
             return WalkStep.Frame;
+        }
+
+        if (FrameHeader.IsNewer(Read(Position, FrameHeader.Bytes)))
+        {
+            throw new NewerFormatException("A segment of messages", $"an unknown frame at offset {Offset}");
         }
 
         FindNext(Position + 1);

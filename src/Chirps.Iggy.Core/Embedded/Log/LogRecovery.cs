@@ -29,9 +29,14 @@ internal sealed class LogRecovery
             recovery.Run(directory, settings);
             return recovery;
         }
-        catch
+        catch (Exception exception)
         {
             recovery.Segments.ForEach(segment => segment.Dispose());
+            if (exception is NewerFormatException newer)
+            {
+                throw newer.In(directory.FullPath);
+            }
+
             throw;
         }
     }
