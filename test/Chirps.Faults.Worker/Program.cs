@@ -28,9 +28,7 @@ switch (settings["Role"])
             .AddHostedService<DurableWorkload>()
             .AddHostedService<LeaseWorkload>()
             .AddHostedService<StreamWorkload>();
-#if !RELEASED
         builder.AddAdapterWorkloads();
-#endif
         break;
     case "Orleans":
         // A pod has its endpoints from the manifest.
@@ -45,10 +43,8 @@ switch (settings["Role"])
             .UseChirpsClustering()
             .UseChirpsFailover());
         builder.Services.AddHostedService<OrleansWorkload>();
-#if !RELEASED
         builder.UseOrleans(static silo => silo.AddChirpsStreams(EventWorkload.Name));
         builder.Services.AddHostedService<EventWorkload>();
-#endif
         break;
     default:
         builder.Services.AddChirps(settings);

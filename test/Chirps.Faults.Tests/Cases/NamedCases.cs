@@ -11,7 +11,6 @@ internal static class NamedCases
 
     private static readonly string? _namespaces = NetworkLab.Missing;
     private static readonly string? _socat = Programs.IsInstalled("socat") ? null : "The program socat is missing.";
-    private static readonly string? _release = File.Exists(Programs.ReleasedWorker[^1]) ? null : "The worker of the last release is missing: test/released/worker.sh builds it.";
 
     /// <summary>The events that happen to one node and leave the deployment as it was.</summary>
     public static IReadOnlyList<(string Name, Func<Deployment, Node, Task> RunAsync, string? Missing)> OnOneNode { get; } =
@@ -37,14 +36,14 @@ internal static class NamedCases
         new("partition-with-server", static deployment => deployment.PartitionAsync(deployment.Nodes[^1])) { PrepareAsync = Preparations.UseServerAsync, Missing = _namespaces },
         new("rolling", static deployment => deployment.RollAsync()),
         new("new-names", Events.ReplaceAllAsync) { PrepareAsync = Preparations.UseServerAsync },
-        new("upgrade", static deployment => deployment.RollAsync(static node => node.IsReleased = false)) { PrepareAsync = UseReleaseAsync, Missing = _release },
+        .. ReleaseCases.All,
         new("setting", static deployment => deployment.RollAsync(ChangeSettings)),
         new("scale", ScaleAsync) { Nodes = 1 },
         new("restart-all", Events.RestartAllAsync),
         new("kill-all", Events.KillAllAsync),
         new("no-udp", WithoutUdpAsync) { Missing = _namespaces },
         new("proxy", static deployment => deployment.RestartAsync(deployment.Nodes[^1])) { PrepareAsync = UseProxiesAsync, Missing = _namespaces ?? _socat },
-        EmitCases.Mixed(_namespaces ?? _release),
+        EmitCases.Mixed(_namespaces ?? ReleaseCases.Missing),
         .. LeaseCases.All,
         .. IggyClusterCases.All,
         .. StoreCases.All,
@@ -59,12 +58,6 @@ internal static class NamedCases
         await happen(deployment, deployment.Nodes[^1]);
         await deployment.ResumedAsync();
         await happen(deployment, deployment.Nodes[0]);
-    }
-
-    private static Task UseReleaseAsync(Deployment deployment)
-    {
-        Array.ForEach(deployment.Nodes, static node => node.IsReleased = true);
-        return Task.CompletedTask;
     }
 
     /// <summary>Changes that the manual advises, and on which nodes must agree in the end.</summary>

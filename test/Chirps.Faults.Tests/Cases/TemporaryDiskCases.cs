@@ -16,7 +16,7 @@ internal static class TemporaryDiskCases
         new("temporary-kill", KillTemporaryNodesAsync) { PrepareAsync = UseOneLastingDiskAsync },
     ];
 
-    private static Task UseNoLastingDiskAsync(Deployment deployment)
+    public static Task UseNoLastingDiskAsync(Deployment deployment)
     {
         deployment.Settings[DiskSetting] = "Temporary";
         deployment.History.RemovedNodesEmptyOutboxes = true;

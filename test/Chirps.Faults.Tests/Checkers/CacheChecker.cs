@@ -19,8 +19,8 @@ internal sealed class CacheChecker() : Checker("cache", resumeSeconds: 15)
     protected override IEnumerable<Finding> Violations(History history) => [];
 
     protected override IEnumerable<string> Tasks(History history)
-        => from reader in history.WorkersOfThisVersion
-           from owner in history.WorkersOfThisVersion
+        => from reader in history.Workers
+           from owner in history.Workers
            select TaskOf(Entry.NodeOf(owner), reader);
 
     protected override IEnumerable<Success> Successes(History history, double since)

@@ -11,8 +11,8 @@ internal sealed class HubChecker() : DeliveryChecker("signalr", resumeSeconds: 1
     protected override IEnumerable<Finding> Violations(History history) => [.. CheckSequences(history), .. Untruthful(history, Flow.HubResult), .. FailedWithoutCause(history, Flow.HubResult)];
 
     protected override IEnumerable<string> Tasks(History history)
-        => from sender in history.WorkersOfThisVersion
-           from receiver in history.WorkersOfThisVersion
+        => from sender in history.Workers
+           from receiver in history.Workers
            from task in (string[])[MessagesOf(sender, receiver), TaskOf(Flow.HubResult, sender, Entry.NodeOf(receiver))]
            select task;
 

@@ -13,7 +13,7 @@ internal sealed class LockChecker() : Checker("locks", resumeSeconds: 15)
                select new Finding("two-holders", pair.Second.Began, $"{pair.Second.Process} got the lock {pair.First.At - pair.Second.Began:F3} s before {pair.First.Process} last held it");
     }
 
-    protected override IEnumerable<string> Tasks(History history) => history.WorkersOfThisVersion.Select(TaskOf);
+    protected override IEnumerable<string> Tasks(History history) => history.Workers.Select(TaskOf);
 
     protected override IEnumerable<Success> Successes(History history, double since)
         => history.Of<Locked>().Where(turn => turn.Began >= since).Select(static turn => new Success(TaskOf(turn.Process), turn.At));

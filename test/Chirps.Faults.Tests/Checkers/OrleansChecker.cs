@@ -31,9 +31,7 @@ internal sealed class OrleansChecker() : DeliveryChecker("orleans", resumeSecond
         .. TasksOf(history, Flow.GrainCall, _keys),
         .. TasksOf(history, Flow.GrainMessage, history.Nodes),
         .. TasksOf(history, Flow.GrainChannel, [""]),
-        .. history.Workers
-            .Where(worker => !history.Processes.Exists(process => process.Name == worker && process.IsReleased))
-            .SelectMany(static worker => _keys.Select(key => TaskOf(Flow.GrainEvent, worker, key))),
+        .. history.Workers.SelectMany(static worker => _keys.Select(key => TaskOf(Flow.GrainEvent, worker, key))),
     ];
 
     protected override IEnumerable<Success> Successes(History history, double since)

@@ -36,9 +36,6 @@ internal sealed class History
     /// <summary>The last process of each of <see cref="Nodes"/>.</summary>
     public IEnumerable<string> Workers => Nodes.Select(node => Processes.FindLast(process => process.Node == node)?.Name ?? node);
 
-    /// <summary>Those of <see cref="Workers"/> that also run the workloads which the last release lacks.</summary>
-    public IEnumerable<string> WorkersOfThisVersion => Workers.Except(Processes.Where(static process => process.IsReleased).Select(static process => process.Name));
-
     /// <summary>Returns the entries of a type. Those of one process are in order.</summary>
     public IReadOnlyList<T> Of<T>()
         where T : Entry => _entries.TryGetValue(typeof(T), out var list) ? (List<T>)list : [];

@@ -30,6 +30,9 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     /// <summary>Settings below <c>Chirps:</c> for all nodes that start from now on.</summary>
     public Dictionary<string, string> Settings { get; } = [];
 
+    /// <summary>Whether the nodes that are added from now on run the last release.</summary>
+    public bool AddsReleased { get; set; }
+
     /// <summary>The nodes that belong to the deployment, oldest first. They are the seeds of each new process.</summary>
     public Node[] Nodes => [.. _all.Where(node => History.Nodes.Contains(node.Name))];
 
@@ -37,7 +40,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     public Node Add()
     {
         var node = AddOutsider($"n{++_added}");
-        node.Signs = History.Nodes.Count == 0;
+        (node.Signs, node.IsReleased) = (History.Nodes.Count == 0, AddsReleased);
         History.Nodes.Add(node.Name);
         return node;
     }

@@ -1,4 +1,3 @@
-#if !RELEASED
 using Orleans.Streams;
 using Orleans.Streams.Core;
 
@@ -30,4 +29,3 @@ public sealed class EventGrain(Worker worker) : Grain, IGrainWithStringKey, IStr
         return Task.CompletedTask;
     });
 }
-#endif
