@@ -256,6 +256,18 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         }
     }
 
+    /// <summary>Waits for the end of a leave whose caller has stopped waiting.</summary>
+    /// <returns>Whether it has begun, and has ended within that time.</returns>
+    internal async Task<bool> ConfirmLeaveAsync(TimeSpan timeout)
+    {
+        if (_leaving)
+        {
+            await _loop.Left.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return _loop.Left.IsCompleted;
+    }
+
     /// <inheritdoc />
     public NodeReport Report() => Report(_subscribers.Report());
 

@@ -11,6 +11,9 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
     /// <summary>How long a node that is stopping waits for the answer of a seed.</summary>
     private static readonly TimeSpan _joinTime = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long a leave that has begun may outlast the host's shutdown time. It takes one round trip.</summary>
+    private static readonly TimeSpan _leaveGrace = TimeSpan.FromMilliseconds(500);
+
     private readonly CancellationTokenSource _cancelling = new();
     private readonly Lazy<MeshNode> _node;
     private readonly ManagementServer _management;
@@ -79,7 +82,10 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            LogLeaveCut(_logger);
+            if (!await _node.Value.ConfirmLeaveAsync(_leaveGrace).ConfigureAwait(false))
+            {
+                LogLeaveCut(_logger);
+            }
         }
         finally
         {
@@ -90,6 +96,6 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _node.IsValueCreated ? _node.Value.DisposeAsync() : ValueTask.CompletedTask;
 
-    [LoggerMessage(2014, LogLevel.Warning, "The node stopped before the other members knew that it was leaving. They will declare it dead")]
+    [LoggerMessage(2014, LogLevel.Warning, "The node stopped before all members had confirmed its leave. Those that have not received it will declare the node dead")]
     private static partial void LogLeaveCut(ILogger logger);
 }
