@@ -33,4 +33,17 @@ public sealed class FirstDurableUseTests : IAsyncLifetime
 
         await MeshFixture.Eventually("the second node has a server", () => backend.Link.IsConnected);
     }
+
+    /// <summary>It would make all members open their outbox too, and each would warn of the missing server after its next start.</summary>
+    [Fact]
+    public async Task An_empty_outbox_from_an_earlier_start_does_not_ask_for_a_server()
+    {
+        Directory.CreateDirectory(Path.Combine(_hosts.DataDirectory, "outbox", "idle"));
+
+        var host = await _hosts.StartHostAsync("idle", configure: static options => options.Backends.Iggy.Host = false);
+
+        var node = host.Services.GetRequiredService<MeshNode>();
+        await MeshFixture.Eventually("the node has announced its use", () => node.ClusterState.Of(node.Membership.Self.Id)?.Find(ServerUser.Key) is not null);
+        Assert.Equal(ServerUser.None, System.Text.Encoding.UTF8.GetString(node.ClusterState.Of(node.Membership.Self.Id)!.Find(ServerUser.Key)!.Value.Span));
+    }
 }

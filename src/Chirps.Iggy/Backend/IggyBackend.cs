@@ -155,10 +155,17 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
         }
 
         var iggy = node.Options.Backends.Iggy;
-        if (iggy.Url.Length > 0 || iggy.Port > 0 || Directory.Exists(OutboxDirectory) || (IggyHost.IsAllowed(node.Options) && IggyHost.HasStoreOf(node)))
+        var hasServer = iggy.Url.Length > 0 || iggy.Port > 0 || (IggyHost.IsAllowed(node.Options) && IggyHost.HasStoreOf(node));
+        if (hasServer || Directory.Exists(OutboxDirectory))
         {
-            link.MarkUsed();
             Open(isLate: false);
+
+            // An empty outbox shows only that some member once seemed to use durable messages.
+            if (hasServer || _outbox!.Count > 0)
+            {
+                link.MarkUsed();
+            }
+
             if (iggy.Url.Length > 0 && IggyHost.HasStoreOf(node))
             {
                 _unusedStore = Task.Run(() => UnusedStore.ReportAsync(node, link.Stream, time, loggers.CreateLogger<IggyHost>(), _stopping.Token));
