@@ -27,6 +27,9 @@ public sealed class CertificateVerificationTests
 
     private static readonly CompanyAuthority _root = new("root");
     private static readonly CompanyAuthority _team = new("team", _root);
+    private static readonly CompanyAuthority _limitedRoot = new("limited root", cluster: "elsewhere");
+    private static readonly CompanyAuthority _belowLimited = new("below", _limitedRoot);
+    private static readonly CompanyAuthority _limitedTeam = new("limited team", _root, cluster: "elsewhere");
 
     private static readonly Dictionary<string, Case> _cases = new()
     {
@@ -38,6 +41,12 @@ public sealed class CertificateVerificationTests
         ["another intermediate of the root"] = Of(new("other", _root), other => new(_team, With(Peer(other), other, _root), Untrusted)),
         ["another key under the name of the intermediate"] = new(_team, Peer(new("team", _root)), Untrusted),
         ["expired intermediate"] = Of(new("old", _root, days: -1), old => new(old, Peer(old), "Expired: an authority of the chain has expired")),
+        ["within the name constraints"] = Of(new("fitting", cluster: TestPki.Cluster), fitting => new(fitting, Peer(fitting), Accepted)),
+        ["outside the root's constraints"] = new(_limitedRoot, With(Peer(_belowLimited), _belowLimited), Untrusted),
+        ["outside the root's constraints, intermediate trusted too"] = new(_belowLimited, Peer(_belowLimited), Accepted) { AlsoTrusted = _limitedRoot.Pem },
+        ["outside the root's constraints, intermediate trusted, whole chain presented"] = new(_belowLimited, With(Peer(_belowLimited), _belowLimited, _limitedRoot), Accepted),
+        ["outside the intermediate's constraints"] = new(_limitedTeam, Peer(_limitedTeam), Untrusted),
+        ["outside the intermediate's constraints, root trusted too"] = new(_limitedTeam, Peer(_limitedTeam), Untrusted) { AlsoTrusted = _root.Pem },
         ["P-384"] = new(_root, Peer(_root, ECDsa.Create(ECCurve.NamedCurves.nistP384)), Accepted),
         ["P-521"] = Of(new("large", key: ECDsa.Create(ECCurve.NamedCurves.nistP521)), large => new(large, Peer(large, ECDsa.Create(ECCurve.NamedCurves.nistP521)), Accepted)),
         ["RSA-2048"] = Of(new("rsa", key: RSA.Create(2048)), rsa => new(rsa, Peer(rsa, RSA.Create(2048)), Accepted)),
@@ -209,6 +218,8 @@ public sealed class CertificateVerificationTests
         /// <summary>The peer, which accepts the verifying side in every case.</summary>
         public TlsMaterial Presenter => Peer with { AuthorityPem = TestPki.Authority.CertificatePem };
 
-        public TlsMaterial Verifier { get; } = TestPki.Node("verifier") with { AuthorityPem = Trusted.Pem };
+        public string AlsoTrusted { get; init; } = "";
+
+        public TlsMaterial Verifier => field ??= TestPki.Node("verifier") with { AuthorityPem = AlsoTrusted + Trusted.Pem };
     }
 }

@@ -16,11 +16,12 @@ internal sealed class CompanyAuthority
     /// <param name="key">Its key; by default on P-256.</param>
     /// <param name="sha1">Whether its own certificate is signed with SHA-1.</param>
     /// <param name="days">How long it is valid from now.</param>
-    public CompanyAuthority(string name, CompanyAuthority? issuer = null, AsymmetricAlgorithm? key = null, bool sha1 = false, double days = 3650)
+    /// <param name="cluster">The only cluster that its name constraints permit; <see langword="null"/> for all.</param>
+    public CompanyAuthority(string name, CompanyAuthority? issuer = null, AsymmetricAlgorithm? key = null, bool sha1 = false, double days = 3650, string? cluster = null)
     {
         (_name, _key) = (new X500DistinguishedName($"CN={name}"), key ?? ECDsa.Create(ECCurve.NamedCurves.nistP256));
         X509Extension[] extensions = [new X509BasicConstraintsExtension(true, false, 0, true), new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, true)];
-        Pem = (issuer ?? this).Sign(_name, _key, extensions, sha1, days);
+        Pem = (issuer ?? this).Sign(_name, _key, cluster is null ? extensions : [.. extensions, PermitOnly(cluster)], sha1, days);
     }
 
     public string Pem { get; }
@@ -34,6 +35,20 @@ internal sealed class CompanyAuthority
         var names = new SubjectAlternativeNameBuilder();
         names.AddUri(new Uri($"chirps://{cluster}/{node}"));
         return new TlsMaterial(Sign(new X500DistinguishedName($"CN={node}"), key, [names.Build(), .. more], sha1, days: 30), key.ExportPkcs8PrivateKeyPem(), Pem);
+    }
+
+    /// <summary>RFC 5280, section 4.2.1.10.</summary>
+    private static X509Extension PermitOnly(string host)
+    {
+        var writer = new AsnWriter(AsnEncodingRules.DER);
+        using (writer.PushSequence())
+        using (writer.PushSequence(new Asn1Tag(TagClass.ContextSpecific, 0)))
+        using (writer.PushSequence())
+        {
+            writer.WriteCharacterString(UniversalTagNumber.IA5String, host, new Asn1Tag(TagClass.ContextSpecific, 6));
+        }
+
+        return new X509Extension("2.5.29.30", writer.Encode(), critical: true);
     }
 
     private string Sign(X500DistinguishedName subject, AsymmetricAlgorithm key, X509Extension[] extensions, bool sha1, double days)

@@ -94,11 +94,34 @@ internal static class ChainVerifier
     /// <summary>Checks a chain up to its first trusted authority. That may be an intermediate one, as in the native library, although the platform demands a root.</summary>
     private static ChainProblems ProblemsOf(X509Chain chain, DateTimeOffset now)
     {
+        var problems = ProblemsOfElements(chain, now);
+        X509Certificate2[] certificates = [.. chain.ChainElements.Select(static element => element.Certificate)];
+        var anchor = Array.FindIndex(certificates, certificate => IsTrusted(certificate, chain));
+        if (problems != ChainProblems.Untrusted || anchor < 0 || anchor == certificates.Length - 1)
+        {
+            return problems;
+        }
+
+        // The platform has also applied the constraints of the authorities above the trusted one, which do not count (RFC 5280, section 6.1).
+        using var shorter = new X509Chain { ChainPolicy = chain.ChainPolicy.Clone() };
+        shorter.ChainPolicy.CustomTrustStore.Clear();
+        shorter.ChainPolicy.CustomTrustStore.Add(certificates[anchor]);
+        shorter.ChainPolicy.ExtraStore.Clear();
+        shorter.ChainPolicy.ExtraStore.AddRange(certificates[..anchor]);
+        shorter.Build(certificates[0]);
+        return ProblemsOfElements(shorter, now);
+    }
+
+    private static bool IsTrusted(X509Certificate2 certificate, X509Chain chain)
+        => chain.ChainPolicy.CustomTrustStore.Any(authority => authority.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span));
+
+    private static ChainProblems ProblemsOfElements(X509Chain chain, DateTimeOffset now)
+    {
         var problems = ChainProblems.None;
         foreach (var element in chain.ChainElements)
         {
             var certificate = element.Certificate;
-            var isTrusted = chain.ChainPolicy.CustomTrustStore.Any(authority => authority.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span));
+            var isTrusted = IsTrusted(certificate, chain);
             var status = element.ChainElementStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, one) => all | one.Status);
             var ignored = isTrusted ? CheckedSeparately | AboutIssuer : CheckedSeparately;
             if ((status & ~ignored) != 0)
