@@ -20,6 +20,7 @@ internal static class ApiEndpoints
     {
         var api = routes.MapGroup("/api");
         api.AddEndpointFilter(Timed);
+        api.AddEndpointFilterFactory(IgnoredParameters.Filter);
         api.AddEndpointFilter(BadRequests);
         api.MapPost("/send", Send);
         api.MapPost("/broadcast", Broadcast);

@@ -51,6 +51,7 @@ internal static class LogEvent
     public const int EmitToConsumedName = 2731;
     public const int PublishToSubscribedName = 2732;
     public const int MessagesAbandoned = 2733;
+    public const int ParameterIgnored = 2740;
     public const int ServerConnectionLost = 3002;
     public const int ServerConnectFailed = 3003;
     public const int ServerLimitReached = 3006;
