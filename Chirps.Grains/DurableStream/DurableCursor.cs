@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Chirps.Iggy.Channels;
+using Chirps.Node;
 using Orleans.Streams;
 
 namespace Chirps.Grains.DurableStream;
@@ -182,6 +183,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         {
             // Orleans disposes this cursor and in the same turn requests another one, which continues here; then it notifies the subscriber.
             found.Share?.Finish(found);
+            cache.Reading.Losses?.Report(LossCause.Gap, Stream.GetKeyAsString()!, Losses.Between(gap.Wanted, gap.First));
             cache.ResumeAt(Stream, new ChannelStart { Positions = found.Positions }, name);
             throw new DurableGapException(gap.Partition, gap.Wanted, gap.First, gap.End);
         }

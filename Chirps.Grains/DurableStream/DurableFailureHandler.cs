@@ -3,6 +3,7 @@ using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
+using Chirps.Node;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 
@@ -41,6 +42,7 @@ internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, S
         if (DeadLetterWriter.WhyNone(channel) is not null)
         {
             metrics.DeadLetterLost(reason);
+            present.Reading.Losses?.Report(LossCause.GivenUp, channel);
             return;
         }
 
@@ -60,6 +62,7 @@ internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, S
         else
         {
             metrics.DeadLetterLost(reason);
+            present.Reading.Losses?.Count(LossCause.GivenUp, 1);
             LogLost(log, channel, token.EventIndex, token.Offset, reason);
         }
 

@@ -1,6 +1,7 @@
 using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
+using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -39,6 +40,8 @@ internal sealed class DeliveryServices(string provider, string channel, ChirpsSt
 
     /// <summary>How long a client may be unreachable. Orleans calls it unavailable as soon as its gateway stops, although it connects again.</summary>
     public TimeSpan ClientGrace { get; } = 2 * services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ClientDropTimeout;
+
+    public Losses Losses { get; } = services.GetRequiredService<Losses>();
 
     public ILogger Log { get; } = services.GetRequiredService<RepeatedWarnings>().CreateLogger<EventReader>();
 

@@ -1,5 +1,6 @@
 using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
+using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Grains.EventStream;
@@ -32,6 +33,7 @@ internal sealed partial class Subscriber
             // A subscriber that asks for the oldest event misses nothing by what was removed before that.
             if (gap is not null && (start is not null || _next.OffsetBefore(end) is not null))
             {
+                Services.Losses.Report(LossCause.Gap, Services.Channel, Losses.Between(gap.Wanted, gap.First));
                 await ReportAsync(gap).WaitAsync(cancellationToken);
             }
         }
@@ -64,6 +66,7 @@ internal sealed partial class Subscriber
                     continue;
                 }
 
+                Services.Losses.Count(LossCause.GivenUp, 1);
                 LogRewindSkipped(Services.Log, Grain, stream.Id, message.Offset, exception);
                 _next = EventPosition.After(message);
                 Skip(message.Offset, exception);

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Grains;
 
 /// <summary>Publishes membership changes to the stream <see cref="ChirpsStreams.Membership"/>, in order, as the observer of this Orleans cluster sees them.</summary>
-internal sealed partial class MembershipPublisher(IMeshNode node, ClusterView view, ClusterLink link, MeshStreams streams, ILogger<MembershipPublisher> logger) : IPublisher
+internal sealed partial class MembershipPublisher(IMeshNode node, ClusterView view, ClusterLink link, MeshStreams streams, Losses losses, ILogger<MembershipPublisher> logger) : IPublisher
 {
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -27,6 +27,7 @@ internal sealed partial class MembershipPublisher(IMeshNode node, ClusterView vi
         }
         catch (Exception exception) when (!SiloShutdown.Explains(exception))
         {
+            losses.Count(LossCause.StreamFailed, events.Count);
             LogLost(logger, events.Count, exception);
         }
     }

@@ -71,10 +71,9 @@ internal sealed partial class MessagePublisher(
         var left = streams.Adapter.Undelivered;
         if (left.Count > 0 || pumps.Any(static pump => pump.Waiting > 0))
         {
-            LogLeft(
-                logger,
-                left.Values.Sum() + pumps.Sum(static pump => pump.Waiting),
-                string.Join(", ", left.Keys.Concat(pumps.Where(static pump => pump.Waiting > 0).Select(static pump => pump.Stream)).Distinct()));
+            var count = left.Values.Sum() + pumps.Sum(static pump => pump.Waiting);
+            node.Counters.Losses.Count(LossCause.Stopped, count);
+            LogLeft(logger, count, string.Join(", ", left.Keys.Concat(pumps.Where(static pump => pump.Waiting > 0).Select(static pump => pump.Stream)).Distinct()));
         }
     }
 

@@ -73,8 +73,8 @@ internal sealed class MessagePump : IDisposable
     /// <summary>Received messages that are not in the stream yet, without those that another silo publishes. None if the stream has no subscription.</summary>
     public long Waiting => _isWanted is { IsCompletedSuccessfully: true, Result: false } ? 0 : _subscription.Received - Volatile.Read(ref _passedOn);
 
-    /// <summary>The time since the last message.</summary>
-    public TimeSpan Idle => TimeSpan.FromMilliseconds(Environment.TickCount64 - Volatile.Read(ref _activeAt));
+    /// <summary>The time since the last message; zero while some wait for a slow subscriber, because removing an idle pump discards them.</summary>
+    public TimeSpan Idle => Waiting > 0 ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Environment.TickCount64 - Volatile.Read(ref _activeAt));
 
     /// <summary>Accepts no more messages. Completes when the received ones are published.</summary>
     public Task EndAsync()
@@ -170,6 +170,7 @@ internal sealed class MessagePump : IDisposable
         }
         catch (Exception exception) when (!SiloShutdown.Explains(exception))
         {
+            _node.Counters.Losses.Count(LossCause.StreamFailed, batch.Count);
             MessagePublisher.LogLost(_logger, batch.Count, batch[0].Message.Topic, exception);
         }
     }
@@ -195,6 +196,11 @@ internal sealed class MessagePump : IDisposable
 
         var reachesOtherSilo = _view.Order.Any(card => card != _view.Self && _node.EmitsTo(card.Node.ToMemberId(), _subscription.Topic));
         var batch = _retained.Take(one => IsMine(one.Message, reachesOtherSilo));
+        if (batch.Count > 0)
+        {
+            _node.Counters.Losses.Report(LossCause.Takeover, _subscription.Topic, _retained.TakeOverflow());
+        }
+
         var bytes = 0;
         while (batch.Count < BatchMax && bytes < BatchBytesMax && messages.TryRead(out var message))
         {

@@ -1,11 +1,12 @@
 using Chirps.Iggy.Durable;
+using Chirps.Node;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 
 namespace Chirps.Grains;
 
 /// <summary>Publishes the results of queued durable messages to the stream <see cref="ChirpsStreams.Outbox"/>, in order.</summary>
-internal sealed partial class OutboxPublisher(IDurableChannels channels, IClusterClient cluster, ILogger<OutboxPublisher> logger) : IPublisher
+internal sealed partial class OutboxPublisher(IDurableChannels channels, IClusterClient cluster, Losses losses, ILogger<OutboxPublisher> logger) : IPublisher
 {
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -28,6 +29,7 @@ internal sealed partial class OutboxPublisher(IDurableChannels channels, ICluste
         }
         catch (Exception exception) when (!SiloShutdown.Explains(exception))
         {
+            losses.Count(LossCause.StreamFailed, 1);
             LogLost(logger, change.Kind, change.MessageIds.Count, exception);
         }
     }

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Grains;
 
 /// <summary>Publishes changes of key-values to the streams <see cref="ChirpsStreams.State"/> of all prefixes of their keys, in order.</summary>
-internal sealed partial class StatePublisher(IMeshNode node, ClusterView view, ClusterLink link, MeshStreams streams, ILogger<StatePublisher> logger) : IPublisher
+internal sealed partial class StatePublisher(IMeshNode node, ClusterView view, ClusterLink link, MeshStreams streams, Losses losses, ILogger<StatePublisher> logger) : IPublisher
 {
     /// <summary>Parts of a key that have a separate stream; deeper ones are on the streams above.</summary>
     private const int PartsMax = 8;
@@ -56,6 +56,7 @@ internal sealed partial class StatePublisher(IMeshNode node, ClusterView view, C
         }
         catch (Exception exception) when (!SiloShutdown.Explains(exception))
         {
+            losses.Count(LossCause.StreamFailed, 1);
             LogLost(logger, change.Owner, change.Key, exception);
         }
     }

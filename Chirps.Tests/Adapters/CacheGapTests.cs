@@ -8,7 +8,7 @@ namespace Chirps.Tests.Adapters;
 public sealed class CacheGapTests
 {
     [Fact]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task A_reported_gap_clears_the_cache_and_leaves_other_data_in_its_memory()
     {
         await using var mesh = await WebMesh.StartAsync();
@@ -24,7 +24,7 @@ public sealed class CacheGapTests
     }
 
     [Fact]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task After_a_gap_the_second_level_stays_valid_and_tells_of_a_missed_clear_and_tag()
     {
         await using var mesh = await WebMesh.StartAsync();

@@ -21,7 +21,7 @@ public sealed class DifferingSettingsTests : IAsyncLifetime
     [InlineData("Limits:ControlBytes=64KiB")]
     [InlineData("Raft:GroupQueueBytes=64KiB")]
     [InlineData("Limits:ControlWindowBytes=64KiB Limits:ControlWaitingBytes=64KiB Limits:SubscriberQueueBytes=64KiB")]
-    [Expects("raft_message_drops:group_full", "message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "raft_message_drops:group_full", "message_drops:subscriber_full")]
     public async Task A_voter_with_a_lower_limit_stores_and_reads_a_large_value(string settings)
     {
         var a = await StartAsync("a", "", "a", "b");

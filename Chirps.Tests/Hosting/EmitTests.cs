@@ -253,7 +253,7 @@ public sealed class EmitTests : IAsyncLifetime
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task A_subscriber_whose_queue_was_full_is_told_of_the_gap_also_by_its_own_node(int subscriber)
     {
         var meshes = await StartAsync(2);

@@ -62,7 +62,7 @@ public sealed class HeaderTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task Headers_count_toward_the_bytes_of_a_subscribers_queue()
     {
         var services = (await _hosts.StartHostAsync("a", configure: static options => options.Limits.SubscriberQueueBytes = 10_000)).Services;

@@ -370,7 +370,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task RequestAny_retries_another_member_if_the_first_certainly_did_not_handle_the_request()
     {
         var meshes = await _hosts.StartAsync("a", "b", "c");

@@ -142,7 +142,7 @@ public sealed class MeshNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task A_slow_subscriber_only_loses_its_own_messages()
     {
         var nodes = await _mesh.StartAsync("a", "b");
@@ -160,7 +160,7 @@ public sealed class MeshNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task The_sender_learns_which_messages_were_lost_when_all_queues_of_the_topic_are_full()
     {
         var nodes = await _mesh.StartAsync("a", "b");

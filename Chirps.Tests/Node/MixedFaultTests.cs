@@ -24,7 +24,7 @@ public sealed class MixedFaultTests : IAsyncLifetime
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    [Expects("message_drops:no_subscriber", "message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:no_subscriber", "message_drops:subscriber_full")]
     public async Task Receipts_are_correct_with_losses_restarts_cancellations_and_full_queues(int seed)
     {
         var random = new Random(seed);

@@ -80,7 +80,7 @@ public sealed class ReconnectTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task A_refusal_survives_a_lost_connection()
     {
         var nodes = await _mesh.StartAsync(Options("a"), Options("b"));

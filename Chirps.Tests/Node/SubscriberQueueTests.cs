@@ -43,7 +43,7 @@ public sealed class SubscriberQueueTests : IAsyncLifetime
     [InlineData(501, 1)]
     [InlineData(5000, 1)] // a first message always has room
     [InlineData(0, 10)]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task Messages_wait_up_to_a_number_of_bytes(int bytes, int expected)
     {
         using var subscription = _node.Subscribe("t");
@@ -59,7 +59,7 @@ public sealed class SubscriberQueueTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects("message_drops:subscriber_full")]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
     public async Task Reading_frees_space()
     {
         using var subscription = _node.Subscribe("t");

@@ -31,7 +31,8 @@ public sealed record SubscribeOptions
 
     /// <summary>
     /// Called with a member that has emitted messages while it considered this node dead or did not know it, or could not deliver an emitted Control message here,
-    /// for example during a pause, a partition or an overload. They are not sent again, so reload what they would have told.
+    /// for example during a pause, a partition or an overload. Also called if this subscription's queue was full for such a message.
+    /// The messages are not sent again, so reload the data that they change.
     /// </summary>
     /// <remarks>Called on the thread pool, after that member has begun to send here again. The missed messages may have had other topics.</remarks>
     public Action<NodeId>? OnMissed { get; init; }

@@ -80,6 +80,7 @@ public static class ChirpsServiceCollectionExtensions
         services.AddSingleton(provider => provider.GetRequiredService<MeshNodeHost>().Node);
         services.AddSingleton<IMeshNode>(provider => provider.GetRequiredService<MeshNode>());
         services.AddSingleton<INodeContext>(provider => provider.GetRequiredService<MeshNode>());
+        services.AddSingleton(provider => provider.GetRequiredService<INodeContext>().Losses);
         services.AddSingleton<GrainMeter>();
         services.TryAddSingleton<IMeshSerializer>(new JsonMeshSerializer());
         services.AddSingleton(provider => new TypeWarnings(Options(provider).Mesh.StrictTypes, provider.GetRequiredService<MeshNode>().Counters, provider.GetRequiredService<ILogger<Mesh>>()));

@@ -7,6 +7,7 @@ public sealed class MembershipFeed : IDisposable
 {
     private readonly Channel<MembershipRecord> _queue;
     private readonly Action<MembershipFeed> _remove;
+    private volatile bool _isEnded;
 
     internal MembershipFeed(int capacity, Action<MembershipFeed> remove)
     {
@@ -20,9 +21,11 @@ public sealed class MembershipFeed : IDisposable
     /// <summary>Ends the feed. Waiting changes can still be read.</summary>
     public void Dispose()
     {
+        _isEnded = true;
         _remove(this);
         _queue.Writer.TryComplete();
     }
 
-    internal void Post(MembershipRecord record) => _queue.Writer.TryWrite(record);
+    /// <returns><see langword="false"/> if the watcher misses the change.</returns>
+    internal bool TryPost(MembershipRecord record) => _queue.Writer.TryWrite(record) || _isEnded;
 }

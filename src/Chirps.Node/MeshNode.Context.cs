@@ -81,6 +81,8 @@ public sealed partial class MeshNode : INodeContext
         return result;
     }
 
+    Losses INodeContext.Losses => _metrics.Losses;
+
     void INodeContext.AddCheck(Func<HealthCheck?> check) => _addedChecks.Enqueue(check);
 
     void INodeContext.OnLeaving(Func<CancellationToken, Task> handOver) => _handovers.Enqueue(handOver);

@@ -89,8 +89,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _ = _subscribers.Take(Topics.Revocations, Certificates.ReceiveRevocations);
         _staleSenders = new StaleSenders(this, _missedEmits, _logger);
         _settings = new SettingsWatch(this, _logger);
-        _log = new MembershipLog(options.Limits.MembershipFeed);
-        _state = new StateLog(options.State.Feed);
+        _log = new MembershipLog(options.Limits.MembershipFeed, _metrics.Losses);
+        _state = new StateLog(options.State.Feed, _metrics.Losses);
         _connections = new PeerConnections(self, generation.Value, options, _subscribers, _metrics, this, wallClock, loggers.CreateLogger<PeerConnections>());
         _sending = new MessageSender(_connections, _metrics);
         _requests = new(() => new Requests.NodeRequests(this));
@@ -324,6 +324,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
             _subscribers.Close,
             _log.Close,
             _state.Close,
+            () => _metrics.Losses.Log(_logger, TimeSpan.MaxValue),
             _metrics.Dispose,
             _claim.Dispose);
         _handovers.Clear(); // they refer to the services of the host
@@ -406,6 +407,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _bootstrap.Tick(_loop, ClusterState);
         _addressDiagnostics.Tick(Membership);
         _missedEmits.Tick();
+        _subscribers.NotifyDropped(_logger);
+        _metrics.Losses.Log(_logger, MeshLoop.Now() - MeshInstant.Zero);
         _staleSenders.Tick();
         _settings.Tick();
         _bootstrap.Families.Tick(Membership);

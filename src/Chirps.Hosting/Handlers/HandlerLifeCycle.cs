@@ -173,7 +173,7 @@ internal sealed class HandlerLifeCycle : IDisposable
     {
         lock (_gate)
         {
-            Array.ForEach<IHandler>([.. _classes, .. _delegates], static handler => handler.Dispose());
+            Array.ForEach<IHandler>([.. _classes, .. _delegates], static handler => handler.Cancel());
         }
     }
 
@@ -181,7 +181,7 @@ internal sealed class HandlerLifeCycle : IDisposable
     {
         foreach (var handler in _unstarted.Values)
         {
-            handler.Dispose();
+            handler.Cancel();
         }
 
         _unstarted.Clear();
@@ -194,7 +194,7 @@ internal sealed class HandlerLifeCycle : IDisposable
         await finish(limit.Token).ConfigureAwait(false);
         if (limit.IsCancellationRequested)
         {
-            Array.ForEach(handlers, static handler => handler.Dispose());
+            Array.ForEach(handlers, static handler => handler.Cancel());
             var ended = Task.WhenAll(handlers.Select(static handler => handler.Ended));
             await ended.WaitAsync(ShutdownTime.ForShortStep(_host), cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -26,4 +26,7 @@ internal interface IHandler : IDisposable, IAsyncDisposable
 
     /// <summary>Waits for the work that it has accepted so far. Called after <see cref="BeginStop"/>.</summary>
     Task DrainAsync(CancellationToken cancellationToken);
+
+    /// <summary>Ends the handler at once because its host stops, and not at the wish of its owner.</summary>
+    void Cancel() => Dispose();
 }

@@ -5,7 +5,8 @@ namespace Chirps.Hosting.Http;
 /// <summary>The queue of one HTTP reader, limited in events and bytes. A reader that is too slow is disconnected, so that it delays no others.</summary>
 /// <param name="bytesOf">Returns the size of an event.</param>
 /// <param name="share">Returns how many bytes may currently wait.</param>
-internal sealed class ReaderQueue<T>(Func<T, int> bytesOf, Func<long> share)
+/// <param name="dropped">Called for each event that the reader does not get, with whether it is the first.</param>
+internal sealed class ReaderQueue<T>(Func<T, int> bytesOf, Func<long> share, Action<bool>? dropped = null)
 {
     public const int EventsMax = 4096;
     public const int BytesMax = 16 << 20;
@@ -19,7 +20,8 @@ internal sealed class ReaderQueue<T>(Func<T, int> bytesOf, Func<long> share)
         var exceedsShare = waiting.Count > 0 && waiting.Bytes + bytes > share();
         if (exceedsShare || !_events.TryWrite(item, bytes))
         {
-            _ = _events.TryComplete();
+            var isFirst = _events.TryComplete();
+            dropped?.Invoke(isFirst);
         }
     }
 

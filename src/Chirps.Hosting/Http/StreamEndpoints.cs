@@ -91,15 +91,13 @@ internal static class StreamEndpoints
         [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class
     {
-        var queue = new ReaderQueue<T>(bytesOf, () => streams.Share);
+        var queue = new ReaderQueue<T>(bytesOf, () => streams.Share, isFirst => streams.CountDropped(typeof(T) == typeof(MeshMessage) ? "/api/subscribe" : "/api/events", isFirst));
         await using var subscription = await subscribe(queue.Add);
         yield return null;
         await foreach (var item in queue.ReadAsync(cancellationToken))
         {
             yield return item;
         }
-
-        streams.CountSlow();
     }
 
     private static async IAsyncEnumerable<SseItem<IReadOnlyList<CountReply>>> Counts(

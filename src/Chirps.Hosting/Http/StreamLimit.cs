@@ -22,11 +22,12 @@ internal sealed class StreamLimit
     private readonly int _most;
     private readonly CounterFamily _refused;
     private readonly CounterFamily _slow;
+    private readonly Losses _losses;
     private int _open;
 
     public StreamLimit(int most, MeshNode node)
     {
-        _most = most;
+        (_most, _losses) = (most, node.Counters.Losses);
         node.Metrics.Gauge("chirps.http.streams", "{stream}", "Open HTTP streams: events, messages, key-values and replays. Status pages are not counted.", () => Volatile.Read(ref _open));
         _refused = node.Metrics.Counter("chirps.http.streams.refused", "{stream}", "Streams rejected because Chirps:Http:StreamsMax streams were already open.");
         _slow = node.Metrics.Counter("chirps.http.streams.slow", "{stream}", "Streams closed because their reader was too slow.");
@@ -38,8 +39,12 @@ internal sealed class StreamLimit
     /// <summary>Returns the limit that applies to the stream of a request.</summary>
     public static StreamLimit Of(HttpContext context) => context.Features.Get<StreamLimit>() ?? throw new InvalidOperationException("The endpoint is not marked as a stream.");
 
-    /// <summary>Counts a stream that is closed because its reader is too slow.</summary>
-    public void CountSlow() => _slow.Add();
+    /// <summary>Counts an event that a slow reader does not get. The first one closes its stream.</summary>
+    public void CountDropped(string route, bool isFirst)
+    {
+        _slow.Add(count: isFirst ? 1 : 0);
+        _losses.Report(LossCause.HttpReaderSlow, route);
+    }
 
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {

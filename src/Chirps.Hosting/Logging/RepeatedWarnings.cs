@@ -21,7 +21,7 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
     private const int KindsMax = 1024;
 
     /// <summary>Fields that are ignored in the comparison, because they differ each time.</summary>
-    private static readonly string[] _passing = ["Attempt", "Connection", "Count", "Milliseconds", "{OriginalFormat}"];
+    private static readonly string[] _passing = ["Attempt", "Connection", "Count", "Message", "MessageId", "Milliseconds", "Offset", "{OriginalFormat}"];
 
     private readonly ILogger _log = loggers.CreateLogger<RepeatedWarnings>();
     private readonly Lock _gate = new();

@@ -32,6 +32,7 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<IggyBackend?> 
             return false;
         }
 
+        _metrics.Losses.Count(LossCause.GivenUp, message.Profile == Profile.Control ? 1 : 0);
         Report(message, message.Topic, message.Payload, exception, failure, onError);
         return true;
     }
@@ -80,12 +81,17 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<IggyBackend?> 
     public void Queued(string topic, long milliseconds, int concurrency) => LogQueued(logger, topic, milliseconds, concurrency);
 
     /// <summary>Reports accepted messages that the stop of the host has canceled.</summary>
-    public void Abandoned(string topic, long count) => LogAbandoned(logger, count, topic);
+    public void Abandoned(string topic, long count)
+    {
+        _metrics.Losses.Count(LossCause.Stopped, count);
+        LogAbandoned(logger, count, topic);
+    }
 
     private async ValueTask<bool> StoreDeadLetterAsync(InboundMessage message, Exception exception, HandlerFailure failure, int attempts, Func<bool> hasEnded)
     {
         if (DeadLetterWriter.WhyNone(message.Topic) is not null || backend() is not { } durable)
         {
+            _metrics.Losses.Count(LossCause.GivenUp, 1);
             return true;
         }
 

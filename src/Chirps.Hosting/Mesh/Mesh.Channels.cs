@@ -4,6 +4,7 @@ using System.Text;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
+using Chirps.Node;
 using Chirps.Node.Metrics;
 using Microsoft.Extensions.Logging;
 
@@ -125,6 +126,7 @@ internal sealed partial class Mesh
         {
             if (item.Gap is { } gap)
             {
+                _node.Counters.Losses.Count(LossCause.Gap, Losses.Between(gap.Wanted, gap.First));
                 LogReplayGap(_logger, gap.Wanted, gap.First, item.Partition, channel);
                 continue;
             }
@@ -136,6 +138,7 @@ internal sealed partial class Mesh
             }
             catch (Exception exception) when (exception is not OutOfMemoryException)
             {
+                _node.Counters.Losses.Count(LossCause.GivenUp, 1);
                 LogReplayUnreadable(_logger, item.Partition, item.Offset, channel, exception);
                 continue;
             }

@@ -67,13 +67,18 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
     public Task DrainAsync(CancellationToken cancellationToken) => _pump.DrainAsync(cancellationToken);
 
-    public void Dispose()
+    public void Cancel()
     {
-        if (IsClass && _services.LifeCycle.IsStopping && !_ending.IsCancellationRequested && _pump.Unfinished is > 0 and var count)
+        if (_services.LifeCycle.IsStopping && !_ending.IsCancellationRequested && _pump.Unfinished is > 0 and var count)
         {
             _failures.Abandoned(Topic, count);
         }
 
+        Dispose();
+    }
+
+    public void Dispose()
+    {
         _isDisposed = true;
         _subscription.Dispose();
         _ending.CancelGuarded();

@@ -144,6 +144,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             _ = _hostMetrics.Value;
         }
 
+        feeds.Losses = Losses;
         _candidacy = IggyHost.IsAllowed(node.Options) ? new OwnCandidacy(node) : null;
         node.OnLeaving(HandOverAsync);
         _names = new ReaderNameWatch(names, node, time, loggers.CreateLogger<ReaderNameWatch>());
@@ -177,6 +178,8 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             _waiting = Task.Run(() => LoopGuard.RunAsync("The wait for the first durable message", WaitForUseAsync, Log, time, _stopping.Token));
         }
     }
+
+    internal Losses Losses => node.Losses;
 
     /// <summary>Starts the backend when this node uses durable messages for the first time.</summary>
     internal void Use()
@@ -311,7 +314,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             var iggy = options.Backends.Iggy;
             try
             {
-                _outbox = new Outbox(OutboxDirectory, iggy.OutboxMessages, iggy.OutboxBytes, time, loggers.CreateLogger<Outbox>());
+                _outbox = new Outbox(OutboxDirectory, iggy.OutboxMessages, iggy.OutboxBytes, time, loggers.CreateLogger<Outbox>(), losses: Losses);
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
@@ -341,6 +344,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
         if (header is not { } known)
         {
             _metrics!.ForeignRead();
+            Losses.Report(LossCause.Foreign, "the inbox or the broadcast channel");
             return;
         }
 

@@ -1,6 +1,7 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
+using Chirps.Node;
 
 namespace Chirps.Iggy.Consumers;
 
@@ -230,6 +231,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
     {
         if (found > expected)
         {
+            Services.Losses?.Count(LossCause.Gap, Losses.Between(expected, found));
             ChannelReader.LogMissing(Services.Log, expected, found - 1, Claim.Partition, Claim.State.Channel);
         }
     }

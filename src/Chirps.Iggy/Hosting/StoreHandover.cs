@@ -81,6 +81,7 @@ internal sealed partial class StoreHandover(INodeContext node, IggyLink target, 
             }
             catch (LogCorruptException damage)
             {
+                node.Losses.Count(LossCause.Gap, Losses.Between(next, damage.NextOffset));
                 LogPassedOver(log, next, damage.NextOffset, topic.Name, partition.Id);
                 next = damage.NextOffset;
                 continue;

@@ -2,6 +2,7 @@ using Chirps.Iggy.Durable;
 using Chirps.Iggy.Embedded.Log;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
+using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Backend;
@@ -30,6 +31,7 @@ internal sealed partial class Outbox : IAsyncDisposable
     private readonly int _messagesMax;
     private readonly long _bytesMax;
     private readonly ILogger _log;
+    private readonly Losses? _losses;
     private readonly LogCommitter _committer = new(threads: 1);
     private readonly PartitionLog _messages;
     private readonly OutboxCheckpoint _checkpoint;
@@ -52,12 +54,13 @@ internal sealed partial class Outbox : IAsyncDisposable
     /// <param name="time">The clock.</param>
     /// <param name="log">The logger.</param>
     /// <param name="segmentBytes">The size at which a log file is closed.</param>
+    /// <param name="losses">Counts the messages that are damaged.</param>
     /// <exception cref="IOException">The directory cannot be read or written.</exception>
-    public Outbox(string directory, int messagesMax, long bytesMax, TimeProvider time, ILogger log, long segmentBytes = SegmentBytes)
+    public Outbox(string directory, int messagesMax, long bytesMax, TimeProvider time, ILogger log, long segmentBytes = SegmentBytes, Losses? losses = null)
     {
         _messagesMax = messagesMax;
         _bytesMax = bytesMax;
-        _log = log;
+        (_log, _losses) = (log, losses);
         // Deduplication must be off: each accepted message is counted, so none may be skipped as a duplicate.
         var settings = new LogSettings { SegmentBytes = segmentBytes, DeduplicationWindow = 0 };
         try
@@ -168,7 +171,7 @@ internal sealed partial class Outbox : IAsyncDisposable
                 if (lost > 0)
                 {
                     // The sizes are lost too. Remove corrects the total when the outbox becomes empty.
-                    LogDamaged(_log, lost);
+                    ReportDamaged(lost);
                     Remove([(from, damage.NextOffset)], lost, 0);
                 }
 
@@ -221,7 +224,7 @@ internal sealed partial class Outbox : IAsyncDisposable
         var lost = _messages.Gaps.Where(gap => gap.NextOffset <= _messages.StartOffset).Sum(gap => CountWaiting(left, Math.Max(gap.Offset, left.Next), gap.NextOffset));
         if (lost > 0)
         {
-            LogDamaged(_log, lost);
+            ReportDamaged(lost);
         }
     }
 
@@ -387,6 +390,12 @@ internal sealed partial class Outbox : IAsyncDisposable
         }
 
         return left.With(removed);
+    }
+
+    private void ReportDamaged(int count)
+    {
+        _losses?.Count(LossCause.Gap, count);
+        LogDamaged(_log, count);
     }
 
     [LoggerMessage(3220, LogLevel.Error, "Lost {Count} messages of the outbox, because they are damaged or missing on disk")]

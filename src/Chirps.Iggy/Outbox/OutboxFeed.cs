@@ -9,6 +9,7 @@ public sealed class OutboxFeed : IDisposable
 
     private readonly Channel<OutboxChange> _queue = Channel.CreateBounded<OutboxChange>(new BoundedChannelOptions(Capacity) { SingleWriter = true });
     private readonly Action<OutboxFeed> _remove;
+    private volatile bool _isEnded;
     private bool _missed;
 
     internal OutboxFeed(Action<OutboxFeed> remove) => _remove = remove;
@@ -19,10 +20,16 @@ public sealed class OutboxFeed : IDisposable
     /// <summary>Stops the feed. Waiting changes can still be read.</summary>
     public void Dispose()
     {
+        _isEnded = true;
         _remove(this);
         _queue.Writer.TryComplete();
     }
 
     /// <summary>Adds a change. Not thread-safe.</summary>
-    internal void Post(OutboxChange change) => _missed = !_queue.Writer.TryWrite(change with { Missed = _missed });
+    /// <returns><see langword="false"/> if the watcher misses the change.</returns>
+    internal bool TryPost(OutboxChange change)
+    {
+        _missed = !_queue.Writer.TryWrite(change with { Missed = _missed });
+        return !_missed || _isEnded;
+    }
 }

@@ -8,6 +8,9 @@ internal sealed class OutboxFeeds
     private readonly Lock _posting = new();
     private readonly FeedList<OutboxFeed> _feeds = new();
 
+    /// <summary>Set when the node starts, before the first change.</summary>
+    public Losses? Losses { get; set; }
+
     public OutboxFeed Watch() => _feeds.Add(new OutboxFeed(_feeds.Remove));
 
     public void Post(OutboxChange change)
@@ -16,7 +19,10 @@ internal sealed class OutboxFeeds
         {
             foreach (var feed in _feeds.All)
             {
-                feed.Post(change);
+                if (!feed.TryPost(change))
+                {
+                    Losses?.Report(LossCause.WatcherFull, "the outbox");
+                }
             }
         }
     }

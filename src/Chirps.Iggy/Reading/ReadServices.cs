@@ -41,6 +41,9 @@ internal sealed class ReadServices
     /// <summary>Returns the backend of the node, if there is one.</summary>
     public Func<IggyBackend?> Backend { get; init; } = static () => null;
 
+    /// <summary>Those of the node; <see langword="null"/> without one.</summary>
+    public Losses? Losses => Backend()?.Losses;
+
     /// <summary>Held by a handler whose message may have ended a process, so that only one of them runs in this one.</summary>
     public SemaphoreSlim SuspectTurn { get; } = new(1);
 

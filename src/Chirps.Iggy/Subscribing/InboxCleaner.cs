@@ -108,6 +108,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         {
             await RetireOffsetsAsync(client, owner, cancellationToken).ConfigureAwait(false);
             await client.DeleteTopicAsync(_link.Stream, topic.Name, cancellationToken).ConfigureAwait(false);
+            _node.Losses.Count(LossCause.Gap, (long)unread);
             LogDeleted(_log, unread, owner.ToString(), limit);
         }
         else if (unread == 0 && await IsReadAsync(client, topic.Name, next, cancellationToken).ConfigureAwait(false))

@@ -257,6 +257,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
         var result = messages is null ? _positions.PassOver(from, answer.Next, answer.IsLost) : _positions.Offer(from, messages, _context.Seen);
         if (result.Missing is var (first, last))
         {
+            _node.Losses.Count(LossCause.Gap, Losses.Between(first, last + 1));
             ChannelReader.LogMissing(_context.Log, first, last, _partition, Channel);
         }
 

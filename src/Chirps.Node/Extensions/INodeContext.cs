@@ -99,6 +99,9 @@ internal interface INodeContext : IMeshNode
     /// <summary>The node's metrics, to which an extension adds its instruments.</summary>
     MetricTable Metrics { get; }
 
+    /// <summary>Counts and reports the messages and events that the node discards.</summary>
+    Losses Losses { get; }
+
     /// <summary>Counts a failure of one of the application's handlers.</summary>
     void CountHandlerFailure(HandlerFailure failure);
 

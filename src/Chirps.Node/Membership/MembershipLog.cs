@@ -4,7 +4,7 @@ using Chirps.Engine.Membership;
 namespace Chirps.Node;
 
 /// <summary>Passes membership changes to the watchers, and keeps the last ones of each member.</summary>
-internal sealed class MembershipLog(int feedCapacity)
+internal sealed class MembershipLog(int feedCapacity, Losses losses)
 {
     /// <summary>How many changes are kept for each member.</summary>
     private const int HistoryMax = 32;
@@ -29,7 +29,10 @@ internal sealed class MembershipLog(int feedCapacity)
     {
         foreach (var feed in _feeds.All)
         {
-            feed.Post(record);
+            if (!feed.TryPost(record))
+            {
+                losses.Report(LossCause.WatcherFull, "members");
+            }
         }
     }
 

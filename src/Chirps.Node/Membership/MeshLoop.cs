@@ -464,6 +464,7 @@ internal sealed partial class MeshLoop : IDisposable
             var lost = _state.Append(change, _wallClock.GetUtcNow());
             if (lost > 0)
             {
+                _metrics.Losses.Count(LossCause.WatcherFull, (long)lost);
                 LogStateLost(lost);
             }
         }

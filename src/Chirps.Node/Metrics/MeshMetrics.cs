@@ -104,6 +104,7 @@ internal sealed class MeshMetrics : IDisposable
         _outcomes = Table.Counter("chirps.sends", "{message}", "Finished sends by profile and outcome.", _profiles.By(MetricLabels.Of<Outcome>("outcome")));
         _failures = Table.Counter("chirps.send.failures", "{message}", "Finished sends that are not certain to have arrived, by reason.", MetricLabels.Of<FailureReason>("reason", skipped: 1));
         _emits = Table.Counter("chirps.emits", "{message}", "Emitted messages, by whether any member was to get them. Each copy also counts as a send.", "recipients", "some", "none");
+        Losses = new Losses(Table);
         _emitGaps = Table.Counter("chirps.emit.gaps", "{report}", "Reports of members that could not deliver emitted messages to this node. Subscribers here may have missed some.");
         _interestUpdates = Table.Counter(
             "chirps.interest.updates",
@@ -167,6 +168,8 @@ internal sealed class MeshMetrics : IDisposable
 
     /// <summary>All metrics, rendered for <c>/metrics</c>.</summary>
     public MetricTable Table { get; }
+
+    public Losses Losses { get; }
 
     public void HandlerFailed(HandlerFailure failure) => _handlers.Add((int)failure);
 

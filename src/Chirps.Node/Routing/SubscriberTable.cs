@@ -133,7 +133,7 @@ internal sealed partial class SubscriberTable(int defaultCapacity, long capacity
             else if (!subscription.IsEnded)
             {
                 isFull = true;
-                metrics.MessageDropped(LossReason.SubscriberFull);
+                RecordDrop(subscription, from, profile, isBroadcast);
             }
         }
 
@@ -189,17 +189,6 @@ internal sealed partial class SubscriberTable(int defaultCapacity, long capacity
         body.SetSource(null, 0);
         message.Dispose();
         return false;
-    }
-
-    /// <summary>Tells subscriptions that emitted messages of a member may be missing.</summary>
-    /// <param name="sender">The member.</param>
-    /// <param name="announcedAfter">Selects those that began after this version of the node's interest; <see langword="null"/> for all.</param>
-    public void NotifyMissed(MemberId sender, ulong? announcedAfter = null)
-    {
-        foreach (var subscription in All().Where(one => announcedAfter is null || one.LastAnnouncement?.Version > announcedAfter))
-        {
-            subscription.Missed?.Invoke(sender);
-        }
     }
 
     public void CountStored(int bytes) => metrics.MessageReceived(Profile.Durable, bytes);

@@ -9,6 +9,7 @@ public sealed class StateFeed : IDisposable
     private readonly Channel<StateRecord> _queue;
     private readonly string? _prefix;
     private readonly Action<StateFeed> _remove;
+    private volatile bool _isEnded;
     private bool _missed;
 
     internal StateFeed(string? prefix, int capacity, Action<StateFeed> remove)
@@ -24,16 +25,21 @@ public sealed class StateFeed : IDisposable
     /// <summary>Ends the feed. Waiting changes can still be read.</summary>
     public void Dispose()
     {
+        _isEnded = true;
         _remove(this);
         _queue.Writer.TryComplete();
     }
 
     /// <summary>Called by the protocol loop only.</summary>
-    internal void Post(StateChange change, DateTimeOffset at)
+    /// <returns><see langword="false"/> if the watcher misses the change.</returns>
+    internal bool TryPost(StateChange change, DateTimeOffset at)
     {
-        if (_prefix is null || change.TryMatch(_prefix, out _))
+        if (_prefix is not null && !change.TryMatch(_prefix, out _))
         {
-            _missed = !_queue.Writer.TryWrite(new StateRecord(change, at, _missed));
+            return true;
         }
+
+        _missed = !_queue.Writer.TryWrite(new StateRecord(change, at, _missed));
+        return !_missed || _isEnded;
     }
 }

@@ -3,7 +3,7 @@ using Chirps.Engine.State;
 namespace Chirps.Node;
 
 /// <summary>Passes key-value changes to the watchers, and publishes the current key-values of all nodes.</summary>
-internal sealed class StateLog(int feedCapacity)
+internal sealed class StateLog(int feedCapacity, Losses losses)
 {
     private readonly FeedList<StateFeed> _feeds = new();
     private ulong _last;
@@ -25,7 +25,10 @@ internal sealed class StateLog(int feedCapacity)
         _last = change.Number;
         foreach (var feed in _feeds.All)
         {
-            feed.Post(change, at);
+            if (!feed.TryPost(change, at))
+            {
+                losses.Report(LossCause.WatcherFull, "key-values");
+            }
         }
 
         return lost;

@@ -17,6 +17,12 @@ internal static class LogEvent
     public const int DataDirectoryLost = 2061;
     public const int DataOfOtherNode = 2062;
     public const int DiskHangs = 2063;
+    public const int SubscriptionDropped = 2080;
+    public const int WatcherMissed = 2081;
+    public const int HttpReaderTooSlow = 2082;
+    public const int ReaderSkipped = 2083;
+    public const int ForeignSkipped = 2084;
+    public const int NoDeadLetter = 2086;
     public const int PeerRefused = 2102;
     public const int InvalidDataFromPeer = 2104;
     public const int PeerHasSameName = 2107;

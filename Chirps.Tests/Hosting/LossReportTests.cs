@@ -1,0 +1,126 @@
+using System.Diagnostics.Metrics;
+using Chirps.Node;
+using Chirps.Tests.Fakes;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Chirps.Tests.Hosting;
+
+/// <summary>What a node discards is counted, and named in a warning with its number.</summary>
+public sealed class LossReportTests : IAsyncLifetime
+{
+    private readonly MeshHosts _hosts = new();
+    private readonly RecordingLogger _log = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _hosts.DisposeAsync().AsTask();
+
+    [Fact]
+    [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
+    public async Task A_full_subscription_is_told_of_emitted_messages_that_another_one_has_accepted()
+    {
+        var host = await StartAsync();
+        var mesh = host.Services.GetRequiredService<IMesh>();
+        var (isHandling, missedFrom, othersTold) = (new TaskCompletionSource(), new TaskCompletionSource<NodeId>(), false);
+        using var quick = mesh.Subscribe<int>("prices", static (_, _, _) => default, new() { OnMissed = _ => othersTold = true });
+        using var slow = mesh.Subscribe<int>("prices", (_, _, stop) => Hang(isHandling, stop), new() { Capacity = 1, OnMissed = sender => missedFrom.TrySetResult(sender) });
+        (await mesh.EmitAsync(0, MessageProfile.Control, "prices")).EnsureAccepted();
+        await isHandling.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        for (var number = 1; number <= 10; number++)
+        {
+            (await mesh.EmitAsync(number, MessageProfile.Control, "prices")).EnsureAccepted();
+        }
+
+        Assert.Equal(mesh.Self.Id, await missedFrom.Task.WaitAsync(MeshFixture.WaitTimeout));
+        Assert.Equal((false, 9), (othersTold, CountOf(host, "subscriber_full")));
+        await MeshFixture.Eventually("it is logged", () => Warnings("A subscription to prices dropped").Any());
+    }
+
+    [Fact]
+    [Expects(LogEvent.WatcherMissed)]
+    public async Task A_watcher_that_does_not_read_is_reported_when_the_node_stops_at_the_latest()
+    {
+        var host = await StartAsync(static options => options.State.Feed = 16);
+        var node = host.Services.GetRequiredService<MeshNode>();
+        using var feed = node.WatchState("k");
+
+        for (var number = 0; number < 20; number++)
+        {
+            await node.SetStateAsync($"k{number}", "v"u8.ToArray());
+        }
+
+        Assert.InRange(CountOf(host, "watcher_full"), 4, long.MaxValue);
+        await host.StopAsync();
+        Assert.NotEmpty(Warnings("A watcher of key-values missed"));
+    }
+
+    [Fact]
+    [Expects(LogEvent.MessagesAbandoned)]
+    public async Task A_delegate_that_the_stop_cancels_reports_its_waiting_messages()
+    {
+        var host = await StartAsync();
+        var (mesh, isHandling) = (host.Services.GetRequiredService<IMesh>(), new TaskCompletionSource());
+        _ = mesh.Subscribe<int>("orders", (_, _, stop) => Hang(isHandling, stop));
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(async number => (await mesh.SendToAsync(mesh.Self.Id, number, MessageProfile.Control, "orders")).EnsureAccepted()));
+        await isHandling.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        await host.StopAsync(new CancellationToken(canceled: true));
+
+        Assert.Single(Warnings("The host stops before its subscriber has handled 3 messages of topic orders"));
+    }
+
+    [Fact]
+    public void Each_subject_is_logged_once_a_minute_with_all_its_losses()
+    {
+        using var services = new ServiceCollection().AddMetrics().BuildServiceProvider();
+        using var metrics = new MeshMetrics(services.GetRequiredService<IMeterFactory>());
+        var second = TimeSpan.FromSeconds(1);
+
+        foreach (var now in (TimeSpan[])[TimeSpan.Zero, second, Losses.Pause - second, Losses.Pause])
+        {
+            metrics.Losses.Report(LossCause.Foreign, "inbox", 2);
+            metrics.Losses.Log(_log, now);
+        }
+
+        metrics.Losses.Log(_log, 2 * Losses.Pause);
+        metrics.Losses.Report(LossCause.Foreign, "inbox");
+        metrics.Losses.Log(_log, (2 * Losses.Pause) + second);
+
+        Assert.Equal(["2", "6", "1"], Warnings("Skipped").Select(static text => text.Split(' ')[1]));
+    }
+
+    [Fact]
+    public void Subjects_beyond_the_limit_share_a_warning()
+    {
+        using var services = new ServiceCollection().AddMetrics().BuildServiceProvider();
+        using var metrics = new MeshMetrics(services.GetRequiredService<IMeterFactory>());
+
+        Array.ForEach([.. Enumerable.Range(0, Losses.SubjectsMax + 5)], number => metrics.Losses.Report(LossCause.Foreign, $"channel-{number}"));
+        metrics.Losses.Log(_log, TimeSpan.Zero);
+
+        Assert.Equal(Losses.SubjectsMax + 1, Warnings("Skipped").Count());
+        Assert.Single(Warnings("Skipped 5 messages in (others)"));
+    }
+
+    private static async ValueTask Hang(TaskCompletionSource isHandling, CancellationToken stop)
+    {
+        isHandling.TrySetResult();
+        await new TaskCompletionSource().Task.WaitAsync(stop);
+    }
+
+    private static long CountOf(IHost host, string cause)
+    {
+        var lines = host.Services.GetRequiredService<MeshNode>().Metrics.ToPrometheusText().Split('\n');
+        var line = lines.Single(one => one.StartsWith($"chirps_losses_total{{cause=\"{cause}\"}}", StringComparison.Ordinal));
+        return long.Parse(line.Split(' ')[1], null);
+    }
+
+    private IEnumerable<string> Warnings(string start) => _log.At(LogLevel.Warning).Where(text => text.StartsWith(start, StringComparison.Ordinal));
+
+    private Task<IHost> StartAsync(Action<MeshOptions>? configure = null)
+        => _hosts.StartHostAsync("a", services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(_log)), configure);
+}
