@@ -48,6 +48,8 @@ jobs:
           global-json-file: global.json
       - run: dotnet run --project Chirps.Silo -- demo
       - run: dotnet test
+        env:
+          CHIRPS_TEST_GROUPS: default,waits,processes,histories
 
   iggy:
     strategy:
@@ -71,7 +73,7 @@ jobs:
       - name: Check the server
         run: ./chirps iggy check "$CHIRPS_TEST_IGGY"
       - name: Test durable messages on it
-        run: dotnet test --filter Conformance=Iggy
+        run: CHIRPS_TEST_GROUPS=default,waits dotnet test --filter Conformance=Iggy
       - name: Show its log
         if: failure()
         run: docker logs iggy

@@ -25,6 +25,7 @@ public sealed class CacheGapTests
 
     [Fact]
     [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
+    [Trait("Group", "waits")]
     public async Task After_a_gap_the_second_level_stays_valid_and_tells_of_a_missed_clear_and_tag()
     {
         await using var mesh = await WebMesh.StartAsync();
@@ -47,6 +48,7 @@ public sealed class CacheGapTests
 
     [Fact]
     [Expects(LogEvent.RejectedByMembers)]
+    [Trait("Group", "waits")]
     public async Task The_cache_is_cleared_when_a_member_dies_and_again_when_it_returns()
     {
         await using var mesh = await WebMesh.StartAsync(detectsFailures: true);

@@ -36,6 +36,7 @@ public sealed class HubFailureTests
 
     [Fact]
     [Expects(LogEvent.RejectedByMembers)]
+    [Trait("Group", "waits")]
     public async Task A_lost_instance_stalls_no_sender_and_fails_the_calls_to_its_clients()
     {
         await using var mesh = await WebMesh.StartAsync(detectsFailures: true);
@@ -82,6 +83,7 @@ public sealed class HubFailureTests
 
     [Fact]
     [Expects(LogEvent.HubProtocolMissing)]
+    [Trait("Group", "waits")]
     public async Task A_client_whose_protocol_the_sender_lacks_stays_connected_and_the_loss_is_logged()
     {
         await using var mesh = await WebMesh.StartAsync(configure: static (services, node) =>

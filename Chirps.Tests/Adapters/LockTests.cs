@@ -26,6 +26,7 @@ public sealed class LockTests(WebMesh.WithLocks mesh) : IClassFixture<WebMesh.Wi
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_first_try_in_a_new_mesh_gets_the_free_lock()
     {
         // A try waits this long for an answer, so the default would depend on the load of the machine.
@@ -107,6 +108,7 @@ public sealed class LockTests(WebMesh.WithLocks mesh) : IClassFixture<WebMesh.Wi
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Any_text_names_its_own_lock()
     {
         string[] names = ["", "a", "A", "a\0", "\ud800", "\ud801", new string('x', 1000), new string('x', 1001), new string('x', 1002)];

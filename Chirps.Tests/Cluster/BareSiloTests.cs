@@ -9,6 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>A silo of the cluster whose program does not call <c>AddChirps</c>.</summary>
+[Trait("Group", "waits")]
 public sealed class BareSiloTests
 {
     /// <summary>By default, Orleans would place a third of them on the silo without a node.</summary>

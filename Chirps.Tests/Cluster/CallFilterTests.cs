@@ -8,6 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>An application whose call filters refuse every call without a user, except those that Orleans needs.</summary>
+[Trait("Group", "waits")]
 public sealed class CallFilterTests
 {
     [Theory]

@@ -19,6 +19,7 @@ public sealed class DashboardTests(DashboardTests.Application application) : ICl
     private readonly HttpClient _http = application.Http;
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_dead_member_is_shown_with_its_accuser_and_its_key_values()
     {
         var peer = await application.Mesh.StartAsync(application.Mesh.Options("peer", application.Address));

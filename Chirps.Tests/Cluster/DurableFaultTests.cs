@@ -11,6 +11,7 @@ using Orleans.Streams;
 namespace Chirps.Tests.Cluster;
 
 [Trait(TestServer.Trait, "Iggy")]
+[Trait("Group", "waits")]
 public sealed class DurableFaultTests
 {
     private const int Small = 4096;

@@ -64,6 +64,7 @@ public sealed class DurableGrainTests
     [InlineData(false)]
     [InlineData(true)]
     [Expects("Orleans")]
+    [Trait("Group", "waits")]
     public async Task A_handler_that_takes_longer_than_the_timeout_of_Orleans_gets_each_message_once(bool isReentrant)
     {
         await using var cluster = await DurableCluster.StartAsync(triesMax: int.MaxValue);
@@ -88,6 +89,7 @@ public sealed class DurableGrainTests
     [Theory]
     [InlineData("reader")]
     [InlineData("group")]
+    [Trait("Group", "waits")]
     public async Task A_grain_that_is_activated_again_gets_no_finished_message(string key)
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -106,6 +108,7 @@ public sealed class DurableGrainTests
 
     [Fact]
     [Expects("Orleans")]
+    [Trait("Group", "waits")]
     public async Task A_grain_misses_nothing_when_it_unsubscribes_during_deliveries()
     {
         await using var cluster = await DurableCluster.StartAsync(triesMax: int.MaxValue);
@@ -128,6 +131,7 @@ public sealed class DurableGrainTests
 
     [Fact]
     [Expects("Orleans")]
+    [Trait("Group", "waits")]
     public async Task A_message_is_retried_beyond_the_eight_attempts_of_other_calls()
     {
         await using var cluster = await DurableCluster.StartAsync(triesMax: int.MaxValue);

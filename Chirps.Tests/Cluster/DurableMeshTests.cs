@@ -5,6 +5,7 @@ using Orleans.Streams;
 
 namespace Chirps.Tests.Cluster;
 
+[Trait("Group", "waits")]
 public sealed class DurableMeshTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-durable-").FullName;

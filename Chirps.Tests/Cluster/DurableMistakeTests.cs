@@ -37,6 +37,7 @@ public sealed class DurableMistakeTests
     private readonly ConcurrentQueue<string> _activated = new();
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task An_implicit_subscriber_continues_after_its_token_and_is_not_activated_for_reserved_channels()
     {
         await using var cluster = await StartAsync<ShortLivedListener>();
@@ -53,6 +54,7 @@ public sealed class DurableMistakeTests
 
     [Fact]
     [Expects(LogEvent.ImplicitClassDoesNotFit)]
+    [Trait("Group", "waits")]
     public async Task A_class_with_Guid_keys_gets_its_channel_and_causes_no_errors_for_the_others()
     {
         await using var cluster = await StartAsync<GuidListener>();

@@ -129,6 +129,7 @@ public sealed class DurableStreamTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.ProgressNotStored, "Orleans")]
+    [Trait("Group", "waits")]
     public async Task A_named_reader_resumes_at_its_stored_progress_after_a_crash_of_the_silo()
     {
         await _cluster.PublishAsync(0, 10);

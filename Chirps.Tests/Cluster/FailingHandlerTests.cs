@@ -9,6 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>A handler that throws only affects the message for which it throws.</summary>
+[Trait("Group", "waits")]
 public sealed class FailingHandlerTests
 {
     private const int Messages = 300;

@@ -6,6 +6,7 @@ using Orleans.TestingHost;
 
 namespace Chirps.Tests.Cluster;
 
+[Trait("Group", "waits")]
 public sealed class LocalMeshGrainTests
 {
     private static readonly string[] _noSeed = ["nowhere"];

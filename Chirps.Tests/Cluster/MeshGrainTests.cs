@@ -5,6 +5,7 @@ using Orleans.Streams;
 
 namespace Chirps.Tests.Cluster;
 
+[Trait("Group", "waits")]
 public sealed class MeshGrainTests : IAsyncLifetime
 {
     private static readonly string[] _noSeed = ["nowhere"];

@@ -25,6 +25,7 @@ public sealed class NodeGrainTests(SharedSilos shared)
 
     [Fact]
     [Expects("Orleans")]
+    [Trait("Group", "waits")]
     public async Task Each_member_has_an_active_grain_on_another_silo_while_silos_start_and_stop()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 1, options: SiloCluster.WithoutDeaths);
@@ -43,6 +44,7 @@ public sealed class NodeGrainTests(SharedSilos shared)
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_grain_of_a_forgotten_member_is_deactivated()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 1, options: static options =>

@@ -71,6 +71,7 @@ public sealed class NodeKeyTests(SharedSilos shared)
 
     [Fact]
     [Expects("Orleans.Messaging", "Polly")]
+    [Trait("Group", "waits")]
     public async Task A_silo_that_ignores_keys_does_not_execute_the_call_for_another_node()
     {
         await using var older = await SiloCluster.StartAsync(silos: 1, after: static silo => silo.Services

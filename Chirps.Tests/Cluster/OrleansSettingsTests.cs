@@ -45,6 +45,7 @@ public sealed class OrleansSettingsTests : IDisposable
 
     [Fact]
     [Expects("Orleans")]
+    [Trait("Group", "waits")]
     public async Task Settings_alone_give_a_silo_and_a_client_their_cluster_and_their_streams()
     {
         using var silo = Builder(Clustering, Streaming, "Chirps:Backends:Iggy:SendTimeout=60s", "Chirps:Backends:Iggy:ClaimTimeout=12s").UseOrleans().Build();
@@ -113,6 +114,7 @@ public sealed class OrleansSettingsTests : IDisposable
 
     [Fact]
     [Expects(LogEvent.ClusteringProviderReplaced, "Orleans")]
+    [Trait("Group", "waits")]
     public async Task A_silo_says_that_Chirps_replaces_the_provider_of_its_settings()
     {
         await StartAndStopAsync(Builder("Orleans:Clustering:ProviderType=Development").UseOrleans(static silo => silo.AddChirps().UseChirpsClustering()));
@@ -122,6 +124,7 @@ public sealed class OrleansSettingsTests : IDisposable
 
     [Fact]
     [Expects(LogEvent.ClusteringProviderReplaced, "Orleans")]
+    [Trait("Group", "waits")]
     public async Task A_silo_says_that_a_provider_in_code_replaces_Chirps()
     {
         await StartAndStopAsync(Builder(Clustering).UseOrleans(silo => silo.UseLocalhostClustering(_ports.Silo, _ports.Gateway)));

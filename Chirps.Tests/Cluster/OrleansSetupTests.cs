@@ -5,6 +5,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>Optional features of Orleans that move grains or intercept their calls.</summary>
+[Trait("Group", "waits")]
 public sealed class OrleansSetupTests
 {
     private readonly string _topic = $"orders-{Guid.NewGuid()}";

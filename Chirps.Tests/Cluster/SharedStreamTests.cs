@@ -13,6 +13,7 @@ public sealed class SharedStreamTests
 {
     [Fact]
     [Expects("Orleans")]
+    [Trait("Group", "waits")]
     public async Task Subscriptions_of_one_group_process_each_message_once_and_resume_after_a_restart()
     {
         await using var cluster = await DurableCluster.StartAsync(partitions: 4);

@@ -9,6 +9,7 @@ using Orleans.TestingHost;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>An Orleans cluster of three silos: which subscribers receive which messages, and how often, while silos are added and removed.</summary>
+[Trait("Group", "waits")]
 public sealed class SiloClusterTests
 {
     private static readonly StreamId _orders = ChirpsStreams.Messages("orders");

@@ -14,6 +14,7 @@ public sealed class SiloEmitTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    [Trait("Group", "waits")]
     public async Task A_subscription_receives_each_message_of_every_sender_once(int silos)
     {
         await using var cluster = await StartAsync(silos);
@@ -41,6 +42,7 @@ public sealed class SiloEmitTests
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Silos_announce_only_the_topics_that_their_streams_need()
     {
         await using var cluster = await StartAsync(silos: 2);

@@ -19,6 +19,7 @@ public sealed class SiloFailoverTests
     private readonly RecordingLogger _log = new();
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_silo_that_is_only_unreachable_over_the_mesh_stays_alive()
     {
         await using var cluster = await StartAsync();
@@ -34,6 +35,7 @@ public sealed class SiloFailoverTests
 
     [Fact]
     [Expects("Orleans")]
+    [Trait("Group", "waits")]
     public async Task A_silo_that_was_declared_dead_while_it_was_frozen_learns_it_when_it_is_back_in_the_mesh()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 1, options: SiloCluster.WithoutDeaths, after: silo => silo
@@ -55,6 +57,7 @@ public sealed class SiloFailoverTests
 
     [Fact]
     [Expects("Orleans")]
+    [Trait("Group", "waits")]
     public async Task A_silo_that_does_not_know_yet_that_it_is_dead_cannot_change_the_subscriptions_of_others()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 2, options: SiloCluster.WithoutDeaths, after: static silo => silo.Configure<ClusterMembershipOptions>(ReadTableRarely));

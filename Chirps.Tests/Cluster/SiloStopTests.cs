@@ -20,6 +20,7 @@ public sealed class SiloStopTests
 
     [Fact]
     [Expects("Orleans", "message_drops:no_subscriber")]
+    [Trait("Group", "waits")]
     public async Task The_slowest_subscription_has_every_message_before_the_node_leaves()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 2);
@@ -44,6 +45,7 @@ public sealed class SiloStopTests
 
     [Fact]
     [Expects(LogEvent.StreamsNotDrained, "Orleans")]
+    [Trait("Group", "waits")]
     public async Task Undelivered_messages_are_logged_after_the_timeout()
     {
         var (log, hanging) = (new RecordingLogger(), new TaskCompletionSource());

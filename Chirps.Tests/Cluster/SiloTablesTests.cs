@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>A silo does not keep keys that were deleted.</summary>
+[Trait("Group", "waits")]
 public sealed class SiloTablesTests
 {
     [Fact]

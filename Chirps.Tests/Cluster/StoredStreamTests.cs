@@ -40,6 +40,7 @@ public sealed class StoredStreamTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.StreamMessageGivenUp, "Orleans.Streams")] // Orleans logs the exception of the handler, unless the silo stops first
+    [Trait("Group", "waits")]
     public async Task Unfinished_messages_are_redelivered_after_a_restart()
     {
         await SubscribeAsync(static text => text == "two" ? throw new InvalidOperationException("Not now.") : Task.CompletedTask);

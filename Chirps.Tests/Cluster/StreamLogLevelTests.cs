@@ -11,6 +11,7 @@ public sealed class StreamLogLevelTests
     [InlineData("Orleans", LogLevel.Information, false)]
     [InlineData("Orleans.Streams", LogLevel.Information, true)]
     [InlineData("", LogLevel.Debug, true)]
+    [Trait("Group", "waits")]
     public async Task The_start_of_each_queue_is_logged_only_on_request(string category, LogLevel level, bool isLogged)
     {
         var log = new RecordingLogger();

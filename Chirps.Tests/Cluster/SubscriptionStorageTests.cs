@@ -12,6 +12,7 @@ using Orleans.TestingHost;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>Subscriptions are stored in the user's storage, if there is one.</summary>
+[Trait("Group", "waits")]
 public sealed class SubscriptionStorageTests
 {
     private readonly ConcurrentDictionary<string, (byte[] State, string Tag)> _records = new();

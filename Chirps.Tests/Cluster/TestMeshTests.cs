@@ -4,6 +4,7 @@ using Orleans.TestingHost;
 namespace Chirps.Tests.Cluster;
 
 /// <summary>The package Chirps.Testing, used as in a user's tests.</summary>
+[Trait("Group", "waits")]
 public sealed class TestMeshTests
 {
     [Fact]

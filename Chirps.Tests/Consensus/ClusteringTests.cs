@@ -3,6 +3,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>Orleans clusters that keep their membership table in the mesh, without a database.</summary>
+[Trait("Group", "waits")]
 public sealed class ClusteringTests : IAsyncLifetime
 {
     private readonly VoterMesh _mesh = new() { AreSilos = true };

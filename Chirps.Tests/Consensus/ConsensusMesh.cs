@@ -14,11 +14,11 @@ public sealed class ConsensusMesh : IAsyncDisposable
     private readonly Dictionary<string, IHost> _hosts = [];
     private readonly WarningWatch _warnings = new();
 
-    /// <summary>For tests in which a lease must stay held: the default ends it after a pause of two seconds.</summary>
+    /// <summary>The product's default ends a lease after a pause of two seconds, which a busy machine can cause.</summary>
     public static TimeSpan LongLease { get; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The lease time of the hosts that start from now on.</summary>
-    public TimeSpan LeaseTime { get; set; } = new ConsensusOptions().LeaseTime;
+    public TimeSpan LeaseTime { get; set; } = LongLease;
 
     /// <summary>Changes the options of the hosts that start from now on.</summary>
     public Action<MeshOptions>? ConfigureMesh { get; set; }

@@ -10,9 +10,10 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>Leases and voters in a process that is blocked, or lacks memory or file descriptors.</summary>
+[Trait("Group", "waits")]
 public sealed class ConsensusShortageTests : IAsyncLifetime
 {
-    private readonly ConsensusMesh _mesh = new() { LeaseTime = ConsensusMesh.LongLease };
+    private readonly ConsensusMesh _mesh = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 

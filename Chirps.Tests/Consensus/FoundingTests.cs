@@ -3,6 +3,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>When real nodes with the seeds a, b and c found a group, and when they wait.</summary>
+[Trait("Group", "waits")]
 public sealed class FoundingTests : IAsyncLifetime
 {
     private readonly VoterMesh _mesh = new();

@@ -62,6 +62,7 @@ public sealed class HandoverTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Nodes_that_were_stopped_one_by_one_wait_for_the_last_one_and_continue()
     {
         await _mesh.StopAsync("a");

@@ -71,6 +71,7 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_revoked_lease_that_is_never_disposed_is_released_after_its_promised_time()
     {
         var host = await _mesh.StartAsync("a");

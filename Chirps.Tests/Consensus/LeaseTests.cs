@@ -1,4 +1,5 @@
 using System.Text;
+using Chirps.Consensus;
 using Chirps.Consensus.Leases;
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Schedules;
@@ -13,6 +14,7 @@ using Microsoft.Extensions.Hosting;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>Leases and agreed values between real nodes.</summary>
+[Trait("Group", "waits")]
 public sealed class LeaseTests : IAsyncLifetime
 {
     private readonly ConsensusMesh _mesh = new();
@@ -24,7 +26,6 @@ public sealed class LeaseTests : IAsyncLifetime
     [Fact]
     public async Task A_single_node_grants_a_lease_to_one_caller_after_the_other()
     {
-        _mesh.LeaseTime = ConsensusMesh.LongLease;
         var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a"));
 
         var first = await leases.AcquireAsync("tenant/42");
@@ -44,6 +45,7 @@ public sealed class LeaseTests : IAsyncLifetime
     [Fact]
     public async Task Work_that_returns_because_its_lease_has_expired_runs_again()
     {
+        _mesh.LeaseTime = new ConsensusOptions().LeaseTime;
         var services = (await _mesh.StartAsync("a")).Services;
         var client = services.GetRequiredService<ConsensusClient>();
         var pausedTicks = 0L;
@@ -65,7 +67,7 @@ public sealed class LeaseTests : IAsyncLifetime
     [Fact]
     public async Task Work_that_disposes_its_lease_and_returns_is_finished()
     {
-        var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a")).WithLeaseTime(ConsensusMesh.LongLease);
+        var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a"));
         var runs = 0;
 
         await leases.LeadAsync("reports", (lease, _) =>
@@ -153,7 +155,6 @@ public sealed class LeaseTests : IAsyncLifetime
     [Fact]
     public async Task A_node_that_lost_its_disk_votes_again_as_a_new_voter()
     {
-        _mesh.LeaseTime = ConsensusMesh.LongLease;
         var hosts = new List<IHost>();
         foreach (var name in new[] { "a", "b", "c" })
         {
@@ -177,7 +178,6 @@ public sealed class LeaseTests : IAsyncLifetime
     [Expects(LogEvent.LeftSecondGroupOfVoters)]
     public async Task When_two_groups_meet_the_younger_one_ends_and_fences_still_increase()
     {
-        _mesh.LeaseTime = ConsensusMesh.LongLease;
         var old = await _mesh.StartAsync("a");
         await using var first = await ConsensusMesh.Leases(old).AcquireAsync("job");
         var young = await _mesh.StartAloneAsync("b");

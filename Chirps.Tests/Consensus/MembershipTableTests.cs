@@ -1,5 +1,6 @@
 using System.Net;
 using Chirps.Clustering;
+using Chirps.Consensus;
 using Chirps.Node;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
@@ -17,7 +18,8 @@ public sealed class MembershipTableTests : IAsyncLifetime
     private static readonly Serializer _serializer = new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<Serializer>();
 
     private readonly FatalErrorRecorder _end = new();
-    private readonly ConsensusMesh _mesh = new();
+    // A new group waits one lease time, and these tests hold no lease.
+    private readonly ConsensusMesh _mesh = new() { LeaseTime = new ConsensusOptions().LeaseTime };
     private IHost _host = null!;
     private int _generation;
 

@@ -67,6 +67,7 @@ public sealed class OwnerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Each_shard_runs_on_one_node_and_moves_when_that_node_stops()
     {
         const int Shards = 6;
@@ -94,6 +95,7 @@ public sealed class OwnerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Work_that_is_canceled_by_itself_is_reported_and_can_be_started_again()
     {
         var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a"));

@@ -4,6 +4,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>Real voters that were replaced, and groups that have lost their majority.</summary>
+[Trait("Group", "waits")]
 public sealed class RecoveryTests : IAsyncLifetime
 {
     private readonly VoterMesh _mesh = new();

@@ -3,6 +3,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>A single voter that gets other members.</summary>
+[Trait("Group", "waits")]
 public sealed class ScaleUpTests : IAsyncLifetime
 {
     private readonly VoterMesh _mesh = new() { Seeds = "a" };

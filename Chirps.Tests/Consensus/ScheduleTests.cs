@@ -102,6 +102,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
 
     [Fact]
     [Expects(LogEvent.ScheduledRunCrashed)]
+    [Trait("Group", "waits")]
     public async Task An_occurrence_whose_node_is_killed_is_repeated_by_another_one()
     {
         await using var mesh = await TestMesh.StartAsync(2, static (builder, _) => builder.Services.AddChirpsConsensus(static options => options.Voters = ["node-1"]));
@@ -173,6 +174,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
 
     [Fact]
     [Expects(LogEvent.ScheduledRunCrashed, LogEvent.ScheduledRunGivenUp)]
+    [Trait("Group", "waits")]
     public async Task After_four_crashes_an_occurrence_is_given_up_and_the_next_one_runs()
     {
         var host = nodes.Hosts[0];
@@ -262,6 +264,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_late_write_of_a_former_holder_does_not_make_an_occurrence_due_again()
     {
         var store = nodes.Hosts[0].Services.GetRequiredService<RunStore>();
@@ -307,7 +310,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     /// <summary>One mesh for all tests, because founding the group of voters takes a lease time.</summary>
     public sealed class ThreeNodes : IAsyncLifetime
     {
-        public ConsensusMesh Mesh { get; } = new() { LeaseTime = ConsensusMesh.LongLease };
+        public ConsensusMesh Mesh { get; } = new();
 
         public List<IHost> Hosts { get; } = [];
 

@@ -19,6 +19,7 @@ public sealed class SharedWorkTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Shards_run_with_a_serializer_that_knows_no_types_as_in_Native_AOT()
     {
         var serializer = new JsonMeshSerializer(new JsonSerializerOptions { TypeInfoResolver = JsonTypeInfoResolver.Combine() });
@@ -54,10 +55,10 @@ public sealed class SharedWorkTests : IAsyncLifetime
     [InlineData(4, 8)]
     [InlineData(8, 4)]
     [Expects(LogEvent.ShardCountsDiffer)]
+    [Trait("Group", "waits")]
     public async Task Another_number_of_shards_applies_when_all_shards_of_the_former_one_have_ended(int before, int after)
     {
         var log = new RecordingLogger();
-        _mesh.LeaseTime = ConsensusMesh.LongLease;
         _mesh.ConfigureServices = services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log));
         var (a, b) = (ConsensusMesh.Leases(await _mesh.StartAsync("a")), ConsensusMesh.Leases(await _mesh.StartAsync("b")));
         var running = new ConcurrentDictionary<(int Count, int Shard), bool>();
@@ -89,10 +90,11 @@ public sealed class SharedWorkTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_number_stays_in_force_while_it_is_wanted_or_one_of_its_leases_is_held()
     {
         var host = await _mesh.StartAsync("a");
-        var leases = ConsensusMesh.Leases(host).WithLeaseTime(ConsensusMesh.LongLease);
+        var leases = ConsensusMesh.Leases(host);
         Assert.Equal(8, await AgreeAsync(8, isOtherWanted: false));
         Assert.Equal(8, await AgreeAsync(4, isOtherWanted: true));
         await using (await leases.AcquireAsync("orders/7"))
@@ -108,6 +110,7 @@ public sealed class SharedWorkTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_node_that_has_left_stops_its_shards_and_ends_only_by_cancellation()
     {
         var host = await _mesh.StartAsync("a");

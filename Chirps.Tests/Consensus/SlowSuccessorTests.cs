@@ -4,6 +4,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>The only voter of two nodes stops, and the other node is not ready for the seat at once.</summary>
+[Trait("Group", "waits")]
 public sealed class SlowSuccessorTests
 {
     [Fact]

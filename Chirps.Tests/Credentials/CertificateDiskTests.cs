@@ -39,6 +39,7 @@ public sealed class CertificateDiskTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Faults))]
+    [Trait("Group", "histories")]
     public Task A_node_starts_at_any_point_of_a_change_of_the_authority_and_its_certificate(bool cutsPower)
     {
         AuthorityStore.At(_directory).IssueFiles("chirps", "n");
@@ -84,6 +85,7 @@ public sealed class CertificateDiskTests : IDisposable
         cutsPower);
 
     [Fact]
+    [Trait("Group", "histories")]
     public async Task A_stored_certificate_with_a_wrong_bit_is_damaged_or_still_works()
     {
         await ReleasedVersion.All.Single(static one => one.Name == "0.4").UnpackAsync("data/consensus-and-certificates.tar.gz", _directory);

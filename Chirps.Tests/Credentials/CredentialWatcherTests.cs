@@ -153,6 +153,7 @@ public sealed class CredentialWatcherTests : IDisposable
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public void A_certificate_that_is_not_valid_yet_takes_effect_when_it_becomes_valid()
     {
         var next = _files.Issue(clock: new FakeTimeProvider(_clock.GetUtcNow().AddHours(2)));

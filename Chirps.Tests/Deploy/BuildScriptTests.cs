@@ -1,6 +1,7 @@
 namespace Chirps.Tests.Deploy;
 
 /// <summary>The failures of <c>eng/quic/build.sh</c> before it compiles: its exit code, and the reason in its last line.</summary>
+[Trait("Group", "processes")]
 public sealed class BuildScriptTests : IDisposable
 {
     private const int Failed = 1;

@@ -16,6 +16,7 @@ namespace Chirps.Tests.Documents;
 public sealed class TestNodeExample
 {
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Each_test_has_its_own_working_node_whatever_the_application_configures_and_leaves_no_files()
     {
         await using var factory = new ShopFactory();

@@ -7,6 +7,7 @@ using Orleans.Diagnostics;
 namespace Chirps.Tests.Federation;
 
 /// <summary>Call filters and traces of calls between clusters.</summary>
+[Trait("Group", "waits")]
 public sealed class ClusterFilterTests
 {
     [Fact]

@@ -30,6 +30,7 @@ public sealed class Book : Grain, IBook
 }
 
 /// <summary>The reported outcome of each call matches what the grains did, while connections, silos and a whole cluster are lost under load.</summary>
+[Trait("Group", "waits")]
 public sealed class ClusterLossTests
 {
     private const int Callers = 16;

@@ -4,6 +4,7 @@ using Orleans.Serialization.TypeSystem;
 namespace Chirps.Tests.Federation;
 
 /// <summary>Calls to a cluster whose silos run different versions of the user's program.</summary>
+[Trait("Group", "waits")]
 public sealed class ClusterUpgradeTests
 {
     private volatile bool _isCalling;

@@ -13,6 +13,7 @@ public sealed class Download : Grain, IDownload
 }
 
 /// <summary>A silo that returns from a pause can call another cluster before it is a member again.</summary>
+[Trait("Group", "waits")]
 public sealed class ReturningCallerTests
 {
     [Fact]

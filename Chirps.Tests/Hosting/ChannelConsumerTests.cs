@@ -61,6 +61,7 @@ public sealed class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_work_of_a_dead_member_moves_to_the_others()
     {
         var meshes = await _hosts.StartAsync("a", "b", "c");

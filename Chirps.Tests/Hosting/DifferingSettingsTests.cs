@@ -11,7 +11,7 @@ namespace Chirps.Tests.Hosting;
 /// <summary>A node whose settings differ from those of the others works with them, or says why it cannot.</summary>
 public sealed class DifferingSettingsTests : IAsyncLifetime
 {
-    private readonly ConsensusMesh _mesh = new() { LeaseTime = ConsensusMesh.LongLease };
+    private readonly ConsensusMesh _mesh = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -22,6 +22,7 @@ public sealed class DifferingSettingsTests : IAsyncLifetime
     [InlineData("Raft:GroupQueueBytes=64KiB")]
     [InlineData("Limits:ControlWindowBytes=64KiB Limits:ControlWaitingBytes=64KiB Limits:SubscriberQueueBytes=64KiB")]
     [Expects(LogEvent.SubscriptionDropped, "raft_message_drops:group_full", "message_drops:subscriber_full")]
+    [Trait("Group", "waits")]
     public async Task A_voter_with_a_lower_limit_stores_and_reads_a_large_value(string settings)
     {
         var a = await StartAsync("a", "", "a", "b");
@@ -38,6 +39,7 @@ public sealed class DifferingSettingsTests : IAsyncLifetime
     [InlineData("Limits:ControlBytes=64KiB")]
     [InlineData("Raft:PeerQueueBytes=64KiB Raft:BatchBytes=64KiB")]
     [Expects("raft_message_drops:peer_full")]
+    [Trait("Group", "waits")]
     public async Task A_leader_whose_limit_was_lowered_replicates_an_earlier_large_value(string settings)
     {
         await Get<IAgreedValues>(await StartAsync("a", "", "a")).WriteAsync("large", new byte[1 << 20]);
@@ -81,6 +83,7 @@ public sealed class DifferingSettingsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_node_that_only_its_own_list_names_as_a_voter_says_so()
     {
         await Get<IAgreedValues>(await StartAsync("a", "", "a")).WriteAsync("key", new byte[1]);

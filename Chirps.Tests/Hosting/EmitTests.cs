@@ -173,6 +173,7 @@ public sealed class EmitTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_wait_for_a_frozen_member_ends_and_the_announcement_arrives_later()
     {
         var meshes = await StartAsync(2);
@@ -203,6 +204,7 @@ public sealed class EmitTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_subscription_is_not_announced_while_a_sender_considers_its_node_dead()
     {
         var meshes = await _hosts.StartAsync("sender", "subscriber");
@@ -218,6 +220,7 @@ public sealed class EmitTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.OnMissedFailed)]
+    [Trait("Group", "waits")]
     public async Task A_subscriber_that_was_declared_dead_is_told_who_emitted_meanwhile_also_if_another_callback_throws()
     {
         var meshes = await _hosts.StartAsync("sender", "subscriber");
@@ -235,6 +238,7 @@ public sealed class EmitTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_subscriber_is_told_of_a_message_that_was_lost_before_it_was_declared_dead()
     {
         var meshes = await _hosts.StartAsync("sender", "subscriber");
@@ -268,6 +272,7 @@ public sealed class EmitTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_subscription_that_began_while_a_sender_was_considered_dead_is_told_of_a_gap_when_it_returns()
     {
         var meshes = await _hosts.StartAsync("subscriber", "sender");
@@ -294,6 +299,7 @@ public sealed class EmitTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_sender_that_joined_while_a_subscriber_was_dead_reports_the_gap_too()
     {
         var meshes = await _hosts.StartAsync("seed", "subscriber");

@@ -37,6 +37,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.IdleConsumers)]
+    [Trait("Group", "waits")]
     public async Task The_handler_of_a_member_that_loses_the_server_is_canceled_before_another_member_gets_the_message()
     {
         var a = await StartAsync("a", claimSeconds: 4);
@@ -65,6 +66,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.ConsumerGaveUp, LogEvent.IdleConsumers)]
+    [Trait("Group", "waits")]
     public async Task A_message_that_ends_its_process_becomes_a_dead_letter_and_the_next_one_is_handled()
     {
         var last = await StartAsync("last");
@@ -153,6 +155,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     [InlineData(0, 300_000)]
     [InlineData(300_000, 100)]
     [Expects(LogEvent.IdleConsumers, LogEvent.DurableHeldUp)]
+    [Trait("Group", "waits")]
     public async Task A_handler_that_ignores_its_token_is_reported_and_neither_blocks_the_handover_nor_fails_after_it(int handoverMilliseconds, int timeoutMilliseconds)
     {
         var a = await StartAsync("a");
@@ -176,6 +179,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.DurableHeldUp)]
+    [Trait("Group", "waits")]
     public async Task A_member_that_joins_gets_a_partition_whose_handlers_have_outlasted_their_timeout()
     {
         const int Keys = 8;
@@ -196,6 +200,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_stopping_host_lets_a_slow_handler_finish()
     {
         var a = await StartAsync("a");

@@ -38,6 +38,7 @@ public sealed class LongLifeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Tables_by_node_do_not_grow_while_nodes_come_and_go_under_new_names()
     {
         var host = await _hosts.StartHostAsync("a", configure: ForgetSoon);

@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Hosting;
 
+[Trait("Group", "waits")]
 public sealed class LostHostTests
 {
     [Fact]

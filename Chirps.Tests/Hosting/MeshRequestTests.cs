@@ -35,6 +35,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.HandlerFailed)]
+    [Trait("Group", "waits")]
     public async Task All_members_that_answer_are_asked_at_once_and_each_has_its_own_outcome()
     {
         var meshes = await _hosts.StartAsync("a", "b", "c", "d");
@@ -61,6 +62,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_member_that_cannot_be_reached_has_an_outcome_only_if_it_answers_the_topic()
     {
         await using var mesh = await TestMesh.StartAsync(3, options: MeshFixture.UseLongTimeouts);
@@ -157,6 +159,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_request_to_a_dead_node_fails_when_the_mesh_detects_the_death()
     {
         var meshes = await _hosts.StartAsync("a", "b", "c");
@@ -273,6 +276,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
 
     /// <summary>Without concurrency, each handler would wait for the other node's handler until the deadline.</summary>
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Two_nodes_that_ask_each_other_on_one_topic_need_concurrency_and_requests_that_wait_long_are_reported()
     {
         var log = new WarningLog();
@@ -371,6 +375,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
+    [Trait("Group", "waits")]
     public async Task RequestAny_retries_another_member_if_the_first_certainly_did_not_handle_the_request()
     {
         var meshes = await _hosts.StartAsync("a", "b", "c");
@@ -416,6 +421,7 @@ public sealed class MeshRequestTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Requests_canceled_while_they_are_received_or_answered_do_not_affect_others()
     {
         var meshes = await _hosts.StartAsync("a", "b");

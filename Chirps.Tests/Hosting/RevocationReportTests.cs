@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Chirps.Tests.Hosting;
 
 /// <summary>A revocation reports which members have confirmed it.</summary>
+[Trait("Group", "waits")]
 public sealed class RevocationReportTests : IAsyncLifetime
 {
     private readonly MeshHosts _hosts = new();

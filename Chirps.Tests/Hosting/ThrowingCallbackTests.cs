@@ -59,6 +59,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_host_leaves_the_mesh_although_a_cancellation_callback_of_its_consumer_throws()
     {
         var other = (await _hosts.StartAsync("a"))[0];

@@ -69,6 +69,7 @@ public sealed class ConsumerLifeCycleTests : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
+    [Trait("Group", "waits")]
     public async Task After_a_crash_another_member_handles_the_message_again(Form form)
     {
         var (other, app) = await StartMessageAsync(form);

@@ -10,6 +10,7 @@ public abstract class EndlessWorkSuite : LeaseLifeCycleSuite
     [InlineData(typeof(IOException))]
     [InlineData(typeof(TaskCanceledException))] // a timeout of HttpClient
     [Expects(LogEvent.LeaseClassFailed)]
+    [Trait("Group", "waits")]
     public async Task After_an_exception_a_class_runs_again_with_a_new_lease_and_scope(Type exception)
     {
         var app = await StartWorkAsync("a", Form.Class);
@@ -24,6 +25,7 @@ public abstract class EndlessWorkSuite : LeaseLifeCycleSuite
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_exception_of_a_delegate_reaches_the_caller()
     {
         var app = await StartWorkAsync("a", Form.Delegate);

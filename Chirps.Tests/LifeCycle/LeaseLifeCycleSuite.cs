@@ -30,6 +30,7 @@ public abstract class LeaseLifeCycleSuite : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
+    [Trait("Group", "waits")]
     public async Task A_lost_lease_cancels_the_run_and_it_begins_again(Form form)
     {
         LeaseTime = TimeSpan.Zero;
@@ -46,6 +47,7 @@ public abstract class LeaseLifeCycleSuite : LifeCycleSuite
     [Theory]
     [MemberData(nameof(Forms))]
     [Expects(LogEvent.ScheduledRunCrashed)]
+    [Trait("Group", "waits")]
     public async Task After_a_crash_another_node_runs_it(Form form)
     {
         LeaseTime = TimeSpan.Zero;

@@ -79,6 +79,7 @@ public sealed class ResponderLifeCycleTests : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
+    [Trait("Group", "waits")]
     public async Task After_a_crash_the_caller_learns_that_the_node_is_dead(Form form)
     {
         var (_, app, asking) = await StartRequestAsync(form);

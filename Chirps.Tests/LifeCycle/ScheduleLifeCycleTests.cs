@@ -37,6 +37,7 @@ public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
     [InlineData(HostKind.Plain)]
     [InlineData(HostKind.Web)]
     [InlineData(HostKind.Silo)]
+    [Trait("Group", "waits")]
     public async Task At_the_stop_a_class_finishes_its_run_and_begins_no_other(HostKind kind)
     {
         var app = await StartWorkAsync("a", Form.Class, kind);

@@ -9,6 +9,7 @@ public sealed class ShardLifeCycleTests : EndlessWorkSuite
 
     [Fact]
     [Expects(LogEvent.LeaseClassFailed)]
+    [Trait("Group", "waits")]
     public async Task An_exception_of_a_class_leaves_its_other_shards_running()
     {
         _shards = 2;

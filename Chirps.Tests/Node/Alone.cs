@@ -11,6 +11,7 @@ public sealed class AloneTests
 {
     [Fact]
     [NeedsQuic]
+    [Trait("Group", "processes")]
     public async Task Allocations_are_counted_in_a_separate_process()
     {
         var start = new ProcessStartInfo(Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet", ["vstest", typeof(AloneTests).Assembly.Location])

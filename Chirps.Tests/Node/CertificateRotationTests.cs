@@ -36,6 +36,7 @@ public sealed class CertificateRotationTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Certificates_and_authority_are_replaced_without_lost_messages_or_membership_changes()
     {
         await using var traffic = new Traffic(_nodes);

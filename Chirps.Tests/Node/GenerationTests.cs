@@ -4,6 +4,7 @@ using Chirps.Node;
 namespace Chirps.Tests.Node;
 
 /// <summary>Nodes that restart with another clock or data directory.</summary>
+[Trait("Group", "waits")]
 public sealed class GenerationTests : IAsyncLifetime
 {
     private const ulong YearsAhead = 4_100_000_000_000;

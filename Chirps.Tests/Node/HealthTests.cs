@@ -30,6 +30,7 @@ public sealed class HealthTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.AnnouncedAddressSilent)]
+    [Trait("Group", "waits")]
     public async Task A_node_that_others_cannot_reach_at_its_address_reports_that()
     {
         using var silent = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));

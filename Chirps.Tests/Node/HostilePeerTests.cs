@@ -47,6 +47,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
     [Theory]
     [MemberData(nameof(BadStreams))]
     [Expects(LogEvent.InvalidDataFromPeer, "message_drops:malformed", "message_drops:no_subscriber", "message_drops:too_large")]
+    [Trait("Group", "waits")]
     public async Task An_invalid_stream_closes_its_connection(string what, byte[] bytes)
     {
         var connection = await _peer.ConnectAsync(_node);
@@ -72,6 +73,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
 
     [Fact]
     [Expects("message_drops:too_large")]
+    [Trait("Group", "waits")]
     public async Task Only_a_lane_may_announce_a_long_frame()
     {
         var connection = await _peer.ConnectAsync(_node);

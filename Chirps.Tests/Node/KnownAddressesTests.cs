@@ -12,6 +12,7 @@ public sealed class KnownAddressesTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Group", "waits")]
     public async Task Nodes_that_all_restart_find_each_other_again(bool inOrder)
     {
         await using var mesh = new MeshFixture();

@@ -9,6 +9,7 @@ namespace Chirps.Tests.Node;
 public sealed class LossCounterTests
 {
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Probes_of_a_dead_member_are_no_losses()
     {
         await using var mesh = new MeshFixture();

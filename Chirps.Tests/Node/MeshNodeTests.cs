@@ -215,6 +215,7 @@ public sealed class MeshNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_crash_is_detected_by_both_survivors_and_sends_to_the_node_are_rejected()
     {
         var nodes = await _mesh.StartAsync("a", "b", "c");
@@ -231,6 +232,7 @@ public sealed class MeshNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_send_that_was_not_acknowledged_before_the_peer_died_is_unknown()
     {
         var nodes = await _mesh.StartAsync("a", "b");

@@ -68,6 +68,7 @@ public sealed class MetricTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_death_is_counted_in_transitions_and_in_the_duration_of_suspicions()
     {
         var nodes = await _mesh.StartAsync("a", "b", "c");

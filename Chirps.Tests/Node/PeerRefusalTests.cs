@@ -75,6 +75,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     [Theory]
     [InlineData(TransportProvider.Auto)]
     [InlineData(TransportProvider.Tcp)]
+    [Trait("Group", "waits")]
     public async Task A_new_name_at_the_address_of_a_dead_member_causes_no_warning(TransportProvider provider)
     {
         var (first, old, next) = (_mesh.Options("a"), MeshFixture.Reserved(_mesh.Options("old")), _mesh.Options("new"));
@@ -98,6 +99,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.PeerHasSameName)]
+    [Trait("Group", "waits")]
     public async Task Two_nodes_with_the_same_name_both_report_it()
     {
         var issued = AuthorityStore.At(Path.Combine(_mesh.Directory, "authority")).IssueFiles("chirps", "a");
@@ -116,6 +118,7 @@ public sealed class PeerRefusalTests : IAsyncLifetime
     /// <summary>The process itself sees no fault, so the other members must tell it.</summary>
     [Fact]
     [Expects(LogEvent.TwoProcessesClaimName, LogEvent.GenerationRaised, LogEvent.RejectedByMembers)]
+    [Trait("Group", "waits")]
     public async Task A_process_whose_name_was_taken_by_a_later_one_reports_it_and_is_not_ready()
     {
         var authority = AuthorityStore.At(Path.Combine(_mesh.Directory, "authority"));

@@ -131,6 +131,7 @@ public sealed class StateTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_key_values_of_a_dead_node_outlive_a_restart_of_all_others_and_are_proven()
     {
         var nodes = (await _mesh.StartAsync("a", "b", "c")).ToDictionary(node => node.Membership.Self.Id.ToString());

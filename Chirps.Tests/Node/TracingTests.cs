@@ -108,6 +108,7 @@ public sealed class TracingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task An_accusation_is_a_trace_from_the_suspicion_to_the_death_with_its_accusers()
     {
         using var listener = Listen();

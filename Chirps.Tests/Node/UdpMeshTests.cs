@@ -75,6 +75,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_crash_is_detected_by_the_survivors()
     {
         var nodes = await _mesh.StartAsync(Options("a"), Options("b"), Options("c"));
@@ -114,6 +115,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_value_too_large_for_a_datagram_makes_a_connection_and_arrives()
     {
         var nodes = await _mesh.StartAsync(Options("a"), Options("b"));
@@ -125,6 +127,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Keys_are_rotated_on_a_live_mesh_without_any_change_of_status()
     {
         var first = KeyFile.Create(_today);
@@ -196,6 +199,7 @@ public sealed class UdpMeshTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_closed_port_is_reported_by_the_network_and_the_member_probed()
     {
         var nodes = await _mesh.StartAsync(Options("a"), Options("b"));

@@ -96,6 +96,7 @@ public sealed partial class DeploySettingsTests : IDisposable
 
     [Fact]
     [NeedsLinux]
+    [Trait("Group", "processes")]
     public async Task The_health_check_of_the_image_follows_the_readiness_of_the_node()
     {
         await using var silo = new RunningSilo();
@@ -138,6 +139,7 @@ public sealed partial class DeploySettingsTests : IDisposable
     [Theory]
     [InlineData("chirps.service")]
     [InlineData("Dockerfile")]
+    [Trait("Group", "processes")]
     public async Task The_program_is_published_with_ReadyToRun_code(string file)
     {
         Assert.Contains(" --use-current-runtime ", PublishFolder().Match(Read(file)).Value, StringComparison.Ordinal);

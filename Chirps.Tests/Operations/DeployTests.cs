@@ -7,6 +7,7 @@ namespace Chirps.Tests.Operations;
 public sealed class DeployTests
 {
     [PrometheusFact]
+    [Trait("Group", "processes")]
     public async Task The_alert_rules_are_valid()
     {
         var (code, output) = await ExternalProgram.RunAsync("promtool", "", "check", "config", DeployFiles.Configuration);
@@ -16,6 +17,7 @@ public sealed class DeployTests
     }
 
     [PrometheusFact]
+    [Trait("Group", "processes")]
     public async Task Each_alert_fires_when_it_should()
     {
         var (code, output) = await ExternalProgram.RunAsync("promtool", "", "test", "rules", DeployFiles.RulesTest);

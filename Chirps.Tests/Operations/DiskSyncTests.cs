@@ -17,6 +17,7 @@ public sealed class NeedsStraceAttribute : RequirementAttribute
 
 /// <summary>Syncs that really fail. The tests run alone, because a program that another test starts briefly inherits the open files, which prevents an unmount.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "processes")]
 public sealed class DiskSyncTests : IDisposable
 {
     /// <summary>Enough to need new blocks.</summary>

@@ -8,7 +8,7 @@ using DemoTools;
 namespace Chirps.Tests.Operations;
 
 /// <summary>Processes whose runtime takes no file locks, or whose file system has none.</summary>
-[Trait("Group", "programs")]
+[Trait("Group", "processes")]
 [NeedsLinux]
 public sealed class FileLockTests : IDisposable
 {
@@ -45,8 +45,10 @@ public sealed class FileLockTests : IDisposable
     public async Task A_server_without_the_locks_of_the_runtime_does_not_open_a_store_that_is_in_use()
     {
         await using var held = Storage.Lock(_directory);
+        var password = Path.Combine(_directory, "password");
+        await File.WriteAllTextAsync(password, "secret");
 
-        using var server = new ProgramProcess(_directory, _withoutLocking, "iggy", "serve", "--listen", "127.0.0.1:0", "--data", _directory);
+        using var server = new ProgramProcess(_directory, _withoutLocking, "iggy", "serve", "--listen", "127.0.0.1:0", "--data", _directory, "--password-file", password);
 
         Assert.NotEqual(ExitCode.Ok, await server.ExitCodeAsync());
         Assert.Contains("another process uses this store", server.Printed, StringComparison.Ordinal);

@@ -7,6 +7,7 @@ using Orleans.Diagnostics;
 namespace Chirps.Tests.Operations;
 
 /// <summary>Continues the trace of an HTTP request.</summary>
+[Trait("Group", "waits")]
 public sealed class HttpTracingTests : IAsyncLifetime
 {
     private readonly Silos _silos = new();

@@ -11,6 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Tests.Operations;
 
 /// <summary>Export to an OpenTelemetry collector. The test implements a small OTLP receiver over HTTP.</summary>
+[Trait("Group", "waits")]
 public sealed class OtlpTests : IAsyncLifetime
 {
     private readonly Silos _silos = new();

@@ -8,6 +8,7 @@ using DemoTools;
 namespace Chirps.Tests.Operations;
 
 /// <summary>A real Prometheus scrapes real nodes.</summary>
+[Trait("Group", "processes")]
 public sealed class PrometheusTests : IAsyncLifetime
 {
     /// <summary>Long enough for several scrapes, one per second, on a busy machine.</summary>

@@ -37,6 +37,7 @@ public sealed class SiloNetworkingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Silos_and_clients_need_no_ports()
     {
         var gateway = FreePort.Take();
@@ -79,6 +80,7 @@ public sealed class SiloNetworkingTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Group", "waits")]
     public async Task Silos_that_listen_on_other_ports_than_they_advertise_use_the_mesh(bool closesSiloPort)
     {
         var (gateway, siloListens, gatewayListens) = (FreePort.Take(), FreePort.Take(), FreePort.Take());
@@ -100,6 +102,7 @@ public sealed class SiloNetworkingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_silo_that_is_reached_over_TCP_is_logged()
     {
         var log = new RecordingLogger();

@@ -196,6 +196,7 @@ public sealed class RaftTransportTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_death_and_return_of_a_peer_are_reported_as_hints()
     {
         using var feed = Open(0).WatchPeers();

@@ -44,6 +44,7 @@ public sealed class ThrowingStateTests : IAsyncLifetime
     [InlineData(".part")]
     [InlineData(".log")]
     [InlineData(null)] // the directory of the log
+    [Trait("Group", "waits")]
     public async Task A_brief_lack_of_file_descriptors_stops_nothing(string? refused)
     {
         await StartAsync("a");
@@ -91,6 +92,7 @@ public sealed class ThrowingStateTests : IAsyncLifetime
     [InlineData("Copy")]
     [InlineData("Write")]
     [InlineData("Read")]
+    [Trait("Group", "waits")]
     public async Task Other_groups_continue_after_a_restart_too_and_corrected_code_loses_nothing(string member)
     {
         await StartAsync("a");

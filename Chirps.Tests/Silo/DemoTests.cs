@@ -4,6 +4,7 @@ namespace Chirps.Tests.Silo;
 
 /// <summary>The first command of the README. It runs beside no other test, because its steps have time limits.</summary>
 [Collection(nameof(Alone))]
+[Trait("Group", "processes")]
 public sealed class DemoTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-demo-").FullName;

@@ -79,6 +79,7 @@ public sealed class HttpOptionsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Beyond_loopback_a_node_is_reached_by_its_address_with_the_token_only()
     {
         const string token = "a-token-of-good-length";

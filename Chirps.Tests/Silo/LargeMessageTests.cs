@@ -9,6 +9,7 @@ using DemoTools;
 namespace Chirps.Tests.Silo;
 
 /// <summary>Large payloads in commands, also with the heap of a small container.</summary>
+[Trait("Group", "processes")]
 public sealed class LargeMessageTests : IDisposable
 {
     private const int MessageBytes = 16 << 20;

@@ -6,6 +6,7 @@ namespace Chirps.Tests.Silo;
 
 /// <summary>The command <c>chirps leases</c>.</summary>
 [NeedsLinux]
+[Trait("Group", "waits")]
 public sealed class LeaseCommandTests : IAsyncLifetime
 {
     private readonly RunningSilo _silo = new();

@@ -45,6 +45,7 @@ public sealed class LeaseHttpTests(LeaseSilo node) : IClassFixture<LeaseSilo>, I
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_client_that_waited_for_a_run_is_skipped_even_if_the_run_took_longer_than_the_period()
     {
         var request = new { name = _name, oncePerMilliseconds = 1000 };
@@ -64,6 +65,7 @@ public sealed class LeaseHttpTests(LeaseSilo node) : IClassFixture<LeaseSilo>, I
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_client_that_is_revoked_or_falls_silent_keeps_its_lease_for_the_promised_time()
     {
         using var revoked = await OpenAsync(_http, HttpMethod.Get, $"/api/leases/hold?name={_name}");
@@ -87,6 +89,7 @@ public sealed class LeaseHttpTests(LeaseSilo node) : IClassFixture<LeaseSilo>, I
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_lease_that_is_taken_differs_from_one_of_which_nothing_is_known()
     {
         await using var lease = await node.Leases.AcquireAsync(_name);

@@ -11,6 +11,7 @@ namespace Chirps.Tests.Silo;
 /// <summary>The command <c>chirps lock</c>. <see cref="LockFaultTests"/> has the cases in which it or its node is killed.</summary>
 [NeedsLinux]
 [SupportedOSPlatform("linux")]
+[Trait("Group", "processes")]
 public sealed class LockCommandTests(LeaseSilo node) : IClassFixture<LeaseSilo>, IDisposable
 {
     private readonly string _name = $"job-{Guid.NewGuid()}";

@@ -18,6 +18,7 @@ public sealed class StartTests : IDisposable
     [InlineData("b", "Chirps:Silo:HttpAddress", "Chirps:Silo:HttpAddress: cannot listen on ")]
     [NeedsLinux]
     [NeedsQuic]
+    [Trait("Group", "waits")]
     public async Task A_resource_used_by_another_process_is_reported_in_one_line(string name, string taken, string problem)
     {
         using var first = new ProgramProcess(_directory, null, ["run", .. SiloUnderTest.Arguments("a", _directory)]);
@@ -74,6 +75,7 @@ public sealed class StartTests : IDisposable
     /// <summary>For example, when a container runtime or a pager stops reading.</summary>
     [Fact]
     [NeedsLinux]
+    [Trait("Group", "waits")]
     public async Task A_node_responds_although_its_log_is_not_read()
     {
         using var process = Process.Start(new ProcessStartInfo(
@@ -105,6 +107,7 @@ public sealed class StartTests : IDisposable
 
     [ProgramTheory("unshare")]
     [InlineData("run")]
+    [Trait("Group", "waits")]
     public async Task A_node_starts_where_no_file_can_be_watched(string command)
     {
         const string Script = """echo 0 > /proc/sys/user/max_inotify_instances && exec "$@" """;

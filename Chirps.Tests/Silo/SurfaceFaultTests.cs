@@ -19,6 +19,7 @@ public sealed class SurfaceFaultTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_subscriber_that_does_not_read_does_not_delay_others_and_is_disconnected_with_a_reason()
     {
         await using var silo = await SiloUnderTest.StartAsync("a", _directory);
@@ -49,6 +50,7 @@ public sealed class SurfaceFaultTests : IDisposable
     [InlineData("/api/publish", """{"channel":null}""", "channel")]
     [InlineData("/api/join", """{"seeds":[null]}""", "seeds")]
     [InlineData("/api/join", "null", "the body must be a JSON object")]
+    [Trait("Group", "waits")]
     public async Task Missing_fields_of_a_request_are_named(string path, string body, string problem)
     {
         await using var silo = await SiloUnderTest.StartAsync("a", _directory);
@@ -114,6 +116,7 @@ public sealed class SurfaceFaultTests : IDisposable
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_start_that_fails_leaves_no_dead_member_behind()
     {
         await using var silo = await SiloUnderTest.StartAsync("a", _directory);

@@ -3,6 +3,7 @@ using Chirps.Tests.Hosting;
 namespace Chirps.Tests.Silo;
 
 /// <summary>The output of <c>chirps --version</c>. It includes the version of OpenSSL, so that users can check it against security advisories.</summary>
+[Trait("Group", "processes")]
 public sealed class VersionTests
 {
     [Fact]

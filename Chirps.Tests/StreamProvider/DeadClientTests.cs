@@ -9,6 +9,7 @@ using Orleans.Streams;
 namespace Chirps.Tests.StreamProvider;
 
 /// <summary>Orleans ends a subscription whose delivery fails with <see cref="ClientNotAvailableException"/>.</summary>
+[Trait("Group", "waits")]
 public sealed class DeadClientTests
 {
     private readonly Ledger _ledger = new();

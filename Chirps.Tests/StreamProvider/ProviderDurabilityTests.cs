@@ -10,6 +10,7 @@ using Orleans.Streams.Core;
 namespace Chirps.Tests.StreamProvider;
 
 /// <summary>What the provider promises beyond those of Orleans.</summary>
+[Trait("Group", "waits")]
 public sealed class ProviderDurabilityTests : IAsyncLifetime
 {
     private static readonly Func<int, Task> _succeed = static _ => Task.CompletedTask;

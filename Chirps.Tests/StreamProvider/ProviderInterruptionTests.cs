@@ -13,6 +13,7 @@ using Orleans.Streams;
 namespace Chirps.Tests.StreamProvider;
 
 /// <summary>Subscriptions whose activation, silo or class is away for a while.</summary>
+[Trait("Group", "waits")]
 public sealed class ProviderInterruptionTests : IAsyncLifetime
 {
     private readonly StreamId _prices = StreamId.Create("prices", "tea");

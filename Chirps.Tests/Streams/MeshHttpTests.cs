@@ -94,6 +94,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     [InlineData("2.0", "http")]
     [InlineData("1.1", "https")]
     [InlineData("2.0", "https")]
+    [Trait("Group", "waits")]
     public async Task Bodies_of_any_length_arrive_whole(string version, string scheme)
     {
         var (_, caller) = await StartPairAsync(TransportProvider.Auto);
@@ -143,6 +144,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     [Theory]
     [InlineData(TransportProvider.Auto)]
     [InlineData(TransportProvider.Tcp)]
+    [Trait("Group", "waits")]
     public async Task Requests_of_a_burst_wait_for_a_connection_and_leave_room_for_others(TransportProvider provider)
     {
         var (server, caller) = await StartPairAsync(provider);
@@ -169,6 +171,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     [InlineData(TransportProvider.Auto, "2.0", "https")]
     [InlineData(TransportProvider.Tcp, "1.1", "https")]
     [InlineData(TransportProvider.Tcp, "2.0", "http")]
+    [Trait("Group", "waits")]
     public async Task A_graceful_stop_delivers_the_answers_that_were_written(TransportProvider provider, string version, string scheme)
     {
         var (server, caller) = await StartPairAsync(provider);
@@ -189,6 +192,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_graceful_stop_waits_for_bytes_that_are_in_the_buffers_of_TCP()
     {
         var listen = MeshFixture.ReservedAddress();
@@ -205,6 +209,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_examples_of_the_manual_work_after_a_restart_of_the_peer()
     {
         var client = await StartAsync("node-1", TransportProvider.Auto);

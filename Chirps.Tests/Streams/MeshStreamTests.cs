@@ -69,6 +69,7 @@ public sealed class MeshStreamTests : IAsyncLifetime
     [Theory]
     [InlineData(TransportProvider.Auto)]
     [InlineData(TransportProvider.Tcp)]
+    [Trait("Group", "waits")]
     public async Task A_writer_waits_for_its_reader_and_does_not_delay_other_streams(TransportProvider provider)
     {
         var (a, b) = await StartPairAsync(provider);

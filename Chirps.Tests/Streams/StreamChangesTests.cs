@@ -27,6 +27,7 @@ public sealed class StreamChangesTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_stream_survives_the_expiration_of_its_certificates_if_there_are_new_ones()
     {
         var years = TimeSpan.FromDays(3650);

@@ -57,6 +57,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
         LogEvent.InvitationNeeded,
         LogEvent.RefusedByQuicPeer,
         LogEvent.RefusedByTcpPeer)]
+    [Trait("Group", "waits")]
     public async Task A_revoked_member_is_disconnected_by_all_and_returns_only_with_a_new_certificate()
     {
         var signer = await _mesh.StartSignerAsync("node-1");
@@ -129,6 +130,7 @@ public sealed class CertificateLifeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_authority_is_replaced_without_copying_a_file_to_an_invited_node()
     {
         var signer = await _mesh.StartSignerAsync("node-1");

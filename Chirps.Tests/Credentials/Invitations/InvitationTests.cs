@@ -43,6 +43,7 @@ public sealed class InvitationTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.CertificateRefused, LogEvent.WaitingForCertificate)]
+    [Trait("Group", "waits")]
     public async Task The_name_of_a_live_member_is_refused()
     {
         var signer = await _mesh.StartSignerAsync("node-1");

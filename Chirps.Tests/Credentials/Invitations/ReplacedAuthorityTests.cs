@@ -51,6 +51,7 @@ public sealed class ReplacedAuthorityTests : IAsyncLifetime
         LogEvent.AuthorityInvalid,
         LogEvent.RefusedByQuicPeer,
         LogEvent.RefusedByTcpPeer)]
+    [Trait("Group", "waits")]
     public async Task Running_nodes_take_the_new_authority_and_disconnect_the_thief()
     {
         var signer = await _mesh.StartSignerAsync("node-1");

@@ -27,6 +27,7 @@ public sealed class RunningRepairTests : IAsyncLifetime
         LogEvent.NoSignerForRenewal,
         LogEvent.RefusedByQuicPeer,
         LogEvent.RefusedByTcpPeer)]
+    [Trait("Group", "waits")]
     public async Task A_node_whose_certificate_has_expired_uses_its_invitation()
     {
         var address = MeshFixture.ReservedAddress();
@@ -51,6 +52,7 @@ public sealed class RunningRepairTests : IAsyncLifetime
         LogEvent.InvitationNeeded,
         LogEvent.RefusedByQuicPeer,
         LogEvent.RefusedByTcpPeer)]
+    [Trait("Group", "waits")]
     public async Task A_revoked_node_returns_when_its_file_has_a_new_invitation(bool knowsIt)
     {
         var signer = await _mesh.StartSignerAsync("node-1");

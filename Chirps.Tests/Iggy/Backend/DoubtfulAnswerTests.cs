@@ -12,6 +12,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>Servers that refuse for a moment, hide a failed read, stay behind or do not answer, as Iggy 0.9.0-edge.5 does.</summary>
+[Trait("Group", "processes")]
 public sealed class DoubtfulAnswerTests : IAsyncLifetime
 {
     private const string OneServer = "--release 0.9-edge --servers 1";

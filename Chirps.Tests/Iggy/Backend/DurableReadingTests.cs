@@ -50,6 +50,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Partitions_that_an_operator_adds_are_read_without_a_restart()
     {
         var node = await StartAsync(_mesh.Options("a"));

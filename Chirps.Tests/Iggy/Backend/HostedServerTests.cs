@@ -122,6 +122,7 @@ public sealed class HostedServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Certificates_and_their_root_can_be_replaced_without_losing_messages()
     {
         var oldRoot = Root();
@@ -160,6 +161,7 @@ public sealed class HostedServerTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
+    [Trait("Group", "waits")]
     public async Task A_revoked_node_is_disconnected_and_cannot_connect_again()
     {
         var revoked = _store.Issue(Cluster, "c");

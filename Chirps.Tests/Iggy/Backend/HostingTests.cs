@@ -123,6 +123,7 @@ public sealed class HostingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task If_all_nodes_have_the_same_seeds_the_first_one_hosts()
     {
         var (first, second) = (_mesh.Options("b"), _mesh.Options("a"));

@@ -31,6 +31,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 
     /// <summary>The node stores offsets in the partitions that it writes, and a partition takes one write of a client at a time.</summary>
     [IndependentServerFact]
+    [Trait("Group", "processes")]
     public Task In_a_healthy_cluster_no_send_is_refused_and_nothing_is_logged() => SendWhileHealthyAsync("spread", 300);
 
     /// <summary>The same as with a single server of 0.10.</summary>
@@ -40,6 +41,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 
     [IndependentServerFact]
     [Expects(LogEvent.PartitionUnreadable)]
+    [Trait("Group", "processes")]
     public async Task Subscribers_get_each_message_once_and_in_order_while_primaries_and_the_leader_change()
     {
         var node = await StartAsync("--election", "0.5", "--change", "0.05");
@@ -61,6 +63,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 
     [IndependentServerFact]
     [Expects(LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp)]
+    [Trait("Group", "processes")]
     public async Task The_status_names_the_servers_that_are_missing_from_the_majority()
     {
         var node = await StartAsync();
@@ -76,6 +79,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Trait("Group", "processes")]
     public async Task A_node_that_restarts_while_its_configured_server_is_down_finds_the_others()
     {
         var node = await StartAsync("--election", "0");
@@ -90,6 +94,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 
     [IndependentServerFact]
     [Expects(LogEvent.PartitionUnreadable)]
+    [Trait("Group", "processes")]
     public async Task Messages_to_a_partition_without_its_primary_wait_and_are_reported_while_others_are_stored()
     {
         _cluster = await ImitatedCluster.StartAsync();
@@ -112,6 +117,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Trait("Group", "processes")]
     public async Task New_channels_get_the_configured_number_of_copies()
     {
         _cluster = await ImitatedCluster.StartAsync();
@@ -127,6 +133,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 
     [IndependentServerFact]
     [Expects(LogEvent.ServerLimitReached)]
+    [Trait("Group", "processes")]
     public async Task Messages_wait_while_the_stream_has_too_many_topics()
     {
         var node = await StartAsync("--topics-max", "3");
@@ -142,6 +149,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 
     [IndependentServerFact]
     [Expects(LogEvent.OutboxMessageRejected)]
+    [Trait("Group", "processes")]
     public async Task A_queued_message_that_the_server_rejects_for_good_is_kept_in_a_file()
     {
         var node = await StartAsync();
@@ -160,6 +168,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Trait("Group", "processes")]
     public async Task A_replay_ends_with_the_newest_message_although_the_leader_has_not_counted_it()
     {
         var node = await StartAsync("--lag", "600", "--change", "0");
@@ -174,6 +183,7 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
 
     [IndependentServerFact]
     [Expects(LogEvent.PartitionUnreadable)]
+    [Trait("Group", "processes")]
     public async Task An_unknown_error_of_a_poll_skips_no_message()
     {
         var node = await StartAsync();

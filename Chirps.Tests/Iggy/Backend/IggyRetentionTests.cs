@@ -10,6 +10,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>Retention on servers that delete only closed segments, and none after the lowest stored offset.</summary>
+[Trait("Group", "processes")]
 public sealed class IggyRetentionTests : IAsyncLifetime
 {
     private const string Stream = ImitatedMesh.Stream;

@@ -43,6 +43,7 @@ public sealed class InboxCleanerTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.UnreadInboxDeleted)]
+    [Trait("Group", "waits")]
     public async Task Unread_messages_are_deleted_only_after_the_configured_time_and_that_is_logged()
     {
         var (host, cleaner) = await StartAsync(TimeSpan.FromMilliseconds(1));
@@ -60,6 +61,7 @@ public sealed class InboxCleanerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_offsets_of_a_node_in_the_broadcasts_are_deleted_with_its_inbox()
     {
         var (host, cleaner) = await StartAsync(TimeSpan.Zero);

@@ -8,6 +8,7 @@ namespace Chirps.Tests.Iggy.Backend;
 public sealed class ReaderNameTests
 {
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Two_nodes_that_use_the_same_reader_name_both_log_a_warning_unless_the_reader_moves_between_them()
     {
         await using var mesh = new MeshFixture();

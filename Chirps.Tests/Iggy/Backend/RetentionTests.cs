@@ -77,6 +77,7 @@ public sealed class RetentionTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
+    [Trait("Group", "waits")]
     public async Task An_inbox_keeps_its_retention_when_it_is_handed_over()
     {
         var first = await _mesh.StartAsync(_mesh.Options("b"));

@@ -12,6 +12,7 @@ public sealed class SingleHostTests
 {
     [Fact]
     [Expects(LogEvent.NoDurableServer)]
+    [Trait("Group", "waits")]
     public async Task The_first_seed_hosts_although_its_name_had_another_address_at_its_start()
     {
         var answer = IPAddress.Parse("203.0.113.9");
@@ -27,6 +28,7 @@ public sealed class SingleHostTests
 
     [Fact]
     [Expects(LogEvent.NoDurableServer)]
+    [Trait("Group", "waits")]
     public async Task A_pod_that_is_its_own_seed_joins_its_signer_which_creates_the_store()
     {
         await using var invited = new InvitedMesh();
@@ -47,6 +49,7 @@ public sealed class SingleHostTests
 
     [Fact]
     [Expects(LogEvent.TwoProcessesClaimName, LogEvent.GenerationRaised, LogEvent.RejectedByMembers, LogEvent.HostSuperseded, LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
+    [Trait("Group", "waits")]
     public async Task A_host_confirms_nothing_while_a_later_process_has_its_name()
     {
         await using var mesh = new DurableMesh();

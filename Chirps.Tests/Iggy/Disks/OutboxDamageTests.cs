@@ -118,6 +118,7 @@ public sealed class OutboxDamageTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Group", "histories")]
     public Task Queued_messages_survive_a_fault_at_every_operation(bool cutsPower) => DiskTrial.RepeatAsync(async trial =>
     {
         var queued = new List<string>();

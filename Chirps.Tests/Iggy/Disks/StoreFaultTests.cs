@@ -8,6 +8,7 @@ using static Chirps.Tests.Iggy.Disks.StoreKit;
 namespace Chirps.Tests.Iggy.Disks;
 
 /// <summary>The store, its backup and its restore, with a power failure or an error at each operation of the disk.</summary>
+[Trait("Group", "histories")]
 public sealed class StoreFaultTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-store-").FullName;

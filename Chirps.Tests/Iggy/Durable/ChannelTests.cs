@@ -243,6 +243,7 @@ public sealed class ChannelTests : IAsyncLifetime
 
     [EmbeddedFact]
     [Expects(LogEvent.NoDurableServer)]
+    [Trait("Group", "waits")]
     public async Task A_node_without_a_server_reports_that_and_queues_messages()
     {
         var options = _mesh.Options("b");

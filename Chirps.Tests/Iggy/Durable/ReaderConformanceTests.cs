@@ -76,6 +76,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Expects(LogEvent.PartitionUnreadable, HealthLog)]
+    [Trait("Group", "waits")]
     public async Task Refused_reads_are_reported_and_reading_continues_afterwards()
     {
         await StartAsync(before: 3);
@@ -92,6 +93,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Expects(LogEvent.DurableHeldUp, HealthLog)]
+    [Trait("Group", "waits")]
     public async Task Refused_progress_is_reported_and_stored_later()
     {
         await StartAsync(before: 3);

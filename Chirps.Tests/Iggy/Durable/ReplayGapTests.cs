@@ -95,6 +95,7 @@ public sealed class ReplayGapTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
+    [Trait("Group", "waits")]
     public async Task A_configured_server_that_does_not_return_is_reported_as_unavailable()
     {
         await Publish(1);

@@ -27,6 +27,7 @@ public sealed class BackupTests : IDisposable
 
     [Fact]
     [Expects(LogEvent.StoreTakenOver)]
+    [Trait("Group", "waits")]
     public async Task A_node_continues_with_a_backup_that_was_taken_while_another_one_ran()
     {
         await using (var silo = new RunningSilo())
@@ -133,6 +134,7 @@ public sealed class BackupTests : IDisposable
 
     [Fact]
     [NeedsStrace]
+    [Trait("Group", "processes")]
     public async Task A_restore_that_fails_halfway_says_so_and_the_next_start_completes_it()
     {
         await StoreKit.FillAsync(Restored, "former");
@@ -193,6 +195,7 @@ public sealed class BackupTests : IDisposable
 
     [Fact]
     [NeedsLinux]
+    [Trait("Group", "processes")]
     public async Task A_backup_is_compressed_if_its_name_says_so_and_passes_through_a_pipe()
     {
         await using var silo = new RunningSilo();

@@ -51,6 +51,7 @@ public sealed class CheckCommandTests
     }
 
     [IndependentServerFact]
+    [Trait("Group", "processes")]
     public async Task Every_server_of_a_cluster_is_used_although_the_url_names_one()
     {
         await using var cluster = await ImitatedCluster.StartAsync();
@@ -67,6 +68,7 @@ public sealed class CheckCommandTests
     }
 
     [IndependentServerFact]
+    [Trait("Group", "processes")]
     public async Task An_advertised_server_that_cannot_be_reached_fails_the_check()
     {
         await using var cluster = await ImitatedCluster.StartAsync();

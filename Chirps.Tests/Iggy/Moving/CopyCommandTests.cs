@@ -207,6 +207,7 @@ public sealed class CopyCommandTests : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Trait("Group", "processes")]
     public async Task Channels_go_to_a_cluster_and_back()
     {
         await using var cluster = await ImitatedCluster.StartAsync();

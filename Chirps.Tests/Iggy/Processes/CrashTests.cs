@@ -6,6 +6,7 @@ using Chirps.Iggy.Protocol;
 namespace Chirps.Tests.Iggy.Embedded;
 
 /// <summary>Kills a server process during 20,000 sends. CHIRPS_CRASH_ROUNDS sets the number of rounds, CHIRPS_SEED the time of the kill.</summary>
+[Trait("Group", "processes")]
 public sealed class CrashTests
 {
     private const int Messages = 20_000;

@@ -5,6 +5,7 @@ using Chirps.Tests.Iggy.Embedded;
 namespace Chirps.Tests.Iggy.Client;
 
 /// <summary>The client against an independent server of protocol 0.12.</summary>
+[Trait("Group", "processes")]
 public sealed class IndependentServerTests
 {
     [IndependentServerFact]

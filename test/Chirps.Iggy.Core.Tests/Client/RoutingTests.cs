@@ -6,6 +6,7 @@ using Chirps.Tests.Quic;
 namespace Chirps.Tests.Iggy.Client;
 
 /// <summary>The client against the imitation of a cluster of Iggy 0.10.</summary>
+[Trait("Group", "processes")]
 public sealed class RoutingTests : IAsyncLifetime
 {
     private const int Send = 101;

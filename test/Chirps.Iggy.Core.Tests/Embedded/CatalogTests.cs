@@ -32,6 +32,7 @@ public sealed class CatalogTests
     [Theory]
     [MemberData(nameof(StoredFiles.Ways), MemberType = typeof(StoredFiles))]
     [Expects(LogEvent.CatalogRepaired)]
+    [Trait("Group", "histories")]
     public async Task Each_part_of_the_catalog_is_repaired_from_the_others(string how)
     {
         await using var kit = await ServerKit.StartAsync();

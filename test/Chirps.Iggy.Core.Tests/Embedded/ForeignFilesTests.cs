@@ -51,6 +51,7 @@ public sealed class ForeignFilesTests
     [Theory]
     [InlineData("topics")]
     [InlineData("topics/0")]
+    [Trait("Group", "waits")]
     public async Task The_folder_of_the_file_system_is_not_taken_for_messages(string parent)
     {
         await using var kit = await ServerKit.StartAsync();

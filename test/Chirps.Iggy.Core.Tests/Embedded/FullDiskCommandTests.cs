@@ -41,6 +41,7 @@ public sealed class FullDiskCommandTests
     [Theory]
     [MemberData(nameof(Commands))]
     [Expects(LogEvent.StoreDiskFull, LogEvent.StoreRequestFailed)]
+    [Trait("Group", "histories")]
     public async Task A_rejected_command_has_no_effect(string command)
     {
         using var disk = new LogFolder();

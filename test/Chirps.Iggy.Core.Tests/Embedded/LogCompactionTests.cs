@@ -30,6 +30,7 @@ public sealed class LogCompactionTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Steps))]
+    [Trait("Group", "histories")]
     public async Task A_power_failure_at_any_step_loses_no_needed_message(int step)
     {
         using var disk = new LogFolder();

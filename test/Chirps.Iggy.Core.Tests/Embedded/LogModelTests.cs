@@ -5,6 +5,7 @@ using Chirps.Iggy.Embedded.Log;
 namespace Chirps.Tests.Iggy.Embedded;
 
 /// <summary>Compares the log with an in-memory model during random operations, faults and power failures.</summary>
+[Trait("Group", "histories")]
 public sealed class LogModelTests
 {
     private const int Operations = 150;

@@ -145,6 +145,7 @@ public sealed class ServerLimitTests
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_client_that_receives_no_responses_is_disconnected_and_others_are_served()
     {
         await using var kit = await ServerKit.StartAsync(options => options with { TransferTimeout = TimeSpan.FromSeconds(5), MemoryBytesMax = options.RequestBytesMax });

@@ -7,6 +7,7 @@ namespace Chirps.Tests.Quic;
 public sealed class LifecycleTests
 {
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_connection_to_a_vanished_peer_times_out()
     {
         using var loopback = new Loopback(o => o with { IdleTimeout = TimeSpan.FromSeconds(3), KeepAlive = TimeSpan.FromMilliseconds(50) });

@@ -44,6 +44,7 @@ public sealed class DualTests : IDisposable
 
     [Fact]
     [NeedsQuic]
+    [Trait("Group", "waits")]
     public async Task A_peer_without_QUIC_is_reached_over_TCP()
     {
         using var server = Open(TransportProvider.Tcp, TestPki.Server, _server);
@@ -76,6 +77,7 @@ public sealed class DualTests : IDisposable
 
     [Fact]
     [NeedsQuic]
+    [Trait("Group", "waits")]
     public async Task When_UDP_works_again_the_pair_returns_to_QUIC()
     {
         using var server = OpenWithoutUdp(FreePort.Take());

@@ -75,6 +75,7 @@ public sealed class TransportLifecycleTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Group", "waits")]
     public async Task A_silent_connection_times_out_on_both_sides(string provider)
     {
         using var pair = new Pair(provider, o => o with { IdleTimeout = TimeSpan.FromSeconds(3), KeepAlive = TimeSpan.Zero });
@@ -88,6 +89,7 @@ public sealed class TransportLifecycleTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Group", "waits")]
     public async Task Keep_alive_outlives_the_idle_timeout(string provider)
     {
         // Unanswered dials measure the time: each takes at least an idle timeout.
