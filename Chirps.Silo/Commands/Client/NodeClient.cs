@@ -46,11 +46,14 @@ internal sealed class NodeClient : IDisposable
     /// <summary>The JSON format between commands and nodes. Non-ASCII characters are not escaped.</summary>
     public static JsonSerializerOptions Json => field ??= CreateJson();
 
+    /// <summary>The <see cref="CheckTimeout"/> of commands. Tests raise it.</summary>
+    public static TimeSpan DefaultCheckTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
     /// <summary>How long a request may take before a health check of the node.</summary>
     public TimeSpan CheckAfter { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a health check may take.</summary>
-    public TimeSpan CheckTimeout { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan CheckTimeout { get; init; } = DefaultCheckTimeout;
 
     /// <summary>The duration of the last request, as measured by the node if it reports that, else by this client.</summary>
     public TimeSpan LastDuration { get; private set; }
