@@ -1,4 +1,5 @@
 using Chirps.Engine.Membership;
+using Chirps.Engine.State;
 
 namespace Chirps.Node;
 
@@ -28,6 +29,9 @@ public sealed class MembershipView
 
     /// <summary>Finds a member by its id.</summary>
     public bool TryGet(MemberId id, out Member member) => _byId.TryGetValue(id, out member!);
+
+    /// <summary>Returns whether key-values belong to the current process of a live or suspect member.</summary>
+    internal bool IsLive(NodeStateView state) => TryGet(state.Owner, out var member) && member.IsPresent && member.Generation == state.Generation;
 
     /// <summary>Returns the number of members with a status.</summary>
     public int Count(MemberStatus status) => Members.Count(member => member.Status == status);

@@ -45,6 +45,20 @@ public sealed class PublishBatcherTests
         Assert.Equal(messages, rules.Queued);
     }
 
+    [Fact]
+    public async Task A_message_that_follows_the_receipt_of_a_failed_one_gets_its_own_attempt()
+    {
+        await using var neverUsed = new IggyClient(new IggyClientOptions { Port = 1, Password = "none" });
+        var rules = new FailsEachSend();
+        var (batcher, next) = (BatcherOf(new OnePartition(neverUsed), rules), MessageTo("chirps.inbox.a"));
+        rules.AfterFirstReceipt = () => batcher.Add(next);
+
+        batcher.Add(MessageTo("chirps.inbox.a"));
+        await next.Result.WaitAsync(MeshFixture.WaitTimeout);
+
+        Assert.Equal(2, rules.Attempts);
+    }
+
     private static PublishBatcher BatcherOf(IChannelServer server, IPublishRules rules) => new(server, new ChannelWriter(server), rules, TimeSpan.FromMinutes(1), TimeProvider.System);
 
     private static OutgoingMessage MessageTo(string channel) => new(channel, new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "t", default), default);
@@ -78,6 +92,22 @@ public sealed class PublishBatcherTests
 
         public void Stored(string channel)
         {
+        }
+    }
+
+    private sealed class FailsEachSend : Queueing
+    {
+        public int Attempts { get; private set; }
+
+        public Action? AfterFirstReceipt { get; set; }
+
+        public override ValueTask<bool> MustWaitAsync(string channel, uint? partition) => ValueTask.FromException<bool>(new IOException($"attempt {++Attempts}"));
+
+        public override async Task NotStoredAsync(string channel, IReadOnlyList<OutgoingMessage> messages, Exception? failure, bool isUnknown)
+        {
+            await base.NotStoredAsync(channel, messages, failure, isUnknown);
+            (var action, AfterFirstReceipt) = (AfterFirstReceipt, null);
+            action?.Invoke();
         }
     }
 

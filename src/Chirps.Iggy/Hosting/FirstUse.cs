@@ -69,7 +69,7 @@ internal sealed class FirstUse(INodeContext node, TimeProvider time)
         foreach (var id in due)
         {
             var isPresent = view.TryGet(id, out var member) && member.IsPresent;
-            var state = isPresent && states.Of(id) is { } found && found.Generation == member.Generation ? found : null;
+            var state = states.Of(id) is { } found && view.IsLive(found) ? found : null;
             if (state is not null && AnnouncesUse(state, node.Self))
             {
                 return true;

@@ -44,11 +44,7 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
         => node.Membership.Members.Where(static member => member.Status == MemberStatus.Alive).All(member => member.Id.CompareTo(node.Self) >= 0);
 
     /// <summary>Returns the key-values of live and suspect members. Ignores those of earlier processes, because a server ends with its process.</summary>
-    public static IEnumerable<NodeStateView> StatesOf(INodeContext node)
-    {
-        var view = node.Membership;
-        return node.ClusterState.Where(state => view.TryGet(state.Owner, out var member) && member.Generation == state.Generation && member.IsPresent);
-    }
+    public static IEnumerable<NodeStateView> StatesOf(INodeContext node) => node.ClusterState.Where(node.Membership.IsLive);
 }
 
 /// <summary>A member and the server that it uses.</summary>

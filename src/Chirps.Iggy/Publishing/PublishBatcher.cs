@@ -149,9 +149,12 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
 
     private async Task SendAllAsync(ChannelQueue channel, PartitionQueue partition)
     {
-        while (await SendNextAsync(channel, partition).ConfigureAwait(false))
+        bool hasSent;
+        do
         {
+            hasSent = await SendNextAsync(channel, partition).ConfigureAwait(false);
         }
+        while (hasSent);
     }
 
     /// <summary>Passes failed messages to the rules, and then those that wait behind them and would otherwise overtake them.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Chirps.Engine.State;
 
 namespace Chirps.Node;
 
@@ -58,13 +57,11 @@ internal static class SharedSettings
         var differences =
             from own in states.Of(view.Self.Id)?.Entries ?? []
             where own.Key.StartsWith(Prefix, StringComparison.Ordinal)
-            from state in states.Where(state => state.Find(own.Key) is { } other && !other.Value.Span.SequenceEqual(own.Value.Span) && IsLive(state))
+            from state in states.Where(state => state.Find(own.Key) is { } other && !other.Value.Span.SequenceEqual(own.Value.Span) && view.IsLive(state))
             from difference in Compare(own.Value, state.Find(own.Key)!.Value)
             group state.Owner.ToString() by difference into members
             select new SettingDifference(members.Key.Name, members.Key.Own, members.Key.Other, Names([.. members.Order(StringComparer.Ordinal)]));
         return [.. differences.Take(DifferencesMax)];
-
-        bool IsLive(NodeStateView state) => view.TryGet(state.Owner, out var member) && member.IsPresent && member.Generation == state.Generation;
     }
 
     private static IEnumerable<(string Name, string Own, string Other)> Compare(ReadOnlyMemory<byte> own, ReadOnlyMemory<byte> other)
