@@ -21,6 +21,8 @@ internal sealed class Following
 
     public string Output => _output.ToString();
 
+    public string Error => _error.ToString();
+
     public void Interrupt() => _interrupt.Cancel();
 }
 

@@ -15,6 +15,21 @@ public sealed class LeaseCommandTests : IAsyncLifetime
 
     public Task DisposeAsync() => _silo.DisposeAsync().AsTask();
 
+    [Fact]
+    [NeedsLinux]
+    public async Task A_lock_that_waits_for_voters_names_them()
+    {
+        await using var silo = new RunningSilo();
+        await silo.StartAsync("--Chirps:Consensus:Voters:0=solo", "--Chirps:Consensus:Voters:1=other");
+
+        var locking = new Following(["lock", "job", "--node", silo.Address, "--", "true"]);
+
+        await locking.Begun;
+        locking.Interrupt();
+        await locking.Ended;
+        Assert.StartsWith("chirps: still waiting: waiting for other", locking.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("bootstrap")]
     [InlineData("found")]

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Net;
 using Chirps.Consensus;
 using Chirps.Consensus.Http;
 using Chirps.Node;
@@ -22,6 +23,7 @@ internal sealed class LockCommand
 
     /// <summary>Without <c>--grace</c>: the time between SIGTERM and SIGKILL while the lease is held.</summary>
     private static readonly TimeSpan _longestGrace = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _explainAfter = TimeSpan.FromSeconds(5);
 
     private readonly Argument<string> _name = new("name") { Description = "The lease" };
     private readonly Argument<string[]> _program = new(ProgramArgument) { Description = "The program with its arguments, after --", Arity = new ArgumentArity(1, 10_000) };
@@ -70,7 +72,7 @@ internal sealed class LockCommand
         using var process = new LockedProcess(new LockedProgram(name, grace ?? _longestGrace, ProgramPath.Find(program[0], call.Error), program));
         await using var lease = new RemoteLease(call.Node);
         var request = new HoldRequest(name, call.Get(_wait)?.TotalMilliseconds, (grace ?? _shortestGrace).TotalMilliseconds, call.Get(_oncePer)?.TotalMilliseconds);
-        var (type, answer) = await lease.AcquireAsync(request, cancellationToken);
+        var (type, answer) = await ExplainWaitAsync(call, lease.AcquireAsync(request, cancellationToken));
         switch (type)
         {
             case HeldEvent.Held:
@@ -87,6 +89,41 @@ internal sealed class LockCommand
                 throw new CommandException(ExitCode.Failed, answer.Error!);
             default:
                 throw Lost(name, $"{program[0]} was not started", answer.Error);
+        }
+    }
+
+    /// <summary>Says once why the wait lasts, if no holder is the reason but the voters.</summary>
+    private static async Task<T> ExplainWaitAsync<T>(NodeCall call, Task<T> acquiring)
+    {
+        using var ended = new CancellationTokenSource();
+        var explaining = ExplainAsync();
+        try
+        {
+            return await acquiring;
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            await explaining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task ExplainAsync()
+        {
+            await Task.Delay(_explainAfter, ended.Token);
+            string? problem;
+            try
+            {
+                problem = (await call.Node.GetAsync<LeasesReply>("/api/leases", ended.Token)).Problem;
+            }
+            catch (CommandException refusal) when (refusal.Status == HttpStatusCode.ServiceUnavailable)
+            {
+                problem = refusal.Message;
+            }
+
+            if (problem is not null)
+            {
+                WriteError(call, $"still waiting: {problem}");
+            }
         }
     }
 

@@ -14,6 +14,9 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
     /// <summary>How long a node that has never seen the voters work reports a problem only as information. Nodes that are started together come up one by one.</summary>
     private static readonly TimeSpan _startTime = TimeSpan.FromSeconds(30);
 
+    /// <summary>The same for instances that share a folder. They start within moments, and a developer who has started too few is waiting.</summary>
+    private static readonly TimeSpan _neighborStartTime = TimeSpan.FromSeconds(8);
+
     private bool _hasWorked;
     private bool _hasWarned;
     private bool _hasAdvised;
@@ -126,7 +129,8 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
         var hasFailed = replica.Running is { HasFailed: true };
         var isAffected = !hasFailed && !isStopping && (group.IsUsed || group.IsVoter || founding.Waiting is not null);
         var duration = time.GetElapsedTime(since);
-        var warns = _hasWorked || duration >= _startTime;
+        var startTime = SharedFolderHint.Applies(node.Options.Mesh.DataDirectory, group.Voters, group.Mesh) ? _neighborStartTime : _startTime;
+        var warns = _hasWorked || duration >= startTime;
         if (!isAffected || duration < _reportAfter || (problem == _reported && warns == _hasWarned))
         {
             return;
