@@ -21,7 +21,7 @@ internal sealed class Accounts(EmbeddedIggyOptions options, Storage storage)
     private static readonly SemaphoreSlim _slow = new(1);
 
     // Every failed login compares one slow hash, this one if there is no other: otherwise its duration would tell whether the name exists.
-    private readonly string _unknown = PasswordHash.Make(Convert.ToHexString(RandomNumberGenerator.GetBytes(TokenBytes)));
+    private readonly string _unknown = PasswordHash.OfNoPassword();
 
     /// <summary>The number of slow hashes compared so far.</summary>
     public int SlowHashes { get; private set; }

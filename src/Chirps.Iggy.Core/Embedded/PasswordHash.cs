@@ -15,6 +15,9 @@ internal static class PasswordHash
         return Convert.ToBase64String([.. salt, .. Hash(password, salt)]);
     }
 
+    /// <summary>Returns a hash that is as slow to compare as any other, and costs nothing to make.</summary>
+    public static string OfNoPassword() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(SaltBytes + HashBytes));
+
     public static bool Matches(string password, string hash)
     {
         var bytes = Convert.FromBase64String(hash);
