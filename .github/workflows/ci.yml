@@ -49,7 +49,7 @@ jobs:
       - run: dotnet run --project Chirps.Silo -- demo
       - run: dotnet test
         env:
-          CHIRPS_TEST_GROUPS: default,waits,processes,histories
+          CHIRPS_TEST_GROUPS: default,waits,processes,histories,releases
 
   iggy:
     strategy:

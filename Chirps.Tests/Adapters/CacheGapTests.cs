@@ -9,6 +9,7 @@ public sealed class CacheGapTests
 {
     [Fact]
     [Expects(LogEvent.SubscriptionDropped, "message_drops:subscriber_full")]
+    [Trait("Group", "waits")]
     public async Task A_reported_gap_clears_the_cache_and_leaves_other_data_in_its_memory()
     {
         await using var mesh = await WebMesh.StartAsync();

@@ -13,6 +13,7 @@ public sealed class HubFailureTests
 {
     [Fact]
     [Expects(LogEvent.SlowHubClient)]
+    [Trait("Group", "waits")]
     public async Task A_slow_client_delays_no_other_and_catches_up_in_order_or_is_closed_at_the_limit()
     {
         await using var mesh = await WebMesh.StartAsync(configure: static (services, _) => services.Configure<ChirpsSignalROptions>(static options => options.ClientBacklogBytes = 100_000));

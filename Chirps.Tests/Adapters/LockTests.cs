@@ -84,6 +84,7 @@ public sealed class LockTests(WebMesh.WithLocks mesh) : IClassFixture<WebMesh.Wi
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_lost_lease_cancels_the_token_whose_callback_may_dispose_of_the_handle()
     {
         var disposed = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -68,6 +68,7 @@ public sealed class DurableMistakeTests
 
     [Fact]
     [Expects(LogEvent.StreamDeadLetter, "Orleans")]
+    [Trait("Group", "waits")]
     public async Task Another_namespace_is_refused_and_another_type_makes_dead_letters()
     {
         await using var cluster = await DurableCluster.StartAsync();

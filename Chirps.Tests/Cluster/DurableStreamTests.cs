@@ -99,6 +99,7 @@ public sealed class DurableStreamTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task One_batch_may_have_many_keys_and_more_messages_than_one_request()
     {
         var heard = await _cluster.SubscribeAsync(null);

@@ -12,6 +12,7 @@ namespace Chirps.Tests.Cluster;
 public sealed class IdlePumpTests
 {
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_pump_whose_messages_have_waited_for_an_hour_is_not_idle()
     {
         await using var cluster = await SiloCluster.StartAsync(silos: 1);

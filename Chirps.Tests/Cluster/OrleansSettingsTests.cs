@@ -70,6 +70,7 @@ public sealed class OrleansSettingsTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Calls))]
+    [Trait("Group", "waits")]
     public void AddChirps_gives_its_options_to_the_one_node_of_the_settings(string call)
     {
         var (builder, options) = (Builder(Clustering, Streaming, "Chirps:Mesh:ListenAddress=not read"), new MeshOptions());

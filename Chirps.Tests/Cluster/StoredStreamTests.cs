@@ -27,6 +27,7 @@ public sealed class StoredStreamTests : IAsyncLifetime
     public Task DisposeAsync() => _silos.DisposeAsync().AsTask();
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Messages_stored_before_the_first_subscription_reach_it()
     {
         await SendAsync("one", "two");

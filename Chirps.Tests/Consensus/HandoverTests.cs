@@ -46,6 +46,7 @@ public sealed class HandoverTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_last_of_five_nodes_votes_alone_and_restarts_without_its_seeds()
     {
         await JoinAsync("de");
@@ -79,6 +80,7 @@ public sealed class HandoverTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Any_two_voters_continue_after_all_were_stopped_at_once()
     {
         await _mesh.StopAsync("abc");
@@ -89,6 +91,7 @@ public sealed class HandoverTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_voter_without_a_successor_keeps_its_seat_and_counts_again_when_it_returns()
     {
         await _mesh.StopAsync("a");

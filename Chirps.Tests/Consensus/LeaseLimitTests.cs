@@ -98,6 +98,7 @@ public sealed class LeaseLimitTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_stored_group_above_the_limit_opens_and_can_shrink()
     {
         await StartAsync();

@@ -23,6 +23,7 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_revoked_lease_stays_with_its_holder_until_it_is_disposed()
     {
         var leases = LongLeases(await _mesh.StartAsync("a"));
@@ -51,6 +52,7 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Revoked_work_runs_again_only_after_it_has_returned()
     {
         var leases = LongLeases(await _mesh.StartAsync("a"));
@@ -109,6 +111,7 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_node_that_stops_keeps_a_lease_until_its_work_has_returned()
     {
         var leases = LongLeases(await _mesh.StartAsync("a"));
@@ -133,6 +136,7 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_lease_that_is_in_use_when_the_shutdown_time_ends_is_left_to_expire()
     {
         var leases = LongLeases(await _mesh.StartAsync("a"));
@@ -146,6 +150,7 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_leader_keeps_a_silent_session_for_the_lease_time_of_its_node()
     {
         var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a"));

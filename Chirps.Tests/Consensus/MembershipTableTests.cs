@@ -28,6 +28,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Writes_with_an_outdated_version_are_rejected()
     {
         var table = Table("changes");
@@ -53,6 +54,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Concurrent_changes_are_applied_one_after_the_other()
     {
         var (table, entry) = (Table("parallel"), Entry());
@@ -73,6 +75,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task An_update_of_IAmAlive_does_not_change_the_version()
     {
         var (table, entry) = (Table("alive"), Entry());
@@ -87,6 +90,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Cleanup_removes_only_old_rows_of_dead_silos()
     {
         var table = Table("cleanup");
@@ -103,6 +107,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Cleanup_keeps_the_row_of_a_silo_that_was_declared_dead_recently()
     {
         var (table, entry) = (Table("votes"), Entry(SiloStatus.Dead, daysOld: 10));
@@ -115,6 +120,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_silo_can_join_a_table_that_dead_rows_have_filled()
     {
         var rows = new List<Tuple<MembershipEntry, string>> { Tuple.Create(Entry(SiloStatus.Active, daysOld: 9), "1") };
@@ -131,6 +137,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_silo_whose_row_is_gone_ends_and_does_not_write_to_the_new_table()
     {
         var (table, entry) = (Table("lost"), Entry(SiloStatus.Active));
@@ -145,6 +152,7 @@ public sealed class MembershipTableTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_version_of_a_table_that_a_recovery_has_set_back_is_raised_again()
     {
         var table = Table("earlier");

@@ -143,6 +143,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_stop_is_not_a_crash_even_if_the_work_ignores_it()
     {
         var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -207,6 +208,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
 
     [Fact]
     [Expects(LogEvent.ScheduleInFuture)]
+    [Trait("Group", "waits")]
     public async Task A_schedule_that_ran_with_a_fast_clock_continues_when_it_is_rewound()
     {
         Schedule(nodes.Hosts[0], static (_, _) => Task.CompletedTask, _stop.Token);

@@ -91,9 +91,11 @@ public sealed class VoterFilesTests : IDisposable
     }
 
     [Fact]
+    [Trait("Group", "histories")]
     public Task A_power_cut_in_a_recovery_loses_nothing_more_and_never_revives_the_former_voter() => DiskTrial.CutPowerAtEveryOperationAsync(RecoverAsync);
 
     [Fact]
+    [Trait("Group", "histories")]
     public Task A_failed_operation_in_a_recovery_loses_nothing_more_and_never_revives_the_former_voter() => DiskTrial.FailEveryOperationOnceAsync(RecoverAsync);
 
     [Fact]

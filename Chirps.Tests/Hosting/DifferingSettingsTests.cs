@@ -69,6 +69,7 @@ public sealed class DifferingSettingsTests : IAsyncLifetime
     [InlineData("Limits:ControlBytes", "65536", "the default (4194304)")]
     [InlineData("Backends:Iggy:Retention", "7d", "the default (0s)")]
     [InlineData("Backends:Iggy:Stream", "other", "the default")]
+    [Trait("Group", "waits")]
     public async Task Both_nodes_report_a_differing_setting_until_it_is_corrected(string key, string value, string standard)
     {
         var a = await StartAsync("a", "");

@@ -288,6 +288,7 @@ public sealed class EmitTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_member_that_is_considered_dead_gets_the_answer_to_its_request()
     {
         var meshes = await _hosts.StartAsync("responder", "paused");

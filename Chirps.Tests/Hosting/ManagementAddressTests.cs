@@ -51,6 +51,7 @@ public sealed class ManagementAddressTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.VotersFoundedByOperator)]
+    [Trait("Group", "waits")]
     public async Task A_silo_that_waits_for_voters_says_so_and_takes_commands_only_from_this_machine()
     {
         var builder = CreateBuilder("Chirps:Consensus:Voters:0=a", "Chirps:Consensus:Voters:1=gone", "Chirps:Consensus:LeaseTime=500ms");

@@ -10,6 +10,7 @@ public sealed class SlowLinkTests
     [Theory]
     [InlineData(TransportProvider.Auto)]
     [InlineData(TransportProvider.Tcp)]
+    [Trait("Group", "waits")]
     public async Task No_round_trip_over_a_slow_link_is_shorter_than_its_two_delays(TransportProvider provider)
     {
         await using var mesh = await TestMesh.StartAsync(2, options: options =>

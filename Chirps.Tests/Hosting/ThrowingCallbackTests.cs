@@ -78,6 +78,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     [InlineData("leader")]
     [InlineData("shard")]
     [InlineData("schedule")]
+    [Trait("Group", "waits")]
     public async Task A_cancellation_callback_of_work_under_a_lease_does_not_throw_into_the_code_that_cancels(string kind)
     {
         var host = await _hosts.StartHostAsync("a", static services => services.AddChirpsConsensus(static consensus => consensus.Voters = ["a"]));

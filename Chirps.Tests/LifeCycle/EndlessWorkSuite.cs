@@ -41,6 +41,7 @@ public abstract class EndlessWorkSuite : LeaseLifeCycleSuite
     [InlineData(HostKind.Plain)]
     [InlineData(HostKind.Web)]
     [InlineData(HostKind.Silo)]
+    [Trait("Group", "waits")]
     public async Task At_the_stop_a_class_is_canceled_at_once_and_keeps_its_lease_until_it_returns(HostKind kind)
     {
         var (other, migration) = await StartUntilWorkAsync(Form.Class);

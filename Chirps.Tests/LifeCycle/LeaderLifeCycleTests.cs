@@ -6,6 +6,7 @@ namespace Chirps.Tests.LifeCycle;
 public sealed class LeaderLifeCycleTests : EndlessWorkSuite
 {
     [Fact]
+    [Trait("Group", "waits")]
     public async Task When_a_class_returns_the_next_node_leads()
     {
         var app = await StartWorkAsync("a", Form.Class);

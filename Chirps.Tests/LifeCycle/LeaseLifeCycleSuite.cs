@@ -17,6 +17,7 @@ public abstract class LeaseLifeCycleSuite : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
+    [Trait("Group", "waits")]
     public async Task During_the_start_it_claims_nothing(Form form)
     {
         var (starting, _) = await StartUntilWorkAsync(form);
@@ -62,6 +63,7 @@ public abstract class LeaseLifeCycleSuite : LifeCycleSuite
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task At_the_stop_a_delegate_runs_until_its_token_is_canceled_and_then_another_node_runs_it()
     {
         var (other, migration) = await StartUntilWorkAsync(Form.Delegate);

@@ -20,6 +20,7 @@ public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
     [Theory]
     [MemberData(nameof(Forms))]
     [Expects(LogEvent.ScheduledRunFailed)]
+    [Trait("Group", "waits")]
     public async Task After_an_exception_the_next_occurrence_follows(Form form)
     {
         var app = await StartWorkAsync("a", form);
@@ -54,6 +55,7 @@ public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_run_that_outlasts_the_stop_is_canceled_and_repeated_as_the_same_attempt()
     {
         var (other, migration) = await StartUntilWorkAsync(Form.Class);

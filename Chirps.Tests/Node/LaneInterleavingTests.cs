@@ -27,6 +27,7 @@ public sealed class LaneInterleavingTests : IDisposable
     public void Dispose() => _services.Dispose();
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_send_does_not_miss_space_that_is_freed_while_it_starts_to_wait()
     {
         var written = 0L;

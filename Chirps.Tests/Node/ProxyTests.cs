@@ -75,6 +75,7 @@ public sealed class ProxyTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.AnnouncedAddressSilent)]
+    [Trait("Group", "waits")]
     public async Task A_proxy_that_leads_to_no_node_is_reported()
     {
         var a = await _mesh.StartAsync(BehindProxy("a"));

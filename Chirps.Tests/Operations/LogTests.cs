@@ -44,6 +44,7 @@ public sealed class LogTests : IAsyncLifetime
 
     [Fact]
     [Expects("message_drops:no_subscriber")]
+    [Trait("Group", "waits")]
     public async Task Messages_are_not_logged_even_at_the_Trace_level()
     {
         await _silos.StartAsync("a", _lines, "--Logging:LogLevel:Chirps=Trace");

@@ -61,6 +61,7 @@ public sealed class SiloNetworkingTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Silos_can_be_switched_to_the_mesh_one_by_one()
     {
         var first = await StartSiloAsync("silo-1", _primary, FreePort.Take(), static silo => silo.UseChirpsNetworking());

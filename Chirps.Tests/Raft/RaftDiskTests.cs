@@ -13,6 +13,7 @@ public sealed class RaftDiskTests
     public Task Confirmed_votes_entries_and_snapshots_survive_a_power_cut_at_every_operation() => DiskTrial.CutPowerAtEveryOperationAsync(WriteAndCompactAsync);
 
     [Fact]
+    [Trait("Group", "waits")]
     public Task Confirmed_votes_entries_and_snapshots_survive_a_failure_of_every_operation() => DiskTrial.FailEveryOperationOnceAsync(WriteAndCompactAsync);
 
     [Fact]

@@ -37,6 +37,7 @@ public sealed class RaftHostTests
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Grains_of_two_silos_talk_within_a_group()
     {
         var directory = Directory.CreateTempSubdirectory("chirps-raft-grain-").FullName;

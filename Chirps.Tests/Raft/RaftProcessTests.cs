@@ -36,6 +36,7 @@ public sealed class RaftProcessTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_process_stops_cleanly_when_its_standard_input_ends()
     {
         var start = new ProcessStartInfo("dotnet") { RedirectStandardInput = true, RedirectStandardOutput = true };

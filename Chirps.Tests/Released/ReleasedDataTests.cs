@@ -17,6 +17,7 @@ namespace Chirps.Tests.Released;
 /// Opens the data directory of a released version with today's nodes. n1 hosted the server of durable messages, n2 was stopped with four messages
 /// in its outbox, and n3 was killed before it received its five messages.
 /// </summary>
+[Trait("Group", "releases")]
 public sealed class ReleasedDataTests : IAsyncLifetime
 {
     private readonly DurableMesh _mesh = new();

@@ -9,6 +9,7 @@ using Chirps.Tests.Operations;
 namespace Chirps.Tests.Released;
 
 /// <summary>Repeats a recorded request for each route. Programs written for that version can still read the response.</summary>
+[Trait("Group", "releases")]
 public sealed class ReleasedHttpTests : IAsyncLifetime
 {
     private static readonly JsonSerializerOptions _readable = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

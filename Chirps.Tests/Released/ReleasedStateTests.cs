@@ -17,6 +17,7 @@ namespace Chirps.Tests.Released;
 /// Opens the leases, agreed values, group progress and invited certificates that releases stored. <c>s1</c> is a single node. <c>c1</c> signs certificates with
 /// the authority in <c>certs</c>; <c>c2</c> and <c>c3</c> joined with an invitation, and <c>c3</c> was revoked.
 /// </summary>
+[Trait("Group", "releases")]
 public sealed class ReleasedStateTests : IAsyncLifetime
 {
     private const string Archive = "data/consensus-and-certificates.tar.gz";

@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Chirps.Tests.Released;
 
 /// <summary>Opens the headers, the record of a periodic job and the backup that releases stored. <c>h1</c> is a single node, and <c>store.tar</c> its backup.</summary>
+[Trait("Group", "releases")]
 public sealed class ReleasedStoreTests : IDisposable
 {
     private const string Archive = "data/headers-schedules-and-backup.tar.gz";

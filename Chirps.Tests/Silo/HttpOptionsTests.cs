@@ -67,6 +67,7 @@ public sealed class HttpOptionsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Https_is_served_with_the_files_and_with_new_ones_when_they_are_replaced()
     {
         var (certificate, key) = (Path.Combine(_directory, "http.crt"), Path.Combine(_directory, "http.key"));

@@ -30,6 +30,7 @@ public sealed class LeaseHttpTests(LeaseSilo node) : IClassFixture<LeaseSilo>, I
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_lease_of_a_POST_outlasts_its_connection_until_the_client_releases_it()
     {
         using var hold = await OpenAsync(_http, HttpMethod.Post, "/api/leases/hold", new { name = _name, graceMilliseconds = 300_000 });

@@ -62,6 +62,7 @@ public sealed class PortTests
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_node_without_a_port_for_Orleans_clients_works()
     {
         var directory = Directory.CreateTempSubdirectory("chirps-silo-").FullName;

@@ -77,6 +77,7 @@ public sealed class SurfaceFaultTests : IDisposable
     [InlineData("multipart/form-data")]
     [InlineData("multipart/form-data; boundary=a")]
     [InlineData("application/x-www-form-urlencoded")]
+    [Trait("Group", "waits")]
     public async Task An_invalid_form_does_not_sign_in(string type)
     {
         await using var silo = await SiloUnderTest.StartAsync("a", _directory, "--Chirps:Http:Token=0123456789abcdef");

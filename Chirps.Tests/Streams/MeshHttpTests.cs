@@ -49,6 +49,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     [InlineData(TransportProvider.Auto, "2.0", "HTTP/2")]
     [InlineData(TransportProvider.Tcp, "1.1", "HTTP/1.1")]
     [InlineData(TransportProvider.Tcp, "2.0", "HTTP/2")]
+    [Trait("Group", "waits")]
     public async Task A_node_is_called_by_its_name_and_knows_who_calls(TransportProvider provider, string version, string protocol)
     {
         var (_, caller) = await StartPairAsync(provider);
@@ -64,6 +65,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_programs_other_addresses_stay_open_and_their_callers_are_anonymous()
     {
         var (server, _) = await StartPairAsync(TransportProvider.Auto);
@@ -110,6 +112,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
     [InlineData("1.1", "http")]
     [InlineData("2.0", "http")]
     [InlineData("1.1", "https")]
+    [Trait("Group", "waits")]
     public async Task A_request_that_is_cancelled_ends_at_the_server(string version, string scheme)
     {
         var (server, caller) = await StartPairAsync(TransportProvider.Auto);

@@ -22,6 +22,7 @@ public sealed class IntermediateAuthorityTests : IAsyncLifetime
     [InlineData(false)]
     [InlineData(true)]
     [Expects(LogEvent.NoSignerForRenewal)]
+    [Trait("Group", "waits")]
     public async Task Nodes_join_and_renew(bool withRoot)
     {
         _mesh.UseAuthority(_team.KeyPem, withRoot ? _root.Pem + _team.Pem : _team.Pem);

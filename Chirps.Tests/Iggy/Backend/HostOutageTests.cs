@@ -40,6 +40,7 @@ public sealed class HostOutageTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
+    [Trait("Group", "waits")]
     public async Task A_crash_of_the_host_is_a_warning()
     {
         var nodes = await _mesh.StartAsync("a", "b");

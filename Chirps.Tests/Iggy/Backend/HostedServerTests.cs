@@ -101,6 +101,7 @@ public sealed class HostedServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_certificate_of_another_authority_is_refused()
     {
         var stranger = AuthorityStore.Create(Path.Combine(_mesh.Directory, "elsewhere"), "root", _years, replace: false).Issue(Cluster, "c");
@@ -109,10 +110,12 @@ public sealed class HostedServerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_node_of_another_cluster_with_the_same_authority_is_refused()
         => await Refused(_store.Issue("other", "c"));
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_client_without_a_certificate_is_refused()
     {
         await using var client = new IggyClient(Settings() with { Tls = () => new() { TargetHost = "a", RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null } });

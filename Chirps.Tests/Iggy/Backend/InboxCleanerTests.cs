@@ -18,6 +18,7 @@ public sealed class InboxCleanerTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task The_inbox_of_a_node_that_is_gone_is_removed_once_it_is_read_and_created_again_by_the_next_message()
     {
         var (host, cleaner) = await StartAsync(TimeSpan.Zero);

@@ -28,6 +28,7 @@ public sealed class RealServerTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.PartitionGap, LogEvent.PartitionUnreadable)]
+    [Trait("Group", "waits")]
     public async Task Messages_that_a_server_counts_but_does_not_return_are_reported_as_a_gap()
     {
         await using var server = new AnsweringServer(ClassicDialect.Instance, static request => (IggyStatus.Ok, request.Head.Command switch

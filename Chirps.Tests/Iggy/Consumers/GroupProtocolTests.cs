@@ -8,6 +8,7 @@ namespace Chirps.Tests.Iggy.Consumers;
 public sealed class GroupProtocolTests
 {
     [Fact]
+    [Trait("Group", "histories")]
     public void No_partition_has_two_owners_under_kills_freezes_and_cuts_and_all_are_shared_evenly_afterwards() => EachSeed(30, world =>
     {
         world.IsLossy = true;
@@ -57,6 +58,7 @@ public sealed class GroupProtocolTests
     });
 
     [Fact]
+    [Trait("Group", "histories")]
     public void A_new_member_reads_only_the_entries_after_the_last_snapshot() => EachSeed(1, world =>
     {
         world.Run(long.MaxValue, () => world.LogLength > 5000);

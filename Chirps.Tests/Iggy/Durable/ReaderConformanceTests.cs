@@ -143,6 +143,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
+    [Trait("Group", "waits")]
     public async Task After_a_change_of_the_host_readers_continue_and_a_replay_says_why_it_ends()
     {
         var former = (await _hosting.StartHostAsync("former", configure: static options => options.Backends.Iggy.Partitions = 1)).Services.GetRequiredService<IggyBackendFactory>().Host(starts: true);

@@ -102,6 +102,7 @@ public sealed class HostCommandTests : IAsyncLifetime
     [InlineData(false)]
     [InlineData(true)]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.StoreTakenOver)]
+    [Trait("Group", "waits")]
     public async Task A_node_takes_over_from_a_lost_host_with_an_empty_or_a_restored_store(bool restores)
     {
         var nodes = await _mesh.StartAsync("a", "b", "c");

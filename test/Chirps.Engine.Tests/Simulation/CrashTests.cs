@@ -39,6 +39,7 @@ public sealed class CrashTests(ITestOutputHelper output)
 
     /// <summary>All probes that became due during the outage follow at once. The next ones must not coincide again, with a gap before them.</summary>
     [Fact]
+    [Trait("Group", "histories")]
     public void A_crash_soon_after_the_whole_network_was_down_is_declared_as_fast() => Simulate.EachWorld(
         20,
         seed => new SimWorld(seed, 30),

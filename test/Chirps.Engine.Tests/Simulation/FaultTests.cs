@@ -84,6 +84,7 @@ public sealed class FaultTests
     [InlineData(10, 5)]
     [InlineData(10, 8)]
     [InlineData(30, 15)]
+    [Trait("Group", "histories")]
     public void A_node_that_reaches_only_some_of_the_others_does_not_flap_and_its_crash_is_noticed(int nodes, int outOfReach) => Simulate.EachWorld(
         5,
         seed => new SimWorld(seed, nodes),
@@ -128,6 +129,7 @@ public sealed class FaultTests
         });
 
     [Fact]
+    [Trait("Group", "histories")]
     public void After_a_swarm_of_faults_the_views_agree() => Simulate.EachWorld(
         200,
         seed => new SimWorld(seed, 7, FaultPlan.Swarm(seed)),

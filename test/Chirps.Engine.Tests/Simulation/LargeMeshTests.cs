@@ -13,6 +13,7 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
     private static readonly MessageKind[] _newsKinds = [MessageKind.Gossip, MessageKind.StateSummary, MessageKind.StateDigest, MessageKind.StateDelta];
 
     [Fact]
+    [Trait("Group", "histories")]
     public void A_change_reaches_all_members_with_few_datagrams()
     {
         const int Newcomer = 128;
@@ -51,6 +52,7 @@ public sealed class LargeMeshTests(ITestOutputHelper output)
     [Theory]
     [InlineData(16)]
     [InlineData(30)]
+    [Trait("Group", "histories")]
     public void Many_members_that_crash_together_are_declared_dead(int crashed) => Simulate.EachSeed(4, seed =>
     {
         var world = Settled(seed, members: 64);

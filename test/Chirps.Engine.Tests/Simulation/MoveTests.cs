@@ -21,6 +21,7 @@ public sealed class MoveTests
         });
 
     [Fact]
+    [Trait("Group", "histories")]
     public void Moves_during_faults_cause_no_conflicts_and_the_views_agree_afterwards() => Simulate.EachWorld(
         Simulate.Times(200),
         seed => new SimWorld(seed, 6, FaultPlan.Swarm(seed)),
