@@ -20,6 +20,7 @@ public sealed class SurfaceFaultTests : IDisposable
 
     [Fact]
     [Trait("Group", "waits")]
+    [Expects(2082)]
     public async Task A_subscriber_that_does_not_read_does_not_delay_others_and_is_disconnected_with_a_reason()
     {
         await using var silo = await SiloUnderTest.StartAsync("a", _directory);
