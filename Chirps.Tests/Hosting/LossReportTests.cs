@@ -65,12 +65,45 @@ public sealed class LossReportTests : IAsyncLifetime
         var host = await StartAsync();
         var (mesh, isHandling) = (host.Services.GetRequiredService<IMesh>(), new TaskCompletionSource());
         _ = mesh.Subscribe<int>("orders", (_, _, stop) => Hang(isHandling, stop));
-        await Task.WhenAll(Enumerable.Range(0, 3).Select(async number => (await mesh.SendToAsync(mesh.Self.Id, number, MessageProfile.Control, "orders")).EnsureAccepted()));
+        await SendThreeAsync(mesh);
         await isHandling.Task.WaitAsync(MeshFixture.WaitTimeout);
 
         await host.StopAsync(new CancellationToken(canceled: true));
 
         Assert.Single(Warnings("The host stops before its subscriber has handled 3 messages of topic orders"));
+        Assert.Equal((3, 0), (CountOf(host, "stopped"), CountOf(host, "unsubscribed")));
+    }
+
+    [Fact]
+    public async Task A_subscription_that_is_disposed_reports_its_unhandled_Control_messages()
+    {
+        var host = await StartAsync();
+        var (mesh, isHandling) = (host.Services.GetRequiredService<IMesh>(), new TaskCompletionSource());
+        var subscription = mesh.Subscribe<int>("orders", (_, _, stop) => Hang(isHandling, stop));
+        await SendThreeAsync(mesh);
+        await mesh.SendToAsync(mesh.Self.Id, 3, MessageProfile.Ephemeral, "orders");
+        await isHandling.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        subscription.Dispose();
+        await subscription.DisposeAsync();
+
+        Assert.Equal(3, CountOf(host, "unsubscribed"));
+        await MeshFixture.Eventually("it is logged", () => Warnings("A subscription to orders was ended").Any());
+    }
+
+    [Fact]
+    public async Task A_loop_that_is_left_reports_its_waiting_messages()
+    {
+        var host = await StartAsync();
+        var mesh = host.Services.GetRequiredService<IMesh>();
+        var loop = mesh.SubscribeAsync<int>("orders").GetAsyncEnumerator();
+        var first = loop.MoveNextAsync();
+        await SendThreeAsync(mesh);
+        Assert.True(await first);
+
+        await loop.DisposeAsync();
+
+        Assert.Equal(2, CountOf(host, "unsubscribed"));
     }
 
     [Fact]
@@ -105,6 +138,9 @@ public sealed class LossReportTests : IAsyncLifetime
         Assert.Equal(Losses.SubjectsMax + 1, Warnings("Skipped").Count());
         Assert.Single(Warnings("Skipped 5 messages in (others)"));
     }
+
+    private static Task<SendReceipt[]> SendThreeAsync(IMesh mesh)
+        => Task.WhenAll(Enumerable.Range(0, 3).Select(async number => (await mesh.SendToAsync(mesh.Self.Id, number, MessageProfile.Control, "orders")).EnsureAccepted()));
 
     private static async ValueTask Hang(TaskCompletionSource isHandling, CancellationToken stop)
     {

@@ -123,6 +123,20 @@ public sealed class MeshSubscription : IDisposable
         _queue.TryComplete();
     }
 
+    /// <summary>Ends the subscription, and removes the waiting messages. Durable ones stay unprocessed.</summary>
+    /// <returns>The number of Control messages among them.</returns>
+    internal int Discard()
+    {
+        Dispose();
+        var count = 0;
+        while (Messages.TryRead(out var message))
+        {
+            count += message.Profile == Profile.Control ? 1 : 0;
+        }
+
+        return count;
+    }
+
     /// <inheritdoc cref="InterestAnnouncer.WaitAsync" />
     internal Task<bool> WaitUntilAnnouncedAsync() => LastAnnouncement?.WaitAsync() ?? Task.FromResult(true);
 

@@ -69,27 +69,34 @@ internal sealed partial class Mesh
 
     public async IAsyncEnumerable<MeshMessage<T>> SubscribeAsync<T>(string topic, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var subscription = _node.Subscribe(topic);
-        await foreach (var message in subscription.ReadAllAsync(cancellationToken).ConfigureAwait(false))
+        var subscription = _node.Subscribe(topic);
+        try
         {
-            MeshMessage<T> read;
-            try
+            await foreach (var message in subscription.ReadAllAsync(cancellationToken).ConfigureAwait(false))
             {
-                read = message.ToMessage(_values.ReadMessage<T>(message.Topic, message.Payload));
-            }
-            catch (Exception exception) when (exception is not OutOfMemoryException)
-            {
-                if (!await _failures.GiveUpAsync(message, exception, HandlerFailure.Unreadable, onError: null, () => cancellationToken.IsCancellationRequested).ConfigureAwait(false))
+                MeshMessage<T> read;
+                try
                 {
-                    // Requesting the next message would mark this one as processed.
-                    cancellationToken.ThrowIfCancellationRequested();
-                    yield break;
+                    read = message.ToMessage(_values.ReadMessage<T>(message.Topic, message.Payload));
+                }
+                catch (Exception exception) when (exception is not OutOfMemoryException)
+                {
+                    if (!await _failures.GiveUpAsync(message, exception, HandlerFailure.Unreadable, onError: null, () => cancellationToken.IsCancellationRequested).ConfigureAwait(false))
+                    {
+                        // Requesting the next message would mark this one as processed.
+                        cancellationToken.ThrowIfCancellationRequested();
+                        yield break;
+                    }
+
+                    continue;
                 }
 
-                continue;
+                yield return read;
             }
-
-            yield return read;
+        }
+        finally
+        {
+            _node.Counters.Losses.Report(LossCause.Unsubscribed, topic, subscription.Discard());
         }
     }
 

@@ -22,6 +22,9 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
     private readonly HandlerPump<InboundMessage> _pump;
     private volatile bool _isDisposed;
 
+    /// <summary>Whether the stop of the host has reported the unfinished messages.</summary>
+    private volatile bool _isAbandoned;
+
     public MessageHandler(MeshSubscription subscription, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, SubscribeOptions options, HandlerServices services)
     {
         (_subscription, _handler, _options, _services) = (subscription, handler, options, services);
@@ -69,7 +72,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
     public void Cancel()
     {
-        if (_services.LifeCycle.IsStopping && !_ending.IsCancellationRequested && _pump.Unfinished is > 0 and var count)
+        if (_services.LifeCycle.IsStopping && !_ending.IsCancellationRequested && _pump.Unfinished is > 0 and var count && !Interlocked.Exchange(ref _isAbandoned, true))
         {
             _failures.Abandoned(Topic, count);
         }
@@ -83,6 +86,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
         _subscription.Dispose();
         _ending.CancelGuarded();
         _pump.Open();
+        ReportDiscarded(_subscription.Discard());
     }
 
     public async ValueTask DisposeAsync()
@@ -135,6 +139,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                 }
                 catch (OperationCanceledException) when (_ending.IsCancellationRequested)
                 {
+                    ReportDiscarded(message.Profile == Profile.Control ? 1 : 0);
                     break; // the handler has stopped as requested
                 }
                 catch (Exception exception)
@@ -162,6 +167,8 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
         // Later messages must not overtake this one, which the next subscription gets again.
         _ending.CancelGuarded();
     }
+
+    private void ReportDiscarded(int count) => _metrics.Losses.Report(LossCause.Unsubscribed, Topic, _isAbandoned ? 0 : count);
 
     private ValueTask<bool> GiveUpAsync(InboundMessage message, Exception exception, HandlerFailure failure, int attempts)
         => _failures.GiveUpAsync(message, exception, failure, _options.OnError, () => _isDisposed || _subscription.IsLocalOnly, attempts);

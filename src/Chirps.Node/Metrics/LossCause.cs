@@ -29,4 +29,7 @@ internal enum LossCause
 
     /// <summary>The silo that published it to the cluster ended, and the next one had no copy.</summary>
     Takeover,
+
+    /// <summary>The application ended the subscription before the handler was done.</summary>
+    Unsubscribed,
 }

@@ -73,6 +73,7 @@ internal sealed partial class Losses(MetricTable metrics)
             LossCause.Gap => LogGap,
             LossCause.Foreign => LogForeign,
             LossCause.Takeover => LogTakeover,
+            LossCause.Unsubscribed => LogUnsubscribed,
             _ => LogGivenUp,
         };
         log(logger, subject, count);
@@ -111,6 +112,9 @@ internal sealed partial class Losses(MetricTable metrics)
 
     [LoggerMessage(2086, LogLevel.Warning, "Gave up {Count} messages of {Channel}, which cannot have dead letters. Correct the subscriber, and replay the channel")]
     private static partial void LogGivenUp(ILogger logger, string channel, long count);
+
+    [LoggerMessage(2087, LogLevel.Warning, "A subscription to {Topic} was ended before it had handled {Count} Control messages. End it with DisposeAsync, or send the messages as Durable")]
+    private static partial void LogUnsubscribed(ILogger logger, string topic, long count);
 
     /// <summary>The losses of one cause and subject that are not logged yet.</summary>
     private sealed class Tally

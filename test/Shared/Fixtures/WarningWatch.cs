@@ -18,6 +18,7 @@ public sealed partial class WarningWatch : ILoggerProvider
         "2013", // the development authority
         "2062", // the nodes of a fixture share a data directory, and start in any order
         "2070", // a test changes a setting only on the node that it examines
+        "2087", // a test stops listening when it has seen what it waits for
         "2012", "2548", // no QUIC library
         "Orleans.Runtime.Silo.100405", // no server GC
         "Microsoft.AspNetCore.DataProtection", // the first run creates a key
