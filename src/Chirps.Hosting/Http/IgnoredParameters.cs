@@ -3,17 +3,19 @@ using System.Text.Json.Nodes;
 using Chirps.Node;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Http.Json;
+using Microsoft.AspNetCore.Http.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting.Http;
 
-/// <summary>Names the query parameters that a route does not have. It cannot refuse them, because released versions accept them.</summary>
+/// <summary>Names the query parameters, and the body, that a route does not have. It cannot refuse them, because released versions accept them.</summary>
 internal static partial class IgnoredParameters
 {
     public const string Header = "Chirps-Ignored-Parameters";
 
+    private const string Body = "(body)";
     private const string WarningsField = "warnings";
     private const int NamesMax = 8;
     private const int NameLengthMax = 64;
@@ -26,6 +28,11 @@ internal static partial class IgnoredParameters
         {
             var (http, request) = (context.HttpContext, context.HttpContext.Request);
             string[] ignored = [.. request.Query.Keys.Except(known, StringComparer.OrdinalIgnoreCase).Take(NamesMax).Select(Shorten)];
+            if (HasIgnoredBody(http))
+            {
+                ignored = [.. ignored, Body];
+            }
+
             if (ignored.Length == 0)
             {
                 return await next(context);
@@ -38,10 +45,16 @@ internal static partial class IgnoredParameters
             }
 
             LogIgnored(http.RequestServices.GetRequiredService<RepeatedWarnings>().CreateLogger(typeof(IgnoredParameters).FullName!), request.Method, request.Path, string.Join(", ", ignored));
-            var warnings = ignored.Select(name => $"the parameter '{name}' is unknown, and was ignored.{Similar.Hint(name, known)}");
+            var warnings = ignored.Select(name => name == Body
+                ? "the body was ignored: this route takes parameters only from the query."
+                : $"the parameter '{name}' is unknown, and was ignored.{Similar.Hint(name, known)}");
             return WithWarnings(await next(context), warnings, http.RequestServices.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions);
         };
     }
+
+    /// <summary>Many clients send <c>{}</c> where they have nothing to say.</summary>
+    private static bool HasIgnoredBody(HttpContext http)
+        => (http.Request.ContentLength > "{}".Length || http.Request.Headers.TransferEncoding.Count > 0) && http.GetEndpoint()?.Metadata.GetMetadata<IAcceptsMetadata>() is null;
 
     private static bool IsOfQuery(Type type) => type == typeof(string) || type == typeof(string[]) || (type.IsValueType && type != typeof(CancellationToken));
 
