@@ -132,6 +132,22 @@ public sealed class DataCommandTests : IDisposable
         Assert.DoesNotContain("too long", output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("reset-password.txt")]
+    [InlineData("members-s1.bak")]
+    [InlineData("consensus/s1/log/20261230.log")]
+    [InlineData("outbox/s1/log/20261230.log")]
+    [NeedsLinux]
+    public async Task A_file_of_the_user_with_a_similar_name_is_no_damage(string file)
+    {
+        await UnpackAsync("0.5", "consensus-and-certificates");
+        await File.WriteAllTextAsync(Path.Combine(_directory, "s1", file), "notes of the operator, who has put them into the wrong folder");
+
+        var (code, output, _) = await CheckAsync("s1");
+
+        Assert.True(code == ExitCode.Ok, output);
+    }
+
     [Fact]
     public async Task What_an_interrupted_write_has_left_is_skipped()
     {

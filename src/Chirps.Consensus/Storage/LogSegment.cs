@@ -20,7 +20,7 @@ internal sealed record LogSegment(long Number, string Path)
     /// <summary>Returns the files of a log, oldest first. Other files in the directory are ignored.</summary>
     public static IEnumerable<LogSegment> All(string directory) => (Directory.Exists(directory) ? Directory.GetFiles(directory, $"*{Extension}") : [])
         .Select(path => (Path: path, IsOurs: long.TryParse(System.IO.Path.GetFileNameWithoutExtension(path), NumberStyles.None, CultureInfo.InvariantCulture, out var number), Number: number))
-        .Where(file => file.IsOurs)
+        .Where(file => file.IsOurs && System.IO.Path.GetFileName(file.Path) == At("", file.Number).Path)
         .Select(file => new LogSegment(file.Number, file.Path))
         .OrderBy(segment => segment.Number);
 

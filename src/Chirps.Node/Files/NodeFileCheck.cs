@@ -54,10 +54,11 @@ internal static class NodeFileCheck
         var (directory, name) = (Path.GetDirectoryName(path)!, Path.GetFileName(path));
         if (NodeFile.All.FirstOrDefault(kind => kind.NodeOf(name) is not null) is { } found)
         {
-            // The name of a node can end like a temporary file or a copy. Such a name is configured, so it has a lock file.
+            // The name of a node can end like a temporary file, a copy or a user's file. Such a name is configured, so it has a lock file.
             var node = found.NodeOf(name)!.Value;
-            var isLeftover = Path.GetExtension(name) is AtomicFile.TemporarySuffix or DamagedFile.CopySuffix && !File.Exists(NodeClaim.PathOf(directory, node));
-            return isLeftover ? null : found.Check(directory, node);
+            var isLeftover = Path.GetExtension(name) is AtomicFile.TemporarySuffix or DamagedFile.CopySuffix;
+            var isForeign = Path.HasExtension(name) && !File.Exists(NodeFile.Generation.PathOf(directory, node));
+            return (isLeftover || isForeign) && !File.Exists(NodeClaim.PathOf(directory, node)) ? null : found.Check(directory, node);
         }
 
         return name switch

@@ -9,6 +9,7 @@ internal sealed class LogSegment(ulong baseOffset, IDataFile file, SparseIndex i
     public const string Suffix = ".log";
 
     private const string IndexSuffix = ".index";
+    private const int Digits = 20;
 
     /// <summary>Offset of the first message.</summary>
     public ulong BaseOffset => baseOffset;
@@ -37,7 +38,9 @@ internal sealed class LogSegment(ulong baseOffset, IDataFile file, SparseIndex i
         var bases = new List<ulong>();
         foreach (var name in directory.Files())
         {
-            if (name.EndsWith(suffix, StringComparison.Ordinal) && ulong.TryParse(name.AsSpan(0, name.Length - suffix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var parsed))
+            // Another program's file can have a number as its name too, such as a date.
+            if (name.Length == Digits + suffix.Length && name.EndsWith(suffix, StringComparison.Ordinal)
+                && ulong.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out var parsed))
             {
                 bases.Add(parsed);
             }
