@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Chirps.Grains.DurableStream;
 using Orleans.Streams;
 
@@ -27,6 +26,9 @@ internal abstract class StreamCall : IBatchContainer
 
     public abstract StreamSequenceToken SequenceToken { get; }
 
+    /// <summary>Measures how long the call has taken.</summary>
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
+
     /// <summary>The first event that is not known to be handled.</summary>
     public int First { get; private set; }
 
@@ -54,11 +56,11 @@ internal abstract class StreamCall : IBatchContainer
         _outcome = DeadLetterReason.Unanswered;
         try
         {
-            var begun = Stopwatch.GetTimestamp();
+            var begun = Clock.GetTimestamp();
             for (var index = First; index < _end; index++)
             {
                 var mayDeliver = MayDeliver(index);
-                if (index > First && (!mayDeliver || Stopwatch.GetElapsedTime(begun) > _longest))
+                if (index > First && (!mayDeliver || Clock.GetElapsedTime(begun) > _longest))
                 {
                     EndAt(index);
                     break;

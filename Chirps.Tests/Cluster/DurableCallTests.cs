@@ -1,5 +1,6 @@
 using Chirps.Grains.DurableStream;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Serialization;
 using Orleans.Streams;
 
@@ -64,7 +65,10 @@ public sealed class DurableCallTests
             [.. Enumerable.Range(0, messages).Select(static number => new DurableMessage(DurableCluster.Entry(number), At(number), new(0, 0, default, default, [], [])))],
             0,
             messages,
-            static () => false);
+            static () => false)
+        {
+            Clock = new FakeTimeProvider(),
+        };
 
     private static DurableToken At(int number) => DurableToken.Delivered(0, (ulong)number, [(ulong)number + 1], "a");
 

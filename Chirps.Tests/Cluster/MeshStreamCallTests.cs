@@ -1,5 +1,6 @@
 using Chirps.Grains.MeshStream;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Providers.Streams.Common;
 using Orleans.Serialization;
 using Orleans.Streams;
@@ -30,7 +31,7 @@ public sealed class MeshStreamCallTests : IDisposable
         Assert.Equal(["3"], Attempt(Call(3, 4)));
     }
 
-    private static MeshStreamCall Call(int first, int end) => new(_batch, first, end, _reader, MeshStreamRules.Default);
+    private static MeshStreamCall Call(int first, int end) => new(_batch, first, end, _reader, MeshStreamRules.Default) { Clock = new FakeTimeProvider() };
 
     /// <summary>Delivers a batch as Orleans does.</summary>
     /// <returns>The events that the handler received.</returns>
