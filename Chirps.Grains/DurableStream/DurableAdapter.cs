@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Streams;
@@ -17,7 +16,7 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
 
     private readonly HashRingBasedStreamQueueMapper _mapper = new(new HashRingStreamQueueMapperOptions { TotalQueueCount = options.Queues }, name);
     private readonly ConcurrentDictionary<QueueId, DurableCache> _caches = new();
-    private readonly DurableWatch _watch = new(options, ReadServices.Of(options.Server, options.Time, loggers.CreateLogger<ChannelReader>()), loggers.CreateLogger<DurableReceiver>());
+    private readonly DurableWatch _watch = new(options, ServerSource.ServicesOf(options.Server, options.Time, loggers.CreateLogger<ChannelReader>()), loggers.CreateLogger<DurableReceiver>());
     private readonly ImplicitChannels _implicit = new(services, loggers.CreateLogger<DurableReceiver>());
     private readonly DurableWriter _writer = new(options);
 
@@ -32,7 +31,7 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
     public IQueueAdapterCache GetQueueAdapterCache() => this;
 
     /// <summary>Creates the cache of a queue that this silo starts to serve. Orleans creates the receiver right after it.</summary>
-    public IQueueCache CreateQueueCache(QueueId queueId) => _caches[queueId] = new DurableCache(options, ReadServices.Of(options.Server), metrics, _watch.CheckSoon);
+    public IQueueCache CreateQueueCache(QueueId queueId) => _caches[queueId] = new DurableCache(options, ServerSource.ServicesOf(options.Server), metrics, _watch.CheckSoon);
 
     public IStreamQueueMapper GetStreamQueueMapper() => _mapper;
 
@@ -69,21 +68,21 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
     /// <summary>Waits for the first check of a server. It separates messages from before the subscriptions of this silo from later ones.</summary>
     private async Task FirstCheckAsync(string channel)
     {
-        if (options.Server.Client is null)
+        if (options.Source.Store is null)
         {
             try
             {
-                _ = await options.Server.PartitionsAsync(channel); // starts the server if this is the first message
+                _ = await options.Source.PartitionsAsync(channel, CancellationToken.None); // starts the server if this is the first message
             }
-            catch (IggyException)
+            catch (StoreException)
             {
                 // The writer waits for the server too, and reports the failure.
             }
         }
 
         var since = Environment.TickCount64;
-        while (options.Server.Client is { } client
-            && _caches.Values.Any(cache => !cache.HasChecked(client))
+        while (options.Source.Store is { } store
+            && _caches.Values.Any(cache => !cache.HasChecked(store))
             && Environment.TickCount64 - since < _firstCheckTimeout.TotalMilliseconds)
         {
             await Task.Delay(_firstCheckPause);

@@ -1,7 +1,5 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
@@ -13,8 +11,6 @@ namespace Chirps.Grains.DurableStream;
 internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, SilentClients silentClients, DurableStreamOptions options, DurableStreamMetrics metrics, ILogger log)
     : IStreamFailureHandler
 {
-    private static readonly IggyConsumer _reader = IggyConsumer.Of("chirps.dead-letters");
-
     public bool ShouldFaultSubsriptionOnError => false;
 
     public async Task OnDeliveryFailure(GuidId subscriptionId, string streamProviderName, StreamId streamIdentity, StreamSequenceToken? sequenceToken)
@@ -68,7 +64,7 @@ internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, S
 
         async Task<string?> TryStoreAsync()
         {
-            var copy = await CopyAsync(present.Reading.Client(), dead);
+            var copy = await CopyAsync(options.Source.Required(), dead);
             exists = copy is not null;
             return copy is { } message ? await TryWriteAsync(channel + ChirpsStreams.DeadLetterSuffix, message) : null;
         }
@@ -79,22 +75,21 @@ internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, S
     /// <returns>Why the message was not stored.</returns>
     private async Task<string?> TryWriteAsync(string channel, IggyMessage message)
     {
-        _ = await options.Server.PartitionsAsync(channel);
-        var result = await new ChannelWriter(options.Server).WriteAsync(channel, 0, new[] { message });
+        _ = await options.Source.PartitionsAsync(channel, CancellationToken.None);
+        var result = await new ChannelWriter(options.Source).WriteAsync(channel, 0, new[] { message });
         return result.Error?.Message;
     }
 
     /// <summary>Reads the message again, because its dead letter keeps all headers, also those of other programs.</summary>
     /// <returns>The dead letter; <see langword="null"/> if the message no longer exists.</returns>
-    private async Task<IggyMessage?> CopyAsync(IggyClient client, DeadLetterHeaders headers)
+    private static async Task<IggyMessage?> CopyAsync(IChannelStore store, DeadLetterHeaders headers)
     {
         try
         {
-            using var polled = await client.PollConfirmedAsync(
-                _reader, options.Server.Stream, headers.Channel, (uint)headers.Partition, PollingStrategy.FromOffset(headers.Offset), 1, CancellationToken.None);
+            using var polled = await store.FindAsync(headers.Channel, (uint)headers.Partition, Seek.Offset(headers.Offset), 1, CancellationToken.None);
             return polled.TryGetFirst(out var message) && message.Offset == headers.Offset ? headers.ToIggy(message) : null;
         }
-        catch (IggyException exception) when (PartitionCursor.IsMissing(exception) || DamageFinder.IsCorrupt(exception))
+        catch (StoreException exception) when (exception.IsMissing || exception.Fault == StoreFault.Damaged)
         {
             // The channel was deleted, or the message is damaged.
             return null;

@@ -1,5 +1,4 @@
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Grains.DurableStream;
@@ -75,18 +74,18 @@ internal sealed class DurableWatch(DurableStreamOptions options, ReadServices re
     private async Task<bool> CheckAsync(DurableReceiver[] receivers)
     {
         _change = null;
-        if (options.Server.Client is not { } client)
+        if (reading.Source.Store is not { } store)
         {
             return false;
         }
 
         try
         {
-            _change = _changes.Next(client);
-            var topics = await client.GetTopicsAsync(options.Server.Stream);
-            return (await Task.WhenAll(receivers.Select(receiver => receiver.TakeAsync(client, topics)))).Contains(true);
+            _change = _changes.Next(store);
+            var channels = await store.ListAsync(CancellationToken.None);
+            return (await Task.WhenAll(receivers.Select(receiver => receiver.TakeAsync(store, channels)))).Contains(true);
         }
-        catch (Exception exception) when (exception is IggyException or ObjectDisposedException)
+        catch (StoreException exception)
         {
             DurableReceiver.LogNotLooked(log, exception.Message);
             _change = null;

@@ -1,5 +1,5 @@
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Client;
+using Chirps.Iggy.Channels;
 using Chirps.Node;
 
 namespace Chirps.Grains.DurableStream;
@@ -20,7 +20,7 @@ internal sealed class DurableWriter : IPublishRules
     {
         _options = options;
         _clock = new MessageClock(options.Time);
-        _batcher = new PublishBatcher(options.Server, new ChannelWriter(options.Server, _timeout, awaitsConnection: true), this, _timeout, TimeProvider.System);
+        _batcher = new PublishBatcher(options.Source, new ChannelWriter(options.Source, new AppendWait(_timeout, AwaitsConnection: true)), this, _timeout, TimeProvider.System);
     }
 
     /// <summary>Stores messages. Completes when the server has confirmed them.</summary>
@@ -58,7 +58,7 @@ internal sealed class DurableWriter : IPublishRules
 
     Task IPublishRules.NotStoredAsync(string channel, IReadOnlyList<OutgoingMessage> messages, Exception? failure, bool isUnknown)
     {
-        var reason = failure is IggyException refusal && ChannelWriter.IsFinal(refusal) ? FailureReason.Refused : FailureReason.NotConnected;
+        var reason = failure is StoreException { IsFinal: true } ? FailureReason.Refused : FailureReason.NotConnected;
         foreach (var message in messages)
         {
             message.Failure = failure;

@@ -1,5 +1,6 @@
 using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Consumers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

@@ -40,7 +40,7 @@ public sealed class DurableFaultTests
     public async Task A_subscription_waits_and_is_reported_while_its_dead_letter_cannot_be_stored()
     {
         await using var cluster = await DurableCluster.StartAsync();
-        var health = ReadServices.Of(cluster.Server).Health;
+        var health = ServerSource.ServicesOf(cluster.Server).Health;
         cluster.Server.Refused = DurableCluster.Channel + ChirpsStreams.DeadLetterSuffix;
         var heard = await cluster.SubscribeAsync(DurableToken.Resume("shop"), poison: static number => number == 0);
 

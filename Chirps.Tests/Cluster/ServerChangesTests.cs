@@ -1,4 +1,5 @@
 using Chirps.Grains.DurableStream;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Tests.Iggy.Embedded;
@@ -20,7 +21,7 @@ public sealed class ServerChangesTests : IAsyncLifetime
         await _client.ConnectAsync();
 
         // The first result reports the initial state.
-        await _changes.Next(_client)!;
+        await _changes.Next(new IggyStore(_client, "s"))!;
     }
 
     public Task DisposeAsync() => _kit.DisposeAsync().AsTask();
@@ -28,13 +29,13 @@ public sealed class ServerChangesTests : IAsyncLifetime
     [Fact]
     public async Task The_embedded_server_reports_new_messages_and_changes()
     {
-        var message = _changes.Next(_client)!;
+        var message = _changes.Next(new IggyStore(_client, "s"))!;
         await _client.PingAsync();
         Assert.False(message.IsCompleted);
         await SendAsync(1);
         await message;
 
-        var topic = _changes.Next(_client)!;
+        var topic = _changes.Next(new IggyStore(_client, "s"))!;
         await _client.PingAsync();
         Assert.False(topic.IsCompleted);
         await _other.CreateTopicAsync("s", "new", 1);
@@ -44,13 +45,13 @@ public sealed class ServerChangesTests : IAsyncLifetime
     [Fact]
     public async Task A_change_between_two_waits_is_reported_at_once()
     {
-        var first = _changes.Next(_client)!;
+        var first = _changes.Next(new IggyStore(_client, "s"))!;
         await SendAsync(1);
         await first;
 
         await SendAsync(2);
 
-        await _changes.Next(_client)!;
+        await _changes.Next(new IggyStore(_client, "s"))!;
     }
 
     [Fact]
@@ -59,7 +60,7 @@ public sealed class ServerChangesTests : IAsyncLifetime
         var client = _kit.Connect(IggyDialect.Vsr);
         await client.ConnectAsync();
 
-        Assert.Null(_changes.Next(client));
+        Assert.Null(_changes.Next(new IggyStore(client, "s")));
     }
 
     private async Task SendAsync(int number) => await _other.SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(number));

@@ -12,7 +12,7 @@ namespace Chirps.Iggy.Backend;
 public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time) : IBackendFactory
 {
     private readonly OutboxFeeds _feeds = new();
-    private volatile IggyBackend? _backend;
+    private volatile ChannelBackend? _backend;
     private ReadServices? _reading;
     private MeshChannels? _channels;
 
@@ -23,7 +23,7 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     public IggyLink? Link { get; private set; }
 
     /// <summary>The backend; <see langword="null"/> until a node with a route to it was created.</summary>
-    internal IggyBackend? Backend => _backend;
+    internal ChannelBackend? Backend => _backend;
 
     /// <summary>The services of all readers on this node.</summary>
     internal ReadServices Reading => LazyInitializer.EnsureInitialized(ref _reading, CreateReading);
@@ -47,8 +47,9 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     public IStoringBackend Create(MeshNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        Link = new IggyLink(node, time, loggers.Guarded()) { Layouts = Layouts };
-        var backend = new IggyBackend(node, Link, _feeds, Reading, ReaderNames, Hosting, time, loggers.Guarded());
+        var link = new IggyStoreLink(node, time, loggers.Guarded()) { Layouts = Layouts };
+        Link = new IggyLink(link);
+        var backend = new ChannelBackend(node, link, _feeds, Reading, ReaderNames, Hosting, time, loggers.Guarded());
         _backend = backend;
         return backend;
     }
@@ -74,6 +75,6 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     private ReadServices CreateReading()
     {
         var log = loggers.CreateLogger<ChannelReader>().Guarded();
-        return new ReadServices(new LinkedChannelServer(this), new DurableHealth(log, time), time, log) { Backend = () => _backend };
+        return new ReadServices(new NodeSource(() => _backend), new DurableHealth(log, time), time, log) { Backend = () => _backend };
     }
 }

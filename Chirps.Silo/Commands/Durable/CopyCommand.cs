@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using Chirps.Iggy.Client;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Copying;
 using Chirps.Iggy.Durable;
 using Chirps.Silo.Commands.Display;
@@ -70,7 +70,7 @@ internal static partial class CopyCommand
             {
                 throw new CommandException(ExitCode.Negative, exception.Message);
             }
-            catch (IggyException exception)
+            catch (StoreException exception)
             {
                 throw new CommandException(ExitCodeOf(exception), $"{exception.Message.TrimEnd('.')}. {Again}");
             }
@@ -129,7 +129,7 @@ internal static partial class CopyCommand
         };
     }
 
-    private static async Task<CopyEndpoint> OpenAsync(string option, string location, bool isSource, CancellationToken cancellationToken)
+    private static async Task<ICopyEndpoint> OpenAsync(string option, string location, bool isSource, CancellationToken cancellationToken)
     {
         try
         {
@@ -139,11 +139,11 @@ internal static partial class CopyCommand
         {
             throw new CommandException(ExitCode.Usage, $"{option}: {exception.Message}");
         }
-        catch (IggyException exception)
+        catch (StoreException exception)
         {
             throw new CommandException(ExitCodeOf(exception), $"{option}: {exception.Message.TrimEnd('.')}. See: chirps iggy check");
         }
     }
 
-    private static int ExitCodeOf(IggyException exception) => exception.Failure is IggyFailure.Refused or IggyFailure.Malformed ? ExitCode.Failed : ExitCode.Unreachable;
+    private static int ExitCodeOf(StoreException exception) => exception.IsAnswer ? ExitCode.Failed : ExitCode.Unreachable;
 }

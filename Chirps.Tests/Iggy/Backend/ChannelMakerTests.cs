@@ -1,4 +1,5 @@
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
 using Chirps.Tests.Iggy.Embedded;
 
@@ -15,7 +16,7 @@ public sealed class ChannelMakerTests
         await client.ConnectAsync();
         var doubts = new List<string>();
 
-        await ChannelMaker.PartitionsAsync(client, "s", "t", 1, default, doubts.Add, null, CancellationToken.None);
+        await ChannelMaker.PartitionsAsync(client, "s", "t", 1, default, new IggyStoreSettings { OnCaveat = doubts.Add }, CancellationToken.None);
 
         Assert.Empty(doubts);
     }

@@ -1,5 +1,6 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
+using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Messages;
@@ -21,7 +22,7 @@ public sealed class ChannelWriterTests
         await using var server = new ScriptedServer();
         var (client, peer) = await server.ConnectAsync();
         await using var _ = client;
-        var writing = new ChannelWriter(new ChannelServer(client, "s")).WriteAsync("c", 0, _four).AsTask();
+        var writing = WriterOf(client).WriteAsync("c", 0, _four).AsTask();
 
         // The requests: all messages, the first half, the second half, and each of its two messages. A flush follows each accepted request.
         IggyStatus[] answers = [IggyStatus.PayloadTooBig, IggyStatus.Ok, IggyStatus.PayloadTooBig, IggyStatus.Ok, IggyStatus.PayloadTooBig];
@@ -48,7 +49,7 @@ public sealed class ChannelWriterTests
         await using var server = new ScriptedServer();
         var (client, peer) = await server.ConnectAsync();
         await using var _ = client;
-        var writing = new ChannelWriter(new ChannelServer(client, "s")).WriteAsync("c", 0, _four).AsTask();
+        var writing = WriterOf(client).WriteAsync("c", 0, _four).AsTask();
 
         await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.SendMessages), status);
 
@@ -63,7 +64,7 @@ public sealed class ChannelWriterTests
         await using var server = new ScriptedServer();
         var (client, peer) = await server.ConnectAsync();
         await using var _ = client;
-        var writing = new ChannelWriter(new ChannelServer(client, "s")).WriteAsync("c", 3, _four).AsTask();
+        var writing = WriterOf(client).WriteAsync("c", 3, _four).AsTask();
         await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.SendMessages));
 
         var flush = await peer.ReceiveAsync(IggyCommand.FlushUnsavedBuffer);
@@ -83,7 +84,7 @@ public sealed class ChannelWriterTests
         var (client, peer) = await server.ConnectAsync();
         await using var _ = client;
         var doubts = new List<string>();
-        var writer = new ChannelWriter(new ChannelServer(client, "s"), onCaveat: doubts.Add);
+        var writer = WriterOf(client, doubts.Add);
 
         var first = writer.WriteAsync("c", 0, _four).AsTask();
         await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.SendMessages));
@@ -103,7 +104,7 @@ public sealed class ChannelWriterTests
         await using var server = new ScriptedServer();
         var (client, peer) = await server.ConnectAsync();
         await using var _ = client;
-        var writer = new ChannelWriter(new ChannelServer(client, "s"));
+        var writer = WriterOf(client);
         var before = writer.WriteAsync("c", 0, _four).AsTask();
         await StoreAsync(peer);
         await before;
@@ -160,13 +161,15 @@ public sealed class ChannelWriterTests
         var (client, peer) = await server.ConnectAsync();
         await using var _ = client;
         var doubts = new List<string>();
-        var asking = ChannelMaker.PartitionsAsync(client, "s", "c", 1, default, doubts.Add, null, CancellationToken.None).AsTask();
+        var asking = ChannelMaker.PartitionsAsync(client, "s", "c", 1, default, new IggyStoreSettings { OnCaveat = doubts.Add }, CancellationToken.None);
         await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.GetTopic), IggyStatus.Ok, buffer => WriteTopic(buffer, []));
         await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.UpdateTopic), IggyStatus.UnknownOption);
 
         Assert.Equal(1, await asking);
         Assert.Contains("channel c", Assert.Single(doubts), StringComparison.Ordinal);
     }
+
+    private static ChannelWriter WriterOf(IggyClient client, Action<string>? onCaveat = null) => new(new FixedSource(new IggyStore(client, "s", new IggyStoreSettings { OnCaveat = onCaveat })));
 
     private static void WriteTopic(WireBuffer buffer, byte[] options)
     {

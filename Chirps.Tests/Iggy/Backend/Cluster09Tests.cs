@@ -92,18 +92,18 @@ public sealed class Cluster09Tests : IAsyncLifetime
     [Fact]
     public async Task A_reader_does_not_go_back_because_a_server_is_behind()
     {
-        var poller = new PartitionPoller("t", 0, IggyConsumer.Of("reader"));
+        var (store, history) = (new IggyStore(_client, "s"), new ReadHistory("t", 0));
         _stored = 10;
-        await poller.CheckAsync(_client, "s", CancellationToken.None);
-        (await poller.PollAsync(_client, "s", 0, 10, CancellationToken.None)).Messages!.Dispose();
+        await store.CheckAsync(history, CancellationToken.None);
+        (await store.ReadAsync(history, 0, 10, null, CancellationToken.None)).Messages!.Dispose();
 
         _stored = 7;
-        var waiting = await Assert.ThrowsAsync<IggyException>(() => poller.PollAsync(_client, "s", 10, 10, CancellationToken.None));
+        var waiting = await Assert.ThrowsAsync<StoreException>(() => store.ReadAsync(history, 10, 10, null, CancellationToken.None));
         _stored = 10;
 
         Assert.Contains("may be behind", waiting.Message, StringComparison.Ordinal);
-        Assert.Null(await poller.CheckAsync(_client, "s", CancellationToken.None));
-        Assert.Equal(10ul, (await poller.PollAsync(_client, "s", 10, 10, CancellationToken.None)).Next);
+        Assert.Null(await store.CheckAsync(history, CancellationToken.None));
+        Assert.Equal(10ul, (await store.ReadAsync(history, 10, 10, null, CancellationToken.None)).Next);
     }
 
     private static byte[] Encode(Action<WireBuffer> write)

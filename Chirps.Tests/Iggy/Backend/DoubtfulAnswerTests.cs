@@ -19,7 +19,7 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
     private const string Stream = ImitatedMesh.Stream;
 
     private readonly ImitatedMesh _mesh = new();
-    private readonly PartitionPoller _poller = new("orders", 0, IggyConsumer.Of("reader"));
+    private readonly ReadHistory _history = new("orders", 0);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -70,7 +70,7 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
         Assert.Equal(5, polled.Count);
 
         await _mesh.Cluster.RunAsync($"omit orders {offset} 1000000");
-        await Assert.ThrowsAsync<IggyException>(() => PollAsync(0));
+        await Assert.ThrowsAsync<StoreException>(() => PollAsync(0));
     }
 
     [IndependentServerFact]
@@ -82,7 +82,7 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
 
         await _mesh.Cluster.RunAsync("omit orders 0 1");
 
-        using var polled = await _mesh.Client.PollConfirmedAsync(IggyConsumer.Of("reader"), Stream, "orders", 0, anyTime, 1, default);
+        using var polled = await _mesh.Client.PollConfirmedAsync(Stream, "orders", 0, anyTime, 1, default);
         Assert.Equal(1, polled.Count);
     }
 
@@ -96,7 +96,7 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
 
         var held = await _mesh.Client.PollAsync(IggyConsumer.Of("reader"), Stream, "orders", 0, PollingStrategy.FromOffset(3), 100, false);
 
-        Assert.Equal(PartitionAnswer.Restart(0), await _poller.PollAsync(_mesh.Client, Stream, 3, 100, default, held));
+        Assert.Equal(PartitionAnswer.Restart(0), await _mesh.Store.ReadAsync(_history, 3, 100, held, default));
     }
 
     [IndependentServerFact]
@@ -115,12 +115,11 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
     {
         await _mesh.StartAsync(OneServer);
         await _mesh.PublishAsync(3);
-        var store = new ProgressStore(_mesh.Client, Stream, "orders");
-        await store.StoreAsync("reader", 0, 2, default);
+        await _mesh.Store.StoreProgressAsync("orders", 0, "reader", 2, default);
 
         await _mesh.Cluster.RunAsync("blank orders 1 120");
 
-        Assert.Equal(2ul, await store.LoadAsync("reader", 0, default));
+        Assert.Equal(2ul, await _mesh.Store.LoadProgressAsync("orders", 0, "reader", default));
     }
 
     [IndependentServerTheory]
@@ -176,7 +175,7 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
         await _mesh.StartAsync("--release 0.9-edge --lag 0");
         await _mesh.PublishAsync(1);
         using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
-        await using var feed = new ChannelFeed(_mesh.Backend.Link, "orders", new ChannelStart(), new ChannelFeedOptions());
+        await using var feed = new ChannelFeed(new IggyLink(_mesh.Backend.Link), "orders", new ChannelStart(), new ChannelFeedOptions());
         await feed.TakeAsync(timeout.Token);
 
         await _mesh.Cluster.RunAsync("behind 0");
@@ -195,7 +194,7 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
 
         await _mesh.Cluster.RunAsync("stop 0");
 
-        await Assert.ThrowsAsync<IggyException>(() => _poller.FetchEndAsync(_mesh.Client.WithTimeout(TimeSpan.FromMilliseconds(500)), Stream, default));
+        await Assert.ThrowsAsync<StoreException>(() => _mesh.Store.WithTimeout(TimeSpan.FromMilliseconds(500)).DescribeAsync("orders", ExactEnds.All, default));
     }
 
     [IndependentServerFact]
@@ -250,9 +249,9 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
     private async Task ReadAllAsync(int count)
     {
         await _mesh.PublishAsync(count);
-        await _poller.CheckAsync(_mesh.Client, Stream, default);
+        await _mesh.Store.CheckAsync(_history, default);
         (await PollAsync(0)).Messages!.Dispose();
     }
 
-    private Task<PartitionAnswer> PollAsync(ulong from) => _poller.PollAsync(_mesh.Client, Stream, from, 100, default);
+    private Task<PartitionAnswer> PollAsync(ulong from) => _mesh.Store.ReadAsync(_history, from, 100, null, default);
 }

@@ -59,9 +59,9 @@ internal sealed class DurableMesh(bool onTestServer = false) : IAsyncDisposable
         return [.. nodes];
     }
 
-    public IggyLink Link(MeshNode node) => _backends[node].Link!;
+    public IggyStoreLink Link(MeshNode node) => (IggyStoreLink)Backend(node).Link;
 
-    public IggyBackend Backend(MeshNode node) => _backends[node].Backend!;
+    public ChannelBackend Backend(MeshNode node) => _backends[node].Backend!;
 
     public IggyHost Host(MeshNode node) => _backends[node].Host(starts: true);
 
@@ -69,7 +69,7 @@ internal sealed class DurableMesh(bool onTestServer = false) : IAsyncDisposable
 
     /// <summary>Waits until a node is connected to the server and knows its channels.</summary>
     public Task ReachesServer(MeshNode node)
-        => MeshFixture.Eventually("the node reaches the server", () => Link(node).IsConnected && Link(node).TryGetPartitions(DurableChannels.Broadcast, out _));
+        => MeshFixture.Eventually("the node reaches the server", () => Link(node).IsConnected && Link(node).Knows(DurableChannels.Broadcast));
 
     public Task AllUseAsync(string host, params MeshNode[] nodes)
         => MeshFixture.Eventually($"all use the server of {host}", () => nodes.All(node => Link(node).Host == MemberId.Parse(host) && Link(node).IsConnected));

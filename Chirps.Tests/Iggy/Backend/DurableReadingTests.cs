@@ -55,11 +55,11 @@ public sealed class DurableReadingTests : IAsyncLifetime
     {
         var node = await StartAsync(_mesh.Options("a"));
         var link = _mesh.Link(node);
-        Assert.True(link.TryGetPartitions(DurableChannels.Broadcast, out var before));
+        var before = await link.PartitionsAsync(DurableChannels.Broadcast);
         var subscription = node.Subscribe("t");
 
         await link.Client!.CreatePartitionsAsync(link.Stream, DurableChannels.Broadcast, 3);
-        await MeshFixture.Eventually("the node knows them", () => link.TryGetPartitions(DurableChannels.Broadcast, out var now) && now == before + 3);
+        await MeshFixture.Eventually("the node knows them", () => !link.IsOutdated(DurableChannels.Broadcast, before + 3));
         foreach (var number in Enumerable.Range(0, 40))
         {
             _ = await node.BroadcastAsync(Encoding.UTF8.GetBytes($"{number}"), Profile.Durable, "t", new SendSettings(OrderingKey: $"{number}"));

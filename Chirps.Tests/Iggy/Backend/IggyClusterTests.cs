@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
@@ -190,13 +191,13 @@ public sealed class IggyClusterTests(ITestOutputHelper output) : IAsyncLifetime
         await PublishAsync(node, "orders", "first");
         await PublishAsync(node, "orders", "second");
         var (link, partition) = (_mesh.Link(node), DurableChannels.PartitionOf("orders", "orders", 4));
-        var poller = new Chirps.Iggy.Channels.PartitionPoller("orders", partition, IggyConsumer.Of("reader"));
-        await poller.CheckAsync(link.Client!, link.Stream, CancellationToken.None);
+        var history = new ReadHistory("orders", partition);
+        await link.Store!.CheckAsync(history, CancellationToken.None);
         await Cluster.RunAsync("fail 100 4190");
 
-        var failure = await Assert.ThrowsAsync<Chirps.Iggy.Client.IggyException>(() => poller.PollAsync(link.Client!, link.Stream, 0, 1, CancellationToken.None));
+        var failure = await Assert.ThrowsAsync<StoreException>(() => link.Store.ReadAsync(history, 0, 1, null, CancellationToken.None));
 
-        Assert.Equal(4190u, failure.Code);
+        Assert.Equal(StoreFault.Unreadable, failure.Fault);
     }
 
     /// <summary>The imitation replaces a server after 5 s, and its view change takes 0.2 s.</summary>

@@ -18,7 +18,9 @@ public sealed class IggyRetentionTests : IAsyncLifetime
 
     private readonly ImitatedMesh _mesh = new() { Configure = static iggy => (iggy.Retention, iggy.SegmentBytes) = (TimeSpan.FromHours(1), (2 * HalfSegment) + 1) };
 
-    private ProgressStore Store => new(_mesh.Client, Stream, "orders");
+    private IggyStore Store => _mesh.Store;
+
+    private StoredOffsets Offsets => new(_mesh.Client, Stream, "orders");
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -31,9 +33,9 @@ public sealed class IggyRetentionTests : IAsyncLifetime
     {
         await StartAsync(release);
         string[] readers = ["chirps.group/billing", "audit", "chirps.resent", "chirps.stream.a", "chirps.stream.renamed", "chirps.copy/1"];
-        await Task.WhenAll(readers.Select(reader => Store.StoreAsync(reader, 0, 1, default)));
-        await Store.RegisterAsync("billing", default);
-        await Store.RecordOffsetAsync(IggyConsumer.Of("chirps.copy/1"), default);
+        await Task.WhenAll(readers.Select(reader => Store.StoreProgressAsync("orders", 0, reader, 1, default)));
+        await Store.TryRegisterAsync("orders", ReaderKind.Group, "billing", default);
+        await Store.RegisterIfNeededAsync("orders", "chirps.copy/1", default);
         await _mesh.Backend.Link.PartitionsAsync(DurableChannels.Inbox(MemberId.Parse("renamed")));
         await _mesh.Backend.Cleaner!.CleanAsync(TimeSpan.Zero, default);
         var held = await CleanAsync(rounds: 0);
@@ -43,7 +45,7 @@ public sealed class IggyRetentionTests : IAsyncLifetime
         Assert.Equal((6ul, true), (held.Messages, held.KeepsExpired));
         Assert.Equal((2ul, false), (freed.Messages, freed.KeepsExpired));
         Assert.True(freed.OldestStoredAt - held.OldestStoredAt > TimeSpan.FromHours(1));
-        await Assert.AllAsync(readers, async reader => Assert.Equal(1ul, await Store.LoadAsync(reader, 0, default)));
+        await Assert.AllAsync(readers, async reader => Assert.Equal(1ul, await Store.LoadProgressAsync("orders", 0, reader, default)));
         Assert.Equal(["audit 2", "billing 2", "chirps.stream.a 2"], (await _mesh.Channels.LagAsync("orders")).Select(static lag => $"{lag.Consumer} {lag.Lag}").Order());
     }
 
@@ -54,7 +56,7 @@ public sealed class IggyRetentionTests : IAsyncLifetime
         await CleanAsync(rounds: 2);
 
         using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
-        await using var feed = new ChannelFeed(_mesh.Backend.Link, "orders", new ChannelStart { Reader = "audit", Positions = [6] }, new ChannelFeedOptions());
+        await using var feed = new ChannelFeed(new IggyLink(_mesh.Backend.Link), "orders", new ChannelStart { Reader = "audit", Positions = [6] }, new ChannelFeedOptions());
 
         Assert.NotNull((await feed.TakeAsync(timeout.Token)).Gap);
         Assert.Equal((4ul, 5ul), ((await feed.TakeAsync(timeout.Token)).Offset, (await feed.TakeAsync(timeout.Token)).Offset));
@@ -86,26 +88,26 @@ public sealed class IggyRetentionTests : IAsyncLifetime
         await StartAsync();
         await CleanAsync(rounds: 1);
 
-        await Store.StoreAsync("audit", 0, 2, default);
+        await Store.StoreProgressAsync("orders", 0, "audit", 2, default);
         await CleanAsync(rounds: 1);
 
-        Assert.Equal(2ul, await Store.LoadOffsetAsync(IggyConsumer.Of("audit"), 0, default));
+        Assert.Equal(2ul, await Offsets.LoadOffsetAsync(IggyConsumer.Of("audit"), 0, default));
     }
 
     [IndependentServerFact]
     public async Task Offsets_of_other_programs_are_neither_released_nor_removed_and_the_report_shows_their_effect()
     {
         await StartAsync();
-        await Store.StoreAsync("theirs", 0, 1, default);
+        await Store.StoreProgressAsync("orders", 0, "theirs", 1, default);
         await _mesh.Client.CreateGroupAsync(Stream, "orders", "theirs");
         await _mesh.Client.JoinGroupAsync(Stream, "orders", "theirs");
-        await Store.StoreAsync(IggyConsumer.Group("theirs"), 0, 1, default);
+        await Offsets.StoreAsync(IggyConsumer.Group("theirs"), 0, 1, default);
         await _mesh.Client.LeaveGroupAsync(Stream, "orders", "theirs");
 
         Assert.False(await _mesh.Channels.RemoveReaderAsync("orders", "theirs"));
         Assert.True((await CleanAsync(rounds: 2)).KeepsExpired);
-        Assert.Equal(1ul, await Store.LoadOffsetAsync(IggyConsumer.Of("theirs"), 0, default));
-        Assert.Equal(1ul, await Store.LoadOffsetAsync(IggyConsumer.Group("theirs"), 0, default));
+        Assert.Equal(1ul, await Offsets.LoadOffsetAsync(IggyConsumer.Of("theirs"), 0, default));
+        Assert.Equal(1ul, await Offsets.LoadOffsetAsync(IggyConsumer.Group("theirs"), 0, default));
     }
 
     [IndependentServerFact]
@@ -117,7 +119,7 @@ public sealed class IggyRetentionTests : IAsyncLifetime
         await _mesh.Channels.EmptyAsync("orders");
         await _mesh.PublishAsync(3);
 
-        Assert.Null(await Store.LoadAsync("audit", 0, default));
+        Assert.Null(await Store.LoadProgressAsync("orders", 0, "audit", default));
     }
 
     [IndependentServerTheory]
@@ -131,7 +133,7 @@ public sealed class IggyRetentionTests : IAsyncLifetime
         Assert.True(await _mesh.Channels.RemoveReaderAsync("orders", "audit"));
 
         Assert.Empty(await _mesh.Client.GetGroupsAsync(Stream, "orders"));
-        Assert.Null(await Store.LoadAsync("audit", 0, default));
+        Assert.Null(await Store.LoadProgressAsync("orders", 0, "audit", default));
     }
 
     /// <summary>Fills "orders" with two expired segments of two messages each, and two new messages. The reader "audit" has processed one.</summary>
@@ -142,8 +144,8 @@ public sealed class IggyRetentionTests : IAsyncLifetime
         await _mesh.PublishAsync(4, HalfSegment);
         await _mesh.Cluster.RunAsync("backdate 0");
         await _mesh.PublishAsync(2);
-        await Store.RegisterAsync(DurableChannels.ReaderRecordPrefix + "audit", default);
-        await Store.StoreAsync("audit", 0, 1, default);
+        await Store.TryRegisterAsync("orders", ReaderKind.Named, "audit", default);
+        await Store.StoreProgressAsync("orders", 0, "audit", 1, default);
     }
 
     private async Task BroadcastAsync(params string[] topics)
@@ -161,7 +163,7 @@ public sealed class IggyRetentionTests : IAsyncLifetime
     {
         for (var round = 0; round < rounds; round++)
         {
-            await _mesh.Backend.Releaser!.RunRoundAsync(_mesh.Client, default);
+            await _mesh.Link.Releaser!.RunRoundAsync(_mesh.Store, default);
         }
 
         await _mesh.Cluster.RunAsync("clean");

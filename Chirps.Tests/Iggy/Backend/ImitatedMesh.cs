@@ -1,5 +1,6 @@
 using System.Text;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
@@ -22,11 +23,15 @@ internal sealed class ImitatedMesh : IAsyncDisposable
 
     public MeshNode Node { get; private set; } = null!;
 
-    public IggyBackend Backend => _mesh.Backend(Node);
+    public ChannelBackend Backend => _mesh.Backend(Node);
 
     public IDurableChannels Channels => _mesh.Channels(Node);
 
     public IggyClient Client => _mesh.Link(Node).Client!;
+
+    public IggyStoreLink Link => _mesh.Link(Node);
+
+    public IggyStore Store => (IggyStore)Link.Store!;
 
     /// <param name="settings">Settings of the imitation, separated by spaces.</param>
     public async Task StartAsync(string settings)

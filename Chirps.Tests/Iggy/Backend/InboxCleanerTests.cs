@@ -92,8 +92,8 @@ public sealed class InboxCleanerTests : IAsyncLifetime
         async Task<int> CountOffsetsAsync()
         {
             var (link, partition) = (_mesh.Link(host), DurableChannels.PartitionOf(DurableChannels.Broadcast, "key", 4));
-            var consumers = DurableChannels.TopicReaders(_worker, "read").Append(DurableChannels.Reader(_worker));
-            var offsets = await Task.WhenAll(consumers.Select(consumer => link.Client!.GetOffsetAsync(consumer, link.Stream, DurableChannels.Broadcast, partition).AsTask()));
+            var consumers = DurableChannels.TopicReaders(_worker, "read").Append(DurableChannels.ReaderOf(_worker));
+            var offsets = await Task.WhenAll(consumers.Select(consumer => link.Store!.LoadProgressAsync(DurableChannels.Broadcast, partition, consumer, default)));
             return offsets.Count(static offset => offset is not null);
         }
     }

@@ -59,7 +59,8 @@ public sealed class PublishBatcherTests
         Assert.Equal(2, rules.Attempts);
     }
 
-    private static PublishBatcher BatcherOf(IChannelServer server, IPublishRules rules) => new(server, new ChannelWriter(server), rules, TimeSpan.FromMinutes(1), TimeProvider.System);
+    private static PublishBatcher BatcherOf(IChannelServer server, IPublishRules rules)
+        => new(new ServerSource(server), new ChannelWriter(new ServerSource(server)), rules, TimeSpan.FromMinutes(1), TimeProvider.System);
 
     private static OutgoingMessage MessageTo(string channel) => new(channel, new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "t", default), default);
 

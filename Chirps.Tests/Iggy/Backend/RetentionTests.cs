@@ -1,5 +1,6 @@
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
 using Chirps.Node;
 using Chirps.Tests.Node;
@@ -66,7 +67,7 @@ public sealed class RetentionTests : IAsyncLifetime
         await _mesh.Link(sender).PartitionsAsync(_inbox);
         Assert.Equal(IggyLimits.Unlimited, await ExpiryAsync(sender, _inbox));
         var own = DurableChannels.Inbox(MemberId.Parse("a"));
-        await ChannelMaker.RetainAsync(_mesh.Link(sender).Client!, Cluster, own, TimeSpan.FromDays(3), isExplicit: false, CancellationToken.None);
+        await _mesh.Link(sender).Store!.RetainAsync(own, TimeSpan.FromDays(3), isExplicit: false, CancellationToken.None);
         await sender.DisposeAsync();
 
         var again = await StartAsync(default);

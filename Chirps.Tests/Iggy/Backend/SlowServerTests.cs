@@ -72,7 +72,7 @@ public sealed class SlowServerTests : IAsyncLifetime, IDisposable
         await using var client = new IggyClient(IggyClientOptions.FromUrl(_proxy.Url));
         await client.ConnectAsync();
         var time = new FakeTimeProvider();
-        var reading = ReadServices.Of(new ChannelServer(client, "s"), time);
+        var reading = ServerSource.ServicesOf(new ChannelServer(client, "s"), time);
         var (member, start) = (new LocalMember("orders", "billing", "a/1"), time.GetTimestamp());
         _proxy.Rule = (_, _) => Hold();
 

@@ -64,7 +64,7 @@ public sealed class ChannelTests : IAsyncLifetime
         await Publish("orders", "k", 0, 5);
         var link = _mesh.Link(_node);
 
-        await using var feed = new ChannelFeed(link, "orders", new ChannelStart { Reader = "billing", Name = "billing" }, new ChannelFeedOptions());
+        await using var feed = new ChannelFeed(new IggyLink(link), "orders", new ChannelStart { Reader = "billing", Name = "billing" }, new ChannelFeedOptions());
         var first = await feed.TakeAsync();
 
         await MeshFixture.Eventually("the reader is listed", async () => (await _channels.LagAsync("orders")).Any(static lag => lag.Consumer == "billing"));

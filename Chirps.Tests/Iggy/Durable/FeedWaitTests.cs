@@ -43,7 +43,7 @@ public sealed class FeedWaitTests : IAsyncLifetime
     public async Task A_test_can_skip_the_pause_between_polls()
     {
         var (server, time) = (new ChannelServer(_server.Connect(), "s"), new FakeTimeProvider());
-        _ = ReadServices.Of(server, time);
+        _ = ServerSource.ServicesOf(server, time);
         await using var feed = new ChannelFeed(server, "t", new ChannelStart(), _hourly);
 
         for (var number = 1; number <= 5; number++)

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Hosting;
 
 /// <summary>Handles failed messages: logs and counts them, calls <see cref="SubscribeOptions.OnError"/>, and moves Durable ones to the dead-letter channel.</summary>
-internal sealed partial class HandlerFailures(MeshNode node, Func<IggyBackend?> backend, ILogger logger)
+internal sealed partial class HandlerFailures(MeshNode node, Func<ChannelBackend?> backend, ILogger logger)
 {
     private readonly MeshMetrics _metrics = node.Counters;
 

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>Delays the leave of a node until no durable message is only on its temporary disk.</summary>
-internal sealed partial class DurableStop(INodeContext node, IggyLink link, Outbox outbox, IggyHost? host, TimeSpan shutdownTimeout, TimeProvider time, ILogger log) : IAsyncDisposable
+internal sealed partial class DurableStop(INodeContext node, StoreLink link, Outbox outbox, IggyHost? host, TimeSpan shutdownTimeout, TimeProvider time, ILogger log) : IAsyncDisposable
 {
     /// <summary>The share of the shutdown time after which the wait ends. In the rest, the node leaves and reports its loss, before its process is killed.</summary>
     private const double TimeShare = 0.9;

@@ -1,10 +1,8 @@
 using Chirps.Engine.Messaging;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Protocol;
-using Chirps.Iggy.Protocol.Records;
 using Chirps.Node;
 using Chirps.Node.Tracing;
 
@@ -13,7 +11,7 @@ namespace Chirps.Iggy.Durable;
 /// <summary>Implements <see cref="IDurableChannels"/> with the backend of a node.</summary>
 /// <param name="find">Returns the backend; <see langword="null"/> while no node with a route to it is running.</param>
 /// <param name="feeds">The watchers of the outbox.</param>
-internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) : IDurableChannels
+internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds) : IDurableChannels
 {
     public DurableStatus Status => find() is { } backend ? backend.Status : new DurableStatus(false, null, default, "", new OutboxReport(0, 0, 0, 0));
 
@@ -21,20 +19,15 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     private bool IsUnused => find() is { IsOpen: false };
 
     public Task<IReadOnlyList<ChannelReport>> ListAsync(CancellationToken cancellationToken)
-        => DiscoverAndRequestAsync<IReadOnlyList<ChannelReport>>(async (backend, client) =>
+        => DiscoverAndRequestAsync<IReadOnlyList<ChannelReport>>(async (backend, store) =>
         {
             var reports = new List<ChannelReport>();
-            if (await client.GetStreamAsync(backend.Link.Stream, cancellationToken).ConfigureAwait(false) is not { } stream)
-            {
-                return reports;
-            }
-
-            foreach (var channel in stream.Topics.Select(topic => topic.Name).Order(StringComparer.Ordinal))
+            foreach (var channel in (await store.ListAsync(cancellationToken).ConfigureAwait(false)).Select(static channel => channel.Name).Order(StringComparer.Ordinal))
             {
                 // The counts of one server are enough here, so that the list does not depend on every primary of a cluster.
-                if (await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) is { } topic)
+                if (await store.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false) is { } state)
                 {
-                    reports.Add(await DescribeAsync(backend, client, channel, topic, withOldest: false, cancellationToken).ConfigureAwait(false));
+                    reports.Add(await new ChannelReports(store, state).DescribeAsync(backend.Reading.Time.GetUtcNow(), withOldest: false, cancellationToken).ConfigureAwait(false));
                 }
             }
 
@@ -46,10 +39,10 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         CheckName(channel, "channel");
         return DiscoverAndRequestAsync<ChannelReport?>(FindOneAsync, cancellationToken, ifUnused: static () => null);
 
-        async Task<ChannelReport?> FindOneAsync(IggyBackend backend, IggyClient client)
+        async Task<ChannelReport?> FindOneAsync(ChannelBackend backend, IChannelStore store)
         {
-            var topic = await client.GetTopicFromPrimariesAsync(backend.Link.Stream, channel, null, cancellationToken).ConfigureAwait(false);
-            return topic is null ? null : await DescribeAsync(backend, client, channel, topic, withOldest: true, cancellationToken).ConfigureAwait(false);
+            var state = await store.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false);
+            return state is null ? null : await new ChannelReports(store, state).DescribeAsync(backend.Reading.Time.GetUtcNow(), withOldest: true, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -82,9 +75,9 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         }
 
         await (find()?.UseAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
-        return await DiscoverAndRequestAsync(async (backend, client) =>
+        return await DiscoverAndRequestAsync(async (backend, store) =>
         {
-            var replay = new Replay(backend, backend.Link.Client ?? client, channel, settings);
+            var replay = new Replay(backend, channel, settings);
             await replay.StartAsync(cancellationToken).ConfigureAwait(false);
             return replay.ReadAsync(CancellationToken.None);
         }, cancellationToken).ConfigureAwait(false);
@@ -98,58 +91,16 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
             CheckName(consumer, "consumer");
         }
 
-        return DiscoverAndRequestAsync<IReadOnlyList<ConsumerLag>>(async (backend, client) =>
+        return DiscoverAndRequestAsync<IReadOnlyList<ConsumerLag>>(async (backend, store) =>
         {
-            var stream = backend.Link.Stream;
-            var topic = await client.GetTopicFromPrimariesAsync(stream, channel, null, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
-            var report = await ReportAsync(client, stream, channel, topic, cancellationToken).ConfigureAwait(false);
-            var store = new ProgressStore(client, stream, channel);
-            var records = await ReaderRecords.LoadAsync(client, stream, channel, cancellationToken).ConfigureAwait(false);
-            var lags = new List<ConsumerLag>();
-            foreach (var consumer in consumers is { Count: > 0 } ? consumers.Select(name => IggyConsumer.Of(name)) : Readers(backend))
-            {
-                var lag = await LagAsync(store, records, report, consumer, cancellationToken).ConfigureAwait(false);
-                if (consumers is { Count: > 0 } || lag.Partitions.Any(partition => partition.StoredOffset is not null))
-                {
-                    lags.Add(lag);
-                }
-            }
-
-            foreach (var group in consumers is { Count: > 0 } ? [] : records.Readers)
-            {
-                if (group.StartsWith(DurableChannels.ReaderRecordPrefix, StringComparison.Ordinal))
-                {
-                    lags.Add(await LagAsync(store, records, report, IggyConsumer.Of(group[DurableChannels.ReaderRecordPrefix.Length..]), cancellationToken).ConfigureAwait(false));
-                    continue;
-                }
-
-                // Chirps' own groups are recorded as consumer groups of the server, but store their progress as readers do.
-                var own = await LagAsync(store, records, report, IggyConsumer.Of(DurableChannels.GroupPrefix + group), cancellationToken).ConfigureAwait(false);
-                lags.Add(own.Partitions.Any(partition => partition.StoredOffset is not null)
-                    ? own with { Consumer = group, IsGroup = true }
-                    : await LagAsync(store, records, report, IggyConsumer.Group(group), cancellationToken).ConfigureAwait(false));
-            }
-
-            return lags;
+            var reports = new ChannelReports(store, await store.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel));
+            return await (consumers is { Count: > 0 } ? reports.LagAsync(consumers, cancellationToken) : reports.LagOfAllAsync(backend.Members, cancellationToken)).ConfigureAwait(false);
         }, cancellationToken);
     }
 
-    public Task EmptyAsync(string channel, CancellationToken cancellationToken) => ChangeAsync(channel, async (client, stream, topic) =>
-    {
-        try
-        {
-            await client.PurgeTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
-        }
-        catch (IggyException exception) when (exception.Status == IggyStatus.FeatureUnavailable)
-        {
-            // Servers of version 0.10 cannot purge a topic.
-            await client.DeleteTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
-            await client.CreateTopicAsync(stream, channel, topic.Partitions.Count, topic.Topic.Settings, cancellationToken).ConfigureAwait(false);
-        }
-    }, cancellationToken);
+    public Task EmptyAsync(string channel, CancellationToken cancellationToken) => ChangeAsync(channel, store => store.EmptyAsync(channel, cancellationToken), cancellationToken);
 
-    public Task DeleteAsync(string channel, CancellationToken cancellationToken)
-        => ChangeAsync(channel, (client, stream, _) => client.DeleteTopicAsync(stream, channel, cancellationToken).AsTask(), cancellationToken);
+    public Task DeleteAsync(string channel, CancellationToken cancellationToken) => ChangeAsync(channel, store => store.DeleteAsync(channel, cancellationToken), cancellationToken);
 
     public async Task RetainAsync(string channel, TimeSpan retention, CancellationToken cancellationToken)
     {
@@ -161,10 +112,10 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         }
 
         await (find()?.UseAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
-        _ = await DiscoverAndRequestAsync(async (backend, client) =>
+        _ = await DiscoverAndRequestAsync(async (backend, store) =>
         {
-            _ = await backend.Link.PartitionsAsync(channel, (ulong)retention.TotalMicroseconds, cancellationToken).ConfigureAwait(false); // creates a missing channel, with small segments
-            await ChannelMaker.RetainAsync(client, backend.Link.Stream, channel, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
+            _ = await backend.Link.PartitionsAsync(channel, retention, cancellationToken).ConfigureAwait(false); // creates a missing channel, with small segments
+            await store.RetainAsync(channel, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
             return true;
         }, cancellationToken).ConfigureAwait(false);
     }
@@ -173,16 +124,15 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
     {
         CheckName(channel, "channel");
         CheckName(reader, "reader");
-        return DiscoverAndRequestAsync(async (backend, client) =>
+        return DiscoverAndRequestAsync(async (backend, store) =>
         {
-            var topic = await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
-            if (await GroupProbe.IsRunningAsync(client, backend.Link.Stream, channel, reader, cancellationToken).ConfigureAwait(false))
+            _ = await store.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
+            if (await GroupProbe.IsRunningAsync(store, channel, reader, cancellationToken).ConfigureAwait(false))
             {
                 throw new ChannelException(ChannelFault.Refused, $"group '{reader}' is running, and would handle its messages again. Stop it on all nodes first");
             }
 
-            var records = await ReaderRecords.LoadAsync(client, backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false);
-            return await records.RemoveAsync(reader, topic.Partitions.Count, cancellationToken).ConfigureAwait(false);
+            return await store.RemoveReaderAsync(channel, reader, cancellationToken).ConfigureAwait(false);
         }, cancellationToken);
     }
 
@@ -191,19 +141,19 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         CheckName(channel, "channel");
         ArgumentOutOfRangeException.ThrowIfLessThan(limit ?? 1, 1, nameof(limit));
         return channel.EndsWith(DurableChannels.DeadLetterSuffix, StringComparison.Ordinal)
-            ? DiscoverAndRequestAsync((backend, client) => DeadLetterSender.ResendAsync(backend, client, channel, limit ?? int.MaxValue, cancellationToken), cancellationToken)
+            ? DiscoverAndRequestAsync((backend, store) => DeadLetterSender.ResendAsync(backend, store, channel, limit ?? int.MaxValue, cancellationToken), cancellationToken)
             : throw new ArgumentException($"channel: the name of a dead-letter channel must end with {DurableChannels.DeadLetterSuffix}");
     }
 
-    public void AcceptServer() => (find() ?? throw NoRoute()).Link.AcceptServer();
+    public void AcceptServer() => ((find() ?? throw NoRoute()).Link as IggyStoreLink)?.AcceptServer();
 
     public OutboxFeed WatchOutbox() => feeds.Watch();
 
     /// <summary>Lists the channels with one request, without their partitions.</summary>
-    internal async Task<IReadOnlyList<TopicInfo>> ListTopicsAsync(CancellationToken cancellationToken)
-        => IsUnused ? [] : (await RequestAsync((backend, client) => client.GetStreamAsync(backend.Link.Stream, cancellationToken).AsTask()).ConfigureAwait(false))?.Topics ?? [];
+    internal async Task<IReadOnlyList<ChannelSummary>> ListSummariesAsync(CancellationToken cancellationToken)
+        => IsUnused ? [] : await RequestAsync((_, store) => store.ListAsync(cancellationToken)).ConfigureAwait(false);
 
-    internal static void ThrowIfStopping(IggyBackend backend)
+    internal static void ThrowIfStopping(ChannelBackend backend)
     {
         if (backend.IsStopping)
         {
@@ -213,26 +163,28 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
 
     internal static ChannelException UnknownChannel(string channel) => new(ChannelFault.UnknownChannel, $"channel '{channel}' does not exist");
 
-    /// <summary>Converts the error of a request to a <see cref="ChannelException"/>.</summary>
-    internal static ChannelException Explain(Exception exception) => exception switch
+    /// <summary>Converts the error of a request to a <see cref="ChannelException"/>, whose cause is the error of the store's client.</summary>
+    internal static ChannelException Explain(StoreException exception) => exception switch
     {
-        IggyException missing when ChannelWriter.IsMissing(missing) => new ChannelException(ChannelFault.UnknownChannel, "the channel was deleted during the request", missing),
-        IggyException { Failure: IggyFailure.Refused } refused => new ChannelException(ChannelFault.Refused, refused.Message, refused),
-        ObjectDisposedException => new ChannelException(ChannelFault.Unavailable, "the durable server was replaced by another one during the request", exception),
-        _ => new ChannelException(ChannelFault.Unavailable, $"the durable server does not answer: {exception.Message}", exception),
+        { Fault: StoreFault.NoChannel } => new ChannelException(ChannelFault.UnknownChannel, "the channel was deleted during the request", exception.InnerException),
+        { IsRefusal: true } => new ChannelException(ChannelFault.Refused, exception.Message, exception.InnerException),
+        { Fault: StoreFault.Replaced } => Replaced(exception.InnerException),
+        _ => new ChannelException(ChannelFault.Unavailable, $"the durable server does not answer: {exception.Message}", exception.InnerException),
     };
+
+    internal static ChannelException Replaced(Exception? cause = null) => new(ChannelFault.Unavailable, "the durable server was replaced by another one during the request", cause);
 
     private static ChannelException NoServer() => new(ChannelFault.NoServer, "no durable server is known");
 
     private static ChannelException NoRoute() => new(ChannelFault.NoServer, "this node has no route for durable messages (Chirps:Routes), or is not running");
 
-    private static async ValueTask<SendResult> SendTracedAsync(IggyBackend backend, string channel, ReadOnlyMemory<byte> payload, PublishSettings settings, CancellationToken cancellationToken)
+    private static async ValueTask<SendResult> SendTracedAsync(ChannelBackend backend, string channel, ReadOnlyMemory<byte> payload, PublishSettings settings, CancellationToken cancellationToken)
     {
         using var span = MeshTracing.StartSend(backend.Self.ToString(), target: null, Profile.Durable, channel);
         return MeshTracing.Finish(span, await SendCheckedAsync(backend, channel, payload, settings, cancellationToken).ConfigureAwait(false));
     }
 
-    private static ValueTask<SendResult> SendCheckedAsync(IggyBackend backend, string channel, ReadOnlyMemory<byte> payload, in PublishSettings settings, CancellationToken cancellationToken)
+    private static ValueTask<SendResult> SendCheckedAsync(ChannelBackend backend, string channel, ReadOnlyMemory<byte> payload, in PublishSettings settings, CancellationToken cancellationToken)
     {
         var sending = new SendSettings(settings.Deadline, MessageId: settings.MessageId, OrderingKey: settings.Key) { Trace = MeshTracing.Current, Headers = settings.Headers };
         return payload.Length + FrameCodec.BytesOfHeaders(settings.Headers) > backend.PayloadBytesMax
@@ -257,68 +209,21 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         }
     }
 
-    private async Task ChangeAsync(string channel, Func<IggyClient, string, TopicDetails, Task> change, CancellationToken cancellationToken)
+    private async Task ChangeAsync(string channel, Func<IChannelStore, Task> change, CancellationToken cancellationToken)
     {
         CheckName(channel, "channel");
         CheckNotOwn(channel);
-        _ = await DiscoverAndRequestAsync(async (backend, client) =>
+        _ = await DiscoverAndRequestAsync(async (backend, store) =>
         {
-            var topic = await client.GetTopicAsync(backend.Link.Stream, channel, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
-            await change(client, backend.Link.Stream, topic).ConfigureAwait(false);
+            _ = await store.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
+            await change(store).ConfigureAwait(false);
             await backend.Deleted.AnnounceAsync(channel).ConfigureAwait(false);
             return true;
         }, cancellationToken).ConfigureAwait(false);
     }
 
-    private static IEnumerable<IggyConsumer> Readers(IggyBackend backend)
-        => backend.Members.SelectMany(member => new[] { DurableChannels.Reader(member), IggyConsumer.Of(DurableChannels.SiloPrefix + member) });
-
-    /// <summary>Returns the counts of a channel, and what the age of its messages shows.</summary>
-    private static async Task<ChannelReport> DescribeAsync(IggyBackend backend, IggyClient client, string channel, TopicDetails topic, bool withOldest, CancellationToken cancellationToken)
-    {
-        var report = await ReportAsync(client, backend.Link.Stream, channel, topic, cancellationToken).ConfigureAwait(false);
-        var age = new ChannelAge(client, backend.Link.Stream, topic, backend.Reading.Time.GetUtcNow());
-        return report with
-        {
-            OldestStoredAt = withOldest ? await age.OldestAsync(cancellationToken).ConfigureAwait(false) : null,
-            KeepsExpired = report.Retention is not null && !client.IsEmbedded && await age.KeepsExpiredAsync(cancellationToken).ConfigureAwait(false),
-        };
-    }
-
-    private static async Task<ChannelReport> ReportAsync(IggyClient client, string stream, string channel, TopicDetails topic, CancellationToken cancellationToken)
-    {
-        var partitions = new List<PartitionReport>(topic.Partitions.Count);
-        foreach (var partition in topic.Partitions)
-        {
-            var next = ChannelStart.EndOf(partition);
-            // Ask the server only if the first offset does not follow from the counts.
-            var first = partition.Messages == 0 || partition.Messages == next
-                ? next - partition.Messages
-                : await ChannelStart.OldestAsync(client, stream, channel, partition, cancellationToken).ConfigureAwait(false);
-            partitions.Add(new PartitionReport((int)partition.Id, first, next, partition.Messages, partition.SizeBytes));
-        }
-
-        var expiry = topic.Topic.Settings.ExpiryMicroseconds;
-        return new ChannelReport(channel, topic.Topic.Messages, topic.Topic.SizeBytes, partitions) { Retention = ChannelAge.RetentionOf(expiry) };
-    }
-
-    private static async Task<ConsumerLag> LagAsync(ProgressStore store, ReaderRecords records, ChannelReport channel, IggyConsumer consumer, CancellationToken cancellationToken)
-    {
-        var partitions = new List<PartitionLag>(channel.Partitions.Count);
-        foreach (var partition in channel.Partitions)
-        {
-            var done = await store.LoadOffsetAsync(consumer, (uint)partition.Partition, cancellationToken).ConfigureAwait(false)
-                ?? await records.FindReleasedAsync(consumer, (uint)partition.Partition, cancellationToken).ConfigureAwait(false);
-            // Messages removed by retention do not count as lag. A stored offset can be after the end of a partition that was emptied.
-            var from = Math.Clamp(done ?? 0, partition.FirstOffset, partition.NextOffset);
-            partitions.Add(new PartitionLag(partition.Partition, done - 1, partition.NextOffset, partition.NextOffset - from));
-        }
-
-        return new ConsumerLag(consumer.Id.Name!, consumer.IsGroup, partitions.Aggregate(0ul, (sum, partition) => sum + partition.Lag), partitions);
-    }
-
     /// <summary>Runs a request. A node that has just started must first learn whether the mesh has a server, and where.</summary>
-    private async Task<T> DiscoverAndRequestAsync<T>(Func<IggyBackend, IggyClient, Task<T>> request, CancellationToken cancellationToken, Func<T>? ifUnused = null)
+    private async Task<T> DiscoverAndRequestAsync<T>(Func<ChannelBackend, IChannelStore, Task<T>> request, CancellationToken cancellationToken, Func<T>? ifUnused = null)
     {
         if (!await (find() ?? throw NoRoute()).DiscoverAsync(cancellationToken).ConfigureAwait(false))
         {
@@ -328,7 +233,7 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
         return ifUnused is not null && IsUnused ? ifUnused() : await RequestAsync(request).ConfigureAwait(false);
     }
 
-    private async Task<T> RequestAsync<T>(Func<IggyBackend, IggyClient, Task<T>> request)
+    private async Task<T> RequestAsync<T>(Func<ChannelBackend, IChannelStore, Task<T>> request)
     {
         var backend = find() ?? throw NoRoute();
         ThrowIfStopping(backend);
@@ -337,12 +242,12 @@ internal sealed class MeshChannels(Func<IggyBackend?> find, OutboxFeeds feeds) :
             throw new ChannelException(ChannelFault.UnknownChannel, "there are no channels, because no node of this mesh has used durable messages");
         }
 
-        var client = backend.Link.Client ?? throw NoServer();
+        var store = backend.Link.Store ?? throw NoServer();
         try
         {
-            return await request(backend, client.WithTimeout(backend.RequestTimeout)).ConfigureAwait(false);
+            return await request(backend, store.WithTimeout(backend.RequestTimeout)).ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is IggyException or ObjectDisposedException)
+        catch (StoreException exception)
         {
             throw Explain(exception);
         }

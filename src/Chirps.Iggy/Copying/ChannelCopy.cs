@@ -2,11 +2,8 @@ using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Checking;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Durable;
-using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
-using Chirps.Iggy.Protocol.Records;
 
 namespace Chirps.Iggy.Copying;
 
@@ -15,30 +12,31 @@ namespace Chirps.Iggy.Copying;
 /// <param name="target">The target.</param>
 /// <param name="settings">What to copy.</param>
 /// <param name="advanced">Called after each batch.</param>
-internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, CopySettings settings, Action<CopyReport> advanced)
+internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, CopySettings settings, Action<CopyReport> advanced)
 {
     private static readonly string[] _skippedPrefixes = [DurableChannels.RetriesPrefix, DurableChannels.RemovedPrefix, ServerCheck.Prefix];
 
     private readonly string _stream = settings.Stream;
-    private readonly ChannelWriter _writer = new(new ChannelServer(target.Client, settings.Stream));
+    private readonly IChannelStore _source = source.StoreOf(settings.Stream);
+    private readonly IChannelStore _target = target.StoreOf(settings.Stream);
     private MemberId[] _nodes = [];
 
-    /// <summary>Whether a topic is copied. The claims and retries of groups refer to the offsets of their own server.</summary>
-    public static bool IsCopied(string topic) => topic != DurableChannels.GroupLog && !_skippedPrefixes.Any(prefix => topic.StartsWith(prefix, StringComparison.Ordinal));
+    /// <summary>Whether a channel is copied. The claims and retries of groups refer to the offsets of their own server.</summary>
+    public static bool IsCopied(string channel) => channel != DurableChannels.GroupLog && !_skippedPrefixes.Any(prefix => channel.StartsWith(prefix, StringComparison.Ordinal));
 
     /// <summary>Returns the channels to copy, and checks that all of them can be. Changes nothing.</summary>
     /// <exception cref="ChannelException">A channel is missing in the source, or is in use in the target.</exception>
-    /// <exception cref="IggyException">A server failed.</exception>
+    /// <exception cref="StoreException">A server failed.</exception>
     public async Task<string[]> PlanAsync(CancellationToken cancellationToken)
     {
-        var stream = await source.Client.GetStreamAsync(_stream, cancellationToken).ConfigureAwait(false)
+        var created = await source.CreatedAtAsync(_stream, cancellationToken).ConfigureAwait(false)
             ?? throw new ChannelException(ChannelFault.UnknownChannel, $"the source has no stream {_stream}. Set --stream to the name of the cluster");
-        if ((await target.Client.GetStreamAsync(_stream, cancellationToken).ConfigureAwait(false))?.Stream.CreatedMicroseconds == stream.Stream.CreatedMicroseconds)
+        if (await target.CreatedAtAsync(_stream, cancellationToken).ConfigureAwait(false) == created)
         {
             throw new ChannelException(ChannelFault.Refused, "the source and the target are the same store");
         }
 
-        string[] all = [.. stream.Topics.Select(static topic => topic.Name).Where(IsCopied).Order(StringComparer.Ordinal)];
+        string[] all = [.. (await _source.ListAsync(cancellationToken).ConfigureAwait(false)).Select(static channel => channel.Name).Where(IsCopied).Order(StringComparer.Ordinal)];
         _nodes = [.. all.Select(DurableChannels.NodeOf).OfType<MemberId>()];
         string[] channels = settings.Channels.Count == 0 ? all : [.. settings.Channels.Distinct()];
         if (channels.Except(all).FirstOrDefault() is { } unknown)
@@ -48,7 +46,7 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
 
         foreach (var channel in settings.AppendsUnread ? [] : channels)
         {
-            await FindCopiedAsync(channel, await SourceTopicAsync(channel, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+            await FindCopiedAsync(channel, await DescribeSourceAsync(channel, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
         }
 
         return channels;
@@ -56,40 +54,39 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
 
     /// <summary>Copies a channel up to its current end.</summary>
     /// <exception cref="ChannelException">The channel is in use in the target, or the source does not return its messages.</exception>
-    /// <exception cref="IggyException">A server failed.</exception>
+    /// <exception cref="StoreException">A server failed.</exception>
     public async Task<CopyReport> CopyAsync(string channel, CancellationToken cancellationToken)
     {
         // The progress is read before the ends, so that it is never ahead of the copied messages.
-        var topic = await SourceTopicAsync(channel, cancellationToken).ConfigureAwait(false);
-        var progress = await ChannelProgress.LoadAsync(source, _stream, channel, topic.Partitions.Count, _nodes, settings.Readers, cancellationToken).ConfigureAwait(false);
-        topic = await SourceTopicAsync(channel, cancellationToken).ConfigureAwait(false);
-        ulong[] ends = [.. topic.Partitions.Select(ChannelStart.EndOf)];
+        var state = await DescribeSourceAsync(channel, cancellationToken).ConfigureAwait(false);
+        var progress = await ChannelProgress.LoadAsync(_source, channel, state.Partitions.Count, _nodes, settings.Readers, cancellationToken).ConfigureAwait(false);
+        state = await DescribeSourceAsync(channel, cancellationToken).ConfigureAwait(false);
+        var ends = state.Ends();
 
-        var copied = settings.AppendsUnread ? null : await FindCopiedAsync(channel, topic, cancellationToken).ConfigureAwait(false);
-        var partitions = await CreateAsync(channel, topic, cancellationToken).ConfigureAwait(false);
-        var mark = ChannelProgress.CopyMark((await target.Client.GetStreamAsync(_stream, cancellationToken).ConfigureAwait(false))?.Stream.CreatedMicroseconds ?? 0);
-        var marks = new ProgressStore(source.Client, _stream, channel);
-        await marks.RecordOffsetAsync(mark, cancellationToken).ConfigureAwait(false);
+        var copied = settings.AppendsUnread ? null : await FindCopiedAsync(channel, state, cancellationToken).ConfigureAwait(false);
+        var partitions = await CreateAsync(channel, state, cancellationToken).ConfigureAwait(false);
+        var mark = ChannelProgress.CopyMark(await target.CreatedAtAsync(_stream, cancellationToken).ConfigureAwait(false) ?? 0);
+        await _source.RegisterIfNeededAsync(channel, mark, cancellationToken).ConfigureAwait(false);
         var starts = new ulong[ends.Length];
         for (var partition = 0u; partition < ends.Length; partition++)
         {
             // A mark after the end is from before the source lost its newest messages.
-            var marked = await marks.LoadAsync(mark, partition, cancellationToken).ConfigureAwait(false) ?? 0;
+            var marked = await _source.LoadProgressAsync(channel, partition, mark, cancellationToken).ConfigureAwait(false) ?? 0;
             var start = copied?[partition] ?? Math.Max(progress.FirstUnread(partition, ends[partition]), marked <= ends[partition] ? marked : 0);
-            starts[partition] = Math.Clamp(start, await OldestAsync(channel, topic.Partitions[(int)partition], cancellationToken).ConfigureAwait(false), ends[partition]);
+            starts[partition] = Math.Clamp(start, await OldestAsync(channel, state.Partitions[(int)partition], cancellationToken).ConfigureAwait(false), ends[partition]);
         }
 
         var report = new CopyReport(channel) { Remaining = ends.Zip(starts).Aggregate(0ul, static (sum, range) => sum + range.First - range.Second) };
         for (var partition = 0u; partition < ends.Length; partition++)
         {
-            var reader = new SourcePartition(source.Client, _stream, channel, partition);
+            var reader = new SourcePartition(_source, channel, partition);
             for (var next = starts[partition]; next < ends[partition];)
             {
                 var (after, count, isDamaged) = await CopyBatchAsync(reader, channel, partition, partitions, next, ends[partition], cancellationToken).ConfigureAwait(false);
                 if (settings.AppendsUnread)
                 {
                     // Appended messages have no header that tells where to continue.
-                    await marks.StoreAsync(mark, partition, after, cancellationToken).ConfigureAwait(false);
+                    await _source.StoreProgressAsync(channel, partition, mark, after, cancellationToken).ConfigureAwait(false);
                 }
 
                 report = report with { Copied = report.Copied + count, Remaining = report.Remaining - (after - next), Damaged = report.Damaged + (isDamaged ? after - next : 0) };
@@ -103,8 +100,8 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
             return report;
         }
 
-        await progress.StoreAsync(target.Client, ends, cancellationToken).ConfigureAwait(false);
-        await MarkCopiedAsync(marks, mark, ends, cancellationToken).ConfigureAwait(false);
+        await progress.StoreAsync(_target, ends, cancellationToken).ConfigureAwait(false);
+        await MarkCopiedAsync(channel, mark, ends, cancellationToken).ConfigureAwait(false);
         return report with { Readers = progress.Readers };
     }
 
@@ -112,37 +109,33 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
         => new(ChannelFault.Refused, $"channel {channel} {why}. If nodes already use the target, --unread appends the messages that were not processed");
 
     /// <summary>Records a complete copy in the source, so that its node does not report the messages as unread.</summary>
-    private static async Task MarkCopiedAsync(ProgressStore source, IggyConsumer mark, ulong[] ends, CancellationToken cancellationToken)
+    private async Task MarkCopiedAsync(string channel, string mark, ulong[] ends, CancellationToken cancellationToken)
     {
         try
         {
             foreach (var (partition, end) in ends.Index().Where(static one => one.Item > 0))
             {
-                await source.StoreAsync(mark, (uint)partition, end, cancellationToken).ConfigureAwait(false);
+                await _source.StoreProgressAsync(channel, (uint)partition, mark, end, cancellationToken).ConfigureAwait(false);
             }
         }
-        catch (IggyException refusal) when (refusal.Failure == IggyFailure.Refused)
+        catch (StoreException refusal) when (refusal.IsRefusal)
         {
             // A source with a full disk can still be copied.
         }
     }
 
     /// <summary>Returns the oldest offset that the source returns or counts, so that a wrong count skips nothing.</summary>
-    private async Task<ulong> OldestAsync(string channel, PartitionInfo partition, CancellationToken cancellationToken)
-    {
-        var end = ChannelStart.EndOf(partition);
-        var returned = await ChannelStart.FirstAsync(source.Client, _stream, channel, partition.Id, end, cancellationToken).ConfigureAwait(false);
-        return Math.Min(returned, end - Math.Min(end, partition.Messages));
-    }
+    private async Task<ulong> OldestAsync(string channel, PartitionSummary partition, CancellationToken cancellationToken)
+        => Math.Min(await _source.FirstAsync(channel, partition.Id, cancellationToken).ConfigureAwait(false) ?? partition.End, partition.CountedFirst);
 
-    private async Task<TopicDetails> SourceTopicAsync(string channel, CancellationToken cancellationToken)
-        => await source.Client.GetTopicFromPrimariesAsync(_stream, channel, null, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
+    private async Task<ChannelState> DescribeSourceAsync(string channel, CancellationToken cancellationToken)
+        => await _source.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
 
     /// <summary>Returns, for each partition, the offset in the source before which the target has all messages.</summary>
-    private async Task<ulong[]> FindCopiedAsync(string channel, TopicDetails topic, CancellationToken cancellationToken)
+    private async Task<ulong[]> FindCopiedAsync(string channel, ChannelState state, CancellationToken cancellationToken)
     {
-        var copied = new ulong[topic.Partitions.Count];
-        var partitions = (await target.Client.GetTopicAsync(_stream, channel, cancellationToken).ConfigureAwait(false))?.Partitions.Count ?? 0;
+        var copied = new ulong[state.Partitions.Count];
+        var partitions = (await _target.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false))?.Partitions.Count ?? 0;
         if (partitions > copied.Length)
         {
             throw InUse(channel, $"has {partitions} partitions in the target, and {copied.Length} in the source");
@@ -150,18 +143,18 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
 
         for (var partition = 0u; partition < partitions; partition++)
         {
-            if (await new TargetPartition(target.Client, _stream, channel, partition).FindLastAsync(cancellationToken).ConfigureAwait(false) is not { } last)
+            if (await new TargetPartition(_target, channel, partition).FindLastAsync(cancellationToken).ConfigureAwait(false) is not { } last)
             {
                 continue;
             }
 
-            if (last.SourceOffset is not { } offset || offset >= ChannelStart.EndOf(topic.Partitions[(int)partition]))
+            if (last.SourceOffset is not { } offset || offset >= state.Partitions[(int)partition].End)
             {
                 throw InUse(channel, "has messages in the target that are not in the source");
             }
 
             // Retention may have removed the original.
-            var originals = await new SourcePartition(source.Client, _stream, channel, partition).ReadAsync(offset, cancellationToken).ConfigureAwait(false);
+            var originals = await new SourcePartition(_source, channel, partition).ReadAsync(offset, cancellationToken).ConfigureAwait(false);
             var isOther = originals is [var original, ..] && original.Offset == offset && original.Message.Id != last.Id;
             copied[partition] = isOther ? throw InUse(channel, "has messages in the target that are not in the source") : offset + 1;
         }
@@ -170,16 +163,16 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
     }
 
     /// <returns>The number of partitions in the target.</returns>
-    private async Task<int> CreateAsync(string channel, TopicDetails topic, CancellationToken cancellationToken)
+    private async Task<int> CreateAsync(string channel, ChannelState state, CancellationToken cancellationToken)
     {
-        var wanted = topic.Partitions.Count;
-        var partitions = await ChannelMaker.PartitionsAsync(target.Client, _stream, channel, wanted, topic.Topic.Settings.ExpiryMicroseconds, null, null, cancellationToken).ConfigureAwait(false);
+        var wanted = state.Partitions.Count;
+        var partitions = await _target.EnsureAsync(channel, ChannelLayout.Of(channel, wanted, state.Summary.Retention), cancellationToken).ConfigureAwait(false);
         if (partitions >= wanted || settings.AppendsUnread)
         {
             return partitions;
         }
 
-        await target.Client.CreatePartitionsAsync(_stream, channel, wanted - partitions, cancellationToken).ConfigureAwait(false);
+        await _target.AddPartitionsAsync(channel, wanted - partitions, cancellationToken).ConfigureAwait(false);
         return wanted;
     }
 
@@ -192,9 +185,9 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
         {
             batch = await reader.ReadAsync(from, cancellationToken).ConfigureAwait(false);
         }
-        catch (IggyException damage) when (DamageFinder.IsCorrupt(damage))
+        catch (StoreException damage) when (damage.Fault == StoreFault.Damaged)
         {
-            return (Math.Min(end, await reader.SkipDamageAsync(from, end, damage, cancellationToken).ConfigureAwait(false)), 0, true);
+            return (Math.Min(end, await reader.SkipDamageAsync(from, cancellationToken).ConfigureAwait(false)), 0, true);
         }
 
         if (batch.Count == 0)
@@ -210,7 +203,7 @@ internal sealed class ChannelCopy(CopyEndpoint source, CopyEndpoint target, Copy
         {
             foreach (var send in CopiedMessages.Split(messages))
             {
-                var result = await _writer.WriteAsync(channel, messages.Key, send, cancellationToken).ConfigureAwait(false);
+                var result = await new ChannelWriter(new FixedSource(_target, partitions)).WriteAsync(channel, messages.Key, send, cancellationToken).ConfigureAwait(false);
                 result.EnsureStored();
             }
         }

@@ -1,22 +1,18 @@
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Iggy.Copying;
 
 /// <summary>Reads a partition that is being copied, in batches of about a mebibyte.</summary>
-internal sealed class SourcePartition(IggyClient client, string stream, string channel, uint partition)
+internal sealed class SourcePartition(IChannelStore store, string channel, uint partition)
 {
     private const int BatchMessages = 1024;
     private const int BatchBytes = 1024 * 1024;
 
-    private static readonly IggyConsumer _reader = IggyConsumer.Of("chirps.copy");
-
     private int _count = 1;
 
     /// <summary>Returns the next messages; none at the end.</summary>
-    /// <exception cref="IggyException">The server failed, or the first message is damaged.</exception>
+    /// <exception cref="StoreException">The server failed, or the first message is damaged.</exception>
     public async Task<List<(ulong Offset, IggyMessage Message)>> ReadAsync(ulong from, CancellationToken cancellationToken)
     {
         try
@@ -26,7 +22,7 @@ internal sealed class SourcePartition(IggyClient client, string stream, string c
             _count = (int)Math.Clamp((long)BatchBytes * messages.Count / Math.Max(1, bytes), 1, Math.Min(BatchMessages, 4 * _count));
             return messages;
         }
-        catch (IggyException) when (_count > 1)
+        catch (StoreException) when (_count > 1)
         {
             // Real servers do not limit the size of an answer, so it may have been too large. Or only a later message is damaged.
             _count = 1;
@@ -35,12 +31,18 @@ internal sealed class SourcePartition(IggyClient client, string stream, string c
     }
 
     /// <summary>Returns the first offset after damaged messages.</summary>
-    public Task<ulong> SkipDamageAsync(ulong damaged, ulong end, IggyException why, CancellationToken cancellationToken)
-        => new DamageFinder(channel, partition, _reader).BehindAsync(client, stream, damaged, end, why, cancellationToken);
+    public async Task<ulong> SkipDamageAsync(ulong damaged, CancellationToken cancellationToken)
+    {
+        var history = new ReadHistory(channel, partition);
+        await store.CheckAsync(history, cancellationToken).ConfigureAwait(false);
+        var answer = await store.ReadAsync(history, damaged, 1, awaited: null, cancellationToken).ConfigureAwait(false);
+        answer.Messages?.Dispose();
+        return answer.IsRestart ? throw new StoreException(StoreFault.NoSuchOffset, $"Channel {channel} was emptied during the copy.") : answer.Next;
+    }
 
     private async Task<List<(ulong Offset, IggyMessage Message)>> ReadAsync(ulong from, int count, CancellationToken cancellationToken)
     {
-        using var polled = await client.PollConfirmedAsync(_reader, stream, channel, partition, PollingStrategy.FromOffset(from), count, cancellationToken).ConfigureAwait(false);
+        using var polled = await store.FindAsync(channel, partition, Seek.Offset(from), count, cancellationToken).ConfigureAwait(false);
         var messages = new List<(ulong, IggyMessage)>(polled.Count);
         foreach (var message in polled)
         {

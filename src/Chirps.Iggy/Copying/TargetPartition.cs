@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Iggy.Copying;
@@ -10,10 +8,8 @@ namespace Chirps.Iggy.Copying;
 /// A partition with copied messages. Each has its offset in the source in a header. So the partition itself tells where an interrupted copy continues, and which of its offsets
 /// corresponds to the progress of a reader.
 /// </summary>
-internal sealed class TargetPartition(IggyClient client, string stream, string channel, uint partition)
+internal sealed class TargetPartition(IChannelStore store, string channel, uint partition)
 {
-    private static readonly IggyConsumer _reader = IggyConsumer.Of("chirps.copy");
-
     private static ReadOnlySpan<byte> HeaderKey => "chirps.copied"u8;
 
     /// <summary>Returns a message with the header. It replaces that of an earlier copy.</summary>
@@ -30,12 +26,12 @@ internal sealed class TargetPartition(IggyClient client, string stream, string c
     }
 
     /// <summary>Returns the newest message; <see langword="null"/> if the partition is empty.</summary>
-    public Task<TargetMessage?> FindLastAsync(CancellationToken cancellationToken) => FindAsync(PollingStrategy.Last, cancellationToken);
+    public Task<TargetMessage?> FindLastAsync(CancellationToken cancellationToken) => FindAsync(Seek.Newest, cancellationToken);
 
     /// <summary>Returns the offset before which all messages are copies from offsets before <paramref name="sourceOffset"/>.</summary>
     public async Task<ulong> TranslateAsync(ulong sourceOffset, CancellationToken cancellationToken)
     {
-        if (await FindAsync(PollingStrategy.First, cancellationToken).ConfigureAwait(false) is not { SourceOffset: { } firstSource } first
+        if (await FindAsync(Seek.Oldest, cancellationToken).ConfigureAwait(false) is not { SourceOffset: { } firstSource } first
             || await FindLastAsync(cancellationToken).ConfigureAwait(false) is not { } last)
         {
             return 0;
@@ -45,7 +41,7 @@ internal sealed class TargetPartition(IggyClient client, string stream, string c
         while (low < high)
         {
             var middle = low + ((high - low) / 2);
-            var found = await FindAsync(PollingStrategy.FromOffset(middle), cancellationToken).ConfigureAwait(false);
+            var found = await FindAsync(Seek.Offset(middle), cancellationToken).ConfigureAwait(false);
             (low, high) = found is not null && IsProcessed(found) ? (found.Offset + 1, high) : (low, middle);
         }
 
@@ -55,9 +51,9 @@ internal sealed class TargetPartition(IggyClient client, string stream, string c
         bool IsProcessed(TargetMessage message) => message.SourceOffset is { } source && source < sourceOffset && message.Offset + firstSource <= source + first.Offset;
     }
 
-    private async Task<TargetMessage?> FindAsync(PollingStrategy strategy, CancellationToken cancellationToken)
+    private async Task<TargetMessage?> FindAsync(Seek seek, CancellationToken cancellationToken)
     {
-        using var polled = await client.PollConfirmedAsync(_reader, stream, channel, partition, strategy, 1, cancellationToken).ConfigureAwait(false);
+        using var polled = await store.FindAsync(channel, partition, seek, 1, cancellationToken).ConfigureAwait(false);
         if (!polled.TryGetFirst(out var message))
         {
             return null;

@@ -1,8 +1,6 @@
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Durable;
@@ -13,34 +11,30 @@ internal static class DeadLetterSender
     /// <summary>How many dead letters of earlier calls are read again to recognize a second copy. Iggy stores one if a consumer fails between its dead letter and its progress.</summary>
     private const ulong ComparedMax = 10_000;
 
-    private static readonly IggyConsumer _self = IggyConsumer.Of(DurableChannels.Resender);
-
     /// <summary>Resends the dead letters that were not resent before.</summary>
     /// <param name="backend">The backend of the node.</param>
-    /// <param name="client">The client of the server.</param>
+    /// <param name="store">The store.</param>
     /// <param name="channel">The dead-letter channel.</param>
     /// <param name="limit">The maximum number of messages to resend.</param>
     /// <param name="cancellationToken">Stops resending. The next call continues.</param>
     /// <returns>The number of resent messages.</returns>
     /// <exception cref="ChannelException">A message was not accepted. The next call continues with it.</exception>
-    public static async Task<int> ResendAsync(IggyBackend backend, IggyClient client, string channel, int limit, CancellationToken cancellationToken)
+    public static async Task<int> ResendAsync(ChannelBackend backend, IChannelStore store, string channel, int limit, CancellationToken cancellationToken)
     {
-        var stream = backend.Link.Stream;
-        var topic = await client.GetTopicFromPrimariesAsync(stream, channel, null, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
-        var progress = new ProgressStore(client, stream, channel);
+        var state = await store.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
         var sent = 0;
-        foreach (var partition in topic.Partitions)
+        foreach (var partition in state.Partitions)
         {
-            var stored = await progress.LoadAsync(_self, partition.Id, cancellationToken).ConfigureAwait(false) ?? 0;
-            var next = stored > ChannelStart.EndOf(partition) ? 0 : stored;
-            if (next == ChannelStart.EndOf(partition))
+            var stored = await store.LoadProgressAsync(channel, partition.Id, DurableChannels.Resender, cancellationToken).ConfigureAwait(false) ?? 0;
+            var next = stored > partition.End ? 0 : stored;
+            if (next == partition.End)
             {
                 continue;
             }
 
             var seen = new HashSet<Guid>();
             var settings = new ReplaySettings { Partition = (int)partition.Id, From = ReplayStart.Offset(next - Math.Min(next, ComparedMax)) };
-            var replay = new Replay(backend, backend.Link.Client ?? client, channel, settings);
+            var replay = new Replay(backend, channel, settings);
             await replay.StartAsync(cancellationToken).ConfigureAwait(false);
             await foreach (var item in replay.ReadAsync(cancellationToken).ConfigureAwait(false))
             {
@@ -55,7 +49,7 @@ internal static class DeadLetterSender
 
                     if (!isFirstCopy)
                     {
-                        await progress.StoreAsync(_self, partition.Id, item.Offset + 1, cancellationToken).ConfigureAwait(false);
+                        await store.StoreProgressAsync(channel, partition.Id, DurableChannels.Resender, item.Offset + 1, cancellationToken).ConfigureAwait(false);
                         continue;
                     }
 
@@ -67,7 +61,7 @@ internal static class DeadLetterSender
                     }
 
                     sent++;
-                    await progress.StoreAsync(_self, partition.Id, item.Offset + 1, cancellationToken).ConfigureAwait(false);
+                    await store.StoreProgressAsync(channel, partition.Id, DurableChannels.Resender, item.Offset + 1, cancellationToken).ConfigureAwait(false);
                     if (sent == limit)
                     {
                         return sent;
@@ -82,7 +76,7 @@ internal static class DeadLetterSender
     /// <summary>Returns the id of the resent message. It is derived from the dead letter, so that it is the same for each copy and each call.</summary>
     private static Guid IdOf(DurableHeader header, ReplayItem item) => item.Dead is { } dead ? DurableCodec.MessageIdOf(dead.IdOf(DurableCodec.IdOf(header.StoredId))) : Guid.NewGuid();
 
-    private static ValueTask<SendResult> SendAsync(IggyBackend backend, DurableHeader header, ReplayItem item, Guid id)
+    private static ValueTask<SendResult> SendAsync(ChannelBackend backend, DurableHeader header, ReplayItem item, Guid id)
     {
         var hasNoKey = header.OrderingKey == DurableChannels.SingleKey(header.StoredId);
         var next = header with { ResentId = id, OrderingKey = hasNoKey ? DurableChannels.SingleKey(id) : header.OrderingKey };

@@ -1,6 +1,5 @@
 using System.Text;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Microsoft.Extensions.Logging;
 
@@ -62,7 +61,7 @@ internal static partial class DeadLetterWriter
         {
             return await tryStore().ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is IggyException or ObjectDisposedException or ArgumentException)
+        catch (Exception exception) when (exception is StoreException or ArgumentException)
         {
             return exception.Message;
         }

@@ -1,9 +1,7 @@
 using System.ComponentModel;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
-using Chirps.Iggy.Protocol.Records;
 
 namespace Chirps.Iggy.Channels;
 
@@ -11,14 +9,12 @@ namespace Chirps.Iggy.Channels;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ChannelFeed
 {
-    private static readonly IggyConsumer _consumer = IggyConsumer.Of("chirps.reader");
-
     private readonly List<FeedPartition> _partitions = [];
     private volatile ulong[]? _begin;
     private ulong[] _next = []; // the next offset to request in each partition
     private long _behind;
     private bool _hasFailed; // whether a partition is waiting for its next attempt
-    private (IggyClient? Client, long Login) _recorded; // the connection on which the reader's name was recorded last
+    private StoreConnection _recorded; // the connection on which the reader's name was recorded last
 
     private async Task ReadAsync()
     {
@@ -40,12 +36,12 @@ public sealed partial class ChannelFeed
             var (version, sharesChanged) = (_services.Channels.Version, _sharesChanged.Next);
             try
             {
-                var client = _server.Client;
-                var hasRead = client is not null && await ReadAsync(client, _stopping.Token).ConfigureAwait(false);
+                var store = _services.Source.Store;
+                var hasRead = store is not null && await ReadAsync(store, _stopping.Token).ConfigureAwait(false);
                 problem.Clear();
                 if (!hasRead)
                 {
-                    await WaitAsync(client, version, sharesChanged).ConfigureAwait(false);
+                    await WaitAsync(store, version, sharesChanged).ConfigureAwait(false);
                 }
             }
             catch (Exception exception)
@@ -58,14 +54,14 @@ public sealed partial class ChannelFeed
     }
 
     /// <summary>Waits until the channel may have changed. Polls instead while a partition is behind or has failed, and where that is quicker and cheap.</summary>
-    private Task WaitAsync(IggyClient? client, long version, Task sharesChanged)
+    private Task WaitAsync(IChannelStore? store, long version, Task sharesChanged)
     {
-        var isPolled = client is null || (!client.CanWaitForChange && _services.Channels.HasFewReaders) || _hasFailed || Interlocked.Read(ref _behind) > 0;
+        var isPolled = store is null || (!store.Traits.ReportsChanges && _services.Channels.HasFewReaders(store)) || _hasFailed || Interlocked.Read(ref _behind) > 0;
         List<Task> events = [sharesChanged];
         foreach (var (index, partition) in _partitions.Index())
         {
             // The server answers a held poll with the next message itself, without a notice before.
-            if (client is not null && partition.Cursor is { IsBusy: true, IsDue: true } cursor && partition.End == _next[index] && cursor.HoldPoll(client, _next[index]) is { } held)
+            if (store is not null && partition.Cursor is { IsBusy: true, IsDue: true } cursor && partition.End == _next[index] && cursor.HoldPoll(store, _next[index]) is { } held)
             {
                 events.Add(held);
             }
@@ -76,14 +72,13 @@ public sealed partial class ChannelFeed
 
     /// <summary>Gets the state of the channel and reads the available messages.</summary>
     /// <returns>Whether there were any.</returns>
-    private async Task<bool> ReadAsync(IggyClient client, CancellationToken cancellationToken)
+    private async Task<bool> ReadAsync(IChannelStore store, CancellationToken cancellationToken)
     {
         // Messages of held polls do not wait for the request below.
-        var any = Enumerable.Range(0, _partitions.Count).Any(HasHeldMessages) && await ReadRoundAsync(client, cancellationToken).ConfigureAwait(false);
+        var any = Enumerable.Range(0, _partitions.Count).Any(HasHeldMessages) && await ReadRoundAsync(store, cancellationToken).ConfigureAwait(false);
 
         // The start needs exact ends. Later, an outdated one only delays a poll.
-        var request = _begin is null ? client.GetTopicFromPrimariesAsync(_server.Stream, _channel, null, cancellationToken) : client.GetTopicAsync(_server.Stream, _channel, cancellationToken);
-        if (await request.ConfigureAwait(false) is not { } topic)
+        if (await store.DescribeAsync(_channel, _begin is null ? ExactEnds.All : ExactEnds.None, cancellationToken).ConfigureAwait(false) is not { } channel)
         {
             // A deleted channel has no messages, and has lost the record of this reader.
             (_recorded, _hasFailed, _behind) = (default, false, 0);
@@ -93,14 +88,14 @@ public sealed partial class ChannelFeed
         // Only once: after a change of the connection or the host, reading continues at _next.
         if (_begin is null)
         {
-            _next = _start.Group is not null ? new ulong[topic.Partitions.Count]
-                : await _start.ResolveAsync(client, _server.Stream, _channel, topic.Partitions, cancellationToken).ConfigureAwait(false);
+            _next = _start.Group is not null ? new ulong[channel.Partitions.Count]
+                : await _start.ResolveAsync(store, _channel, channel.Partitions, cancellationToken).ConfigureAwait(false);
             _begin = [.. _next];
         }
 
-        Update(topic.Partitions);
-        await RecordNameAsync(client, cancellationToken).ConfigureAwait(false);
-        while (await ReadRoundAsync(client, cancellationToken).ConfigureAwait(false))
+        Update(channel.Partitions);
+        await RecordNameAsync(store, cancellationToken).ConfigureAwait(false);
+        while (await ReadRoundAsync(store, cancellationToken).ConfigureAwait(false))
         {
             any = true;
         }
@@ -108,19 +103,19 @@ public sealed partial class ChannelFeed
         return any;
     }
 
-    /// <summary>Records the reader's name at the server, where other nodes find it; see <see cref="DurableChannels.ReaderRecordPrefix"/>. Not needed for nodes and groups.</summary>
-    private async Task RecordNameAsync(IggyClient client, CancellationToken cancellationToken)
+    /// <summary>Records the reader's name at the server, where other nodes find it. Not needed for nodes and groups.</summary>
+    private async Task RecordNameAsync(IChannelStore store, CancellationToken cancellationToken)
     {
-        if (_start is not { Name: { } name, Group: null } || DurableChannels.IsReserved(name) || _recorded == (client, client.Logins))
+        if (_start is not { Name: { } name, Group: null } || DurableChannels.IsReserved(name) || _recorded == store.Connection)
         {
             return;
         }
 
-        await new ProgressStore(client, _server.Stream, _channel).RegisterAsync(DurableChannels.ReaderRecordPrefix + name, cancellationToken).ConfigureAwait(false);
-        _recorded = (client, client.Logins);
+        await store.TryRegisterAsync(_channel, ReaderKind.Named, name, cancellationToken).ConfigureAwait(false);
+        _recorded = store.Connection;
     }
 
-    private void Update(IReadOnlyList<PartitionInfo> partitions)
+    private void Update(IReadOnlyList<PartitionSummary> partitions)
     {
         if (_next.Length < partitions.Count)
         {
@@ -130,20 +125,20 @@ public sealed partial class ChannelFeed
 
         while (_partitions.Count < _next.Length)
         {
-            _partitions.Add(new FeedPartition(_start.Group is null ? new PartitionCursor(_services, _channel, (uint)_partitions.Count, _consumer) : null));
+            _partitions.Add(new FeedPartition(_start.Group is null ? new PartitionCursor(_services, _channel, (uint)_partitions.Count) : null));
         }
 
         for (var index = 0; index < partitions.Count; index++)
         {
-            _partitions[index].End = ChannelStart.EndOf(partitions[index]);
-            _partitions[index].MessageBytes = (long)(partitions[index].SizeBytes / Math.Max(1, partitions[index].Messages)) + 1;
+            _partitions[index].End = partitions[index].End;
+            _partitions[index].MessageBytes = partitions[index].MessageBytes;
         }
 
         Count();
     }
 
     /// <summary>Polls each partition that is not read to its end. A partition that cannot be read does not delay the others.</summary>
-    private async Task<bool> ReadRoundAsync(IggyClient client, CancellationToken cancellationToken)
+    private async Task<bool> ReadRoundAsync(IChannelStore store, CancellationToken cancellationToken)
     {
         var any = false;
         _hasFailed = false;
@@ -159,9 +154,9 @@ public sealed partial class ChannelFeed
             _hasFailed |= !cursor.IsDue;
             try
             {
-                any |= cursor.IsDue && await ReadAsync(client, index, cursor, cancellationToken).ConfigureAwait(false);
+                any |= cursor.IsDue && await ReadAsync(store, index, cursor, cancellationToken).ConfigureAwait(false);
             }
-            catch (Exception exception) when (exception is not (OperationCanceledException or ObjectDisposedException) && client.IsConnected)
+            catch (Exception exception) when (exception is not (OperationCanceledException or ObjectDisposedException or StoreException { Fault: StoreFault.Replaced }) && store.IsConnected)
             {
                 _hasFailed = true;
                 cursor.Fail(exception);
@@ -174,11 +169,11 @@ public sealed partial class ChannelFeed
     }
 
     /// <returns>Whether there were messages or a gap.</returns>
-    private async Task<bool> ReadAsync(IggyClient client, int partition, PartitionCursor cursor, CancellationToken cancellationToken)
+    private async Task<bool> ReadAsync(IChannelStore store, int partition, PartitionCursor cursor, CancellationToken cancellationToken)
     {
-        var hasMoved = await cursor.CheckAsync(client, _next[partition], cancellationToken).ConfigureAwait(false) is { } first && GoBack(partition, first);
-        var mayHaveMore = _partitions[partition].End != _next[partition] || HasHeldMessages(partition) || cursor.IsPollOverdue(client);
-        hasMoved = hasMoved || (mayHaveMore && await PollAsync(client, partition, cursor, cancellationToken).ConfigureAwait(false));
+        var hasMoved = await cursor.CheckAsync(store, _next[partition], cancellationToken).ConfigureAwait(false) is { } first && GoBack(partition, first);
+        var mayHaveMore = _partitions[partition].End != _next[partition] || HasHeldMessages(partition) || cursor.IsPollOverdue(store);
+        hasMoved = hasMoved || (mayHaveMore && await PollAsync(store, partition, cursor, cancellationToken).ConfigureAwait(false));
         cursor.Succeed();
         return hasMoved;
     }
@@ -198,7 +193,7 @@ public sealed partial class ChannelFeed
         return true;
     }
 
-    private async Task<bool> PollAsync(IggyClient client, int partition, PartitionCursor cursor, CancellationToken cancellationToken)
+    private async Task<bool> PollAsync(IChannelStore store, int partition, PartitionCursor cursor, CancellationToken cancellationToken)
     {
         var (room, bytes) = await RoomAsync(cancellationToken).ConfigureAwait(false);
         if (room == 0)
@@ -209,7 +204,7 @@ public sealed partial class ChannelFeed
         var state = _partitions[partition];
         // The server counts messages, but the available space is in bytes. Convert it with the average size.
         var count = (int)Math.Clamp(bytes / state.MessageBytes, 1, Math.Min(room, _options.BatchMax));
-        var answer = await cursor.PollAsync(client, _next[partition], count, cancellationToken).ConfigureAwait(false);
+        var answer = await cursor.PollAsync(store, _next[partition], count, cancellationToken).ConfigureAwait(false);
         state.End = cursor.End;
         if (answer.IsRestart)
         {

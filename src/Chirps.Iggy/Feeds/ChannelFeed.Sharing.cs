@@ -94,7 +94,7 @@ public sealed partial class ChannelFeed
     /// <summary>Members of version 0.3 join the group at the server. Some servers keep members that are gone, so these count only while the mesh has a node of that version.</summary>
     private async Task<bool> HasOlderMembersAsync(CancellationToken cancellationToken)
         => _services.Backend()?.HasOlderNodes != false
-            && await _services.Client().GetGroupAsync(_server.Stream, _channel, _start.Group!, cancellationToken).ConfigureAwait(false) is { Group.Members: > 0 };
+            && (await _services.Source.Required().ListReadersAsync(_channel, cancellationToken).ConfigureAwait(false)).Any(reader => reader.Name == _start.Group && reader.HasMembers);
 
     private async Task ShareAsync(PartitionClaim claim)
     {

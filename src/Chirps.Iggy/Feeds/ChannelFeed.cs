@@ -8,7 +8,6 @@ namespace Chirps.Iggy.Channels;
 /// </summary>
 public sealed partial class ChannelFeed : IAsyncDisposable
 {
-    private readonly IChannelServer _server;
     private readonly string _channel;
     private readonly ChannelStart _start;
     private readonly ChannelFeedOptions _options;
@@ -42,13 +41,12 @@ public sealed partial class ChannelFeed : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfLessThan(options.ReadAhead, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.ReadAheadBytes, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(options.BatchMax, 1);
-        _server = server;
         _channel = channel;
         _start = start;
         _options = options;
         _ready = ready;
         _isReportedTo = isReportedTo;
-        _services = ReadServices.Of(server);
+        _services = ServerSource.ServicesOf(server);
         // Members of a group can share a name. Other readers with the same name interfere with each other, which causes a warning.
         if (start is { Name: { } name, Group: null })
         {

@@ -31,13 +31,8 @@ public static class DurableChannels
     /// <summary>The prefix of the channels in which version 0.3 stored the retries of groups, followed by partition, group and channel.</summary>
     internal const string RetriesPrefix = "chirps.retries/";
 
-    /// <summary>
-    /// The prefix of the consumer groups without members that record the readers of a channel, followed by the name of the reader. Needed because servers can list groups but not stored offsets.
-    /// </summary>
-    internal const string ReaderRecordPrefix = "chirps.reader/";
-
-    /// <summary>The prefix of the same kind of record for a stored offset that is not listed as a reader, and whose name cannot be derived.</summary>
-    internal const string OffsetRecordPrefix = "chirps.offset/";
+    /// <summary>Precedes the name of another program's group where its progress is loaded or stored. It is never stored itself.</summary>
+    internal const string ForeignGroupPrefix = "chirps.foreign/";
 
     /// <summary>The prefix of the consumer of a silo's subscriptions without a token, followed by the name of the node.</summary>
     internal const string SiloPrefix = "chirps.stream.";
@@ -45,7 +40,7 @@ public static class DurableChannels
     /// <summary>The consumer whose offset records which dead letters were resent.</summary>
     internal const string Resender = "chirps.resent";
 
-    /// <summary>The prefix of inboxes that are being removed, followed by the name of the node.</summary>
+    /// <summary>The prefix of channels that are being removed. For an inbox, the name of its node follows.</summary>
     internal const string RemovedPrefix = "chirps.removed.";
 
     private const string InboxPrefix = "chirps.inbox.";
@@ -69,8 +64,8 @@ public static class DurableChannels
     /// <summary>
     /// Returns the node whose progress a consumer stores; <see langword="null"/> if it does not belong to a node. Consumers for single topics have a slash and more after the node name.
     /// </summary>
-    internal static string? NodeOfReader(IggyConsumer consumer)
-        => consumer.Id.Name is { } name && name.StartsWith(ConsumerPrefix, StringComparison.Ordinal) ? name[ConsumerPrefix.Length..].Split('/')[0] : null;
+    internal static string? NodeOfReader(string? name)
+        => name?.StartsWith(ConsumerPrefix, StringComparison.Ordinal) == true ? name[ConsumerPrefix.Length..].Split('/')[0] : null;
 
     /// <summary>Returns the number of partitions for a new channel.</summary>
     /// <param name="channel">The channel.</param>
@@ -92,17 +87,20 @@ public static class DurableChannels
     }
 
     /// <summary>Returns the consumer under which a node stores its progress.</summary>
-    public static IggyConsumer Reader(MemberId node) => IggyConsumer.Of(ConsumerPrefix + node);
+    public static IggyConsumer Reader(MemberId node) => IggyConsumer.Of(ReaderOf(node));
+
+    /// <summary>Returns the name under which a node stores its progress.</summary>
+    internal static string ReaderOf(MemberId node) => ConsumerPrefix + node;
 
     /// <summary>
-    /// Returns the two consumers under which a node stores its progress in one topic; the lower offset applies. An Iggy server identifies a consumer by a 32-bit hash of its name. Two
+    /// Returns the two names under which a node stores its progress in one topic; the lower offset applies. An Iggy server identifies a consumer by a 32-bit hash of its name. Two
     /// topics can collide in one of their names, but practically not in both.
     /// </summary>
-    internal static IggyConsumer[] TopicReaders(MemberId node, string topic)
+    internal static string[] TopicReaders(MemberId node, string topic)
     {
         var self = node.ToString();
         // The name of a consumer has at most 255 bytes, so long topics are replaced by a hash.
         var name = Encoding.UTF8.GetByteCount(topic) + Encoding.UTF8.GetByteCount(self) < 200 ? topic : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(topic)));
-        return [IggyConsumer.Of($"{ConsumerPrefix}{self}/1/{name}"), IggyConsumer.Of($"{ConsumerPrefix}{self}/2/{name}")];
+        return [$"{ConsumerPrefix}{self}/1/{name}", $"{ConsumerPrefix}{self}/2/{name}"];
     }
 }

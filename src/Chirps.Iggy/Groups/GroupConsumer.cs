@@ -22,7 +22,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     private static readonly TimeSpan _suspectTimeout = TimeSpan.FromSeconds(30);
 
     private readonly INodeContext _node;
-    private readonly IggyBackend _backend;
+    private readonly ChannelBackend _backend;
     private readonly ReadServices _services;
     private readonly ConsumerSettings _settings;
     private readonly ILogger _log;
@@ -44,7 +44,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
     /// <summary>Joins the group.</summary>
     /// <exception cref="InvalidOperationException">This node is already a member of the group.</exception>
-    public GroupConsumer(INodeContext node, IggyBackend backend, ConsumerSettings settings, ILogger log)
+    public GroupConsumer(INodeContext node, ChannelBackend backend, ConsumerSettings settings, ILogger log)
     {
         (_node, _backend, _services, _settings, _log) = (node, backend, backend.Reading, settings, log);
         _older = new OlderConsumers(node, settings.Channel, settings.Group);

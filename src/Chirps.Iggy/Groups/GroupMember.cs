@@ -1,6 +1,5 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Consumers;
@@ -102,7 +101,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
             reportedIdle = idleNodes;
 
             // Do not wait for a lost server: the others remove this member when its session expires.
-            if (hasLeft || (_leaving.IsCancellationRequested && grants.Length == 0 && (_session.HasLapsed || _services.Server.Client is not { IsConnected: true })))
+            if (hasLeft || (_leaving.IsCancellationRequested && grants.Length == 0 && (_session.HasLapsed || _services.Connection is null)))
             {
                 return;
             }
@@ -130,7 +129,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
     private async Task WatchChannelAsync()
     {
         using var problem = _services.Health.Track(ProblemKind.Channel, _member.Channel);
-        (Connection? Connection, ulong? Created, uint? Partitions)? known = null;
+        (StoreConnection? Connection, ulong? Created, int? Partitions)? known = null;
         var isWaiting = false;
         while (!_leaving.IsCancellationRequested)
         {
@@ -138,12 +137,12 @@ internal sealed partial class GroupMember : IAsyncDisposable
             var isMember = false;
             try
             {
-                var client = _services.Client();
-                var topic = await _services.Channels.FindAsync(client, _member.Channel).WaitAsync(_leaving.Token).ConfigureAwait(false);
-                var current = (Connection.Of(client), topic?.CreatedMicroseconds, topic?.Partitions);
-                if (known != current || topic is null)
+                var store = _services.Source.Required();
+                var channel = await _services.Channels.FindAsync(store, _member.Channel).WaitAsync(_leaving.Token).ConfigureAwait(false);
+                var current = (StoreConnection.Of(store), channel?.CreatedAt, channel?.Partitions);
+                if (known != current || channel is null)
                 {
-                    await RegisterAsync(client).ConfigureAwait(false);
+                    await RegisterAsync(store).ConfigureAwait(false);
                     known = current;
                 }
 
@@ -178,14 +177,14 @@ internal sealed partial class GroupMember : IAsyncDisposable
     }
 
     /// <summary>Finds the partitions, and records the group at the server, where <c>chirps lag</c> finds it.</summary>
-    private async Task RegisterAsync(IggyClient client)
+    private async Task RegisterAsync(IChannelStore store)
     {
-        var (server, channel) = (_services.Server, _member.Channel);
-        server.Forget(channel);
+        var (source, channel) = (_services.Source, _member.Channel);
+        source.Forget(channel);
         _partitions = CreatesChannel
-            ? await server.PartitionsAsync(channel, _leaving.Token).ConfigureAwait(false)
-            : (await client.GetTopicAsync(server.Stream, channel, _leaving.Token).ConfigureAwait(false))?.Partitions.Count ?? 0;
-        await new ProgressStore(client, server.Stream, channel).RegisterAsync(_member.Group, _leaving.Token).ConfigureAwait(false);
+            ? await source.PartitionsAsync(channel, _leaving.Token).ConfigureAwait(false)
+            : (await store.DescribeAsync(channel, ExactEnds.None, _leaving.Token).ConfigureAwait(false))?.Partitions.Count ?? 0;
+        await store.TryRegisterAsync(channel, ReaderKind.Group, _member.Group, _leaving.Token).ConfigureAwait(false);
     }
 
     [LoggerMessage(3278, LogLevel.Information, "This member of group {Group} of channel {Channel} gets no messages until the members of version 0.3 have stopped")]

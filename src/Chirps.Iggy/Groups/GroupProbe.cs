@@ -1,7 +1,5 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 
 namespace Chirps.Iggy.Consumers;
 
@@ -12,11 +10,11 @@ internal static class GroupProbe
     private const int PauseMilliseconds = 100;
 
     /// <summary>Returns whether a member renews its session. A crashed member stays in the log until another one removes it, so this waits for up to its timeout.</summary>
-    /// <exception cref="IggyException">The server cannot be reached or refused a request.</exception>
-    public static async Task<bool> IsRunningAsync(IggyClient client, string stream, string channel, string group, CancellationToken cancellationToken)
+    /// <exception cref="StoreException">The server cannot be reached or refused a request.</exception>
+    public static async Task<bool> IsRunningAsync(IChannelStore store, string channel, string group, CancellationToken cancellationToken)
     {
-        if (await client.GetTopicAsync(stream, DurableChannels.GroupLog, cancellationToken).ConfigureAwait(false) is null
-            || await GroupLog.LoadAsync(client, stream, cancellationToken).ConfigureAwait(false) is not ({ } state, _))
+        if (await store.DescribeAsync(DurableChannels.GroupLog, ExactEnds.None, cancellationToken).ConfigureAwait(false) is null
+            || await GroupLog.LoadAsync(store, cancellationToken).ConfigureAwait(false) is not ({ } state, _))
         {
             return false;
         }
@@ -37,8 +35,7 @@ internal static class GroupProbe
         {
             while (true)
             {
-                var from = PollingStrategy.FromOffset(state.Next);
-                using var polled = await client.PollConfirmedAsync(GroupLog.Reader, stream, DurableChannels.GroupLog, 0, from, BatchEntries, cancellationToken).ConfigureAwait(false);
+                using var polled = await store.FindAsync(DurableChannels.GroupLog, 0, Seek.Offset(state.Next), BatchEntries, cancellationToken).ConfigureAwait(false);
                 if (polled.Count == 0)
                 {
                     return [.. state.Sessions.Values.IntersectBy(state.MembersOf(channel, group).Select(static member => member.Session), static session => session.Id)];

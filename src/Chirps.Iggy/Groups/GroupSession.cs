@@ -1,6 +1,5 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Iggy.Consumers;
@@ -22,7 +21,7 @@ internal sealed class GroupSession
     private readonly ChannelWriter _writer;
     private readonly ChangeSignal _input = new();
     private readonly ChangeSignal _appended = new();
-    private Connection? _confirmedOn;
+    private StoreConnection? _confirmedOn;
     private volatile Exception? _failure; // the last error since an entry was read back
     private bool _isStarted;
     private bool _hasEnded;
@@ -31,7 +30,7 @@ internal sealed class GroupSession
     {
         _services = services;
         _participant = new GroupParticipant((long)services.ClaimTimeout.TotalMilliseconds, static () => Guid.NewGuid().ToString("N")[16..]);
-        _writer = new ChannelWriter(services.Server, services.ClaimTimeout);
+        _writer = new ChannelWriter(services.Source, new AppendWait(services.ClaimTimeout));
     }
 
     /// <summary>Raised when members, grants, <see cref="IsFresh"/> or <see cref="HasLapsed"/> change.</summary>
@@ -47,7 +46,7 @@ internal sealed class GroupSession
         {
             lock (_gate)
             {
-                return _services.Now < _participant.FreshUntil && _confirmedOn?.IsOf(_services.Server.Client) == true;
+                return _services.Now < _participant.FreshUntil && _confirmedOn is not null && _confirmedOn == _services.Connection;
             }
         }
     }
@@ -140,11 +139,11 @@ internal sealed class GroupSession
     {
         using var problem = _services.Health.Track(ProblemKind.Claims);
         (long Version, bool IsFresh, bool HasLapsed) published = default;
-        Connection? used = null;
+        StoreConnection? used = null;
         while (!_hasEnded)
         {
             var (input, reconnected) = (_input.Next, _services.ServerChanged);
-            var (now, connection) = (_services.Now, Connection.Of(_services.Server.Client));
+            var (now, connection) = (_services.Now, _services.Connection);
             var (entry, deadline) = TakeEntry(now, isReconnected: connection != used);
             used = connection;
             if (entry is not null)
@@ -208,7 +207,7 @@ internal sealed class GroupSession
 
     private async Task ReadAsync(CancellationToken stopping)
     {
-        using var cursor = new PartitionCursor(_services, DurableChannels.GroupLog, 0, GroupLog.Reader) { BusyPollInterval = _pollInterval };
+        using var cursor = new PartitionCursor(_services, DurableChannels.GroupLog, 0) { BusyPollInterval = _pollInterval };
         ulong? next = null;
         while (!stopping.IsCancellationRequested)
         {
@@ -216,20 +215,20 @@ internal sealed class GroupSession
             try
             {
                 next ??= await LoadAsync(cursor, stopping).ConfigureAwait(false);
-                var client = _services.Client();
-                next = await ReadAsync(client, cursor, next.Value, stopping).ConfigureAwait(false);
+                var store = _services.Source.Required();
+                next = await ReadAsync(store, cursor, next.Value, stopping).ConfigureAwait(false);
                 cursor.Succeed();
                 _input.Raise();
                 Applied.Raise();
                 if (next >= cursor.End)
                 {
-                    await cursor.WaitAsync(client, next.Value, client.CanWait ? [reconnected] : [reconnected, appended], stopping).ConfigureAwait(false);
+                    await cursor.WaitAsync(store, next.Value, store.Traits.CanWait ? [reconnected] : [reconnected, appended], stopping).ConfigureAwait(false);
                 }
             }
             catch (Exception exception)
             {
                 _failure = exception;
-                if (exception is IggyException missing && ChannelWriter.IsMissing(missing))
+                if (exception is StoreException { Fault: StoreFault.NoChannel })
                 {
                     next = null;
                     Change(_participant.Unload);
@@ -242,18 +241,18 @@ internal sealed class GroupSession
 
     private async Task<ulong> LoadAsync(PartitionCursor cursor, CancellationToken stopping)
     {
-        await _services.Server.PartitionsAsync(DurableChannels.GroupLog, stopping).ConfigureAwait(false);
+        await _services.Source.PartitionsAsync(DurableChannels.GroupLog, stopping).ConfigureAwait(false);
         cursor.Begin();
-        var (state, next) = await GroupLog.LoadAsync(_services.Client(), _services.Server.Stream, stopping).ConfigureAwait(false);
+        var (state, next) = await GroupLog.LoadAsync(_services.Source.Required(), stopping).ConfigureAwait(false);
         Change(() => _participant.Load(_services.Now, state));
         return next;
     }
 
     /// <returns>The offset to continue at; <see langword="null"/> if the log was replaced or has lost entries, and must be loaded again.</returns>
-    private async Task<ulong?> ReadAsync(IggyClient client, PartitionCursor cursor, ulong from, CancellationToken stopping)
+    private async Task<ulong?> ReadAsync(IChannelStore store, PartitionCursor cursor, ulong from, CancellationToken stopping)
     {
-        var connection = Connection.Of(client);
-        var answer = await cursor.ReadAsync(client, from, BatchEntries, stopping).ConfigureAwait(false);
+        var connection = StoreConnection.Of(store);
+        var answer = await cursor.ReadAsync(store, from, BatchEntries, stopping).ConfigureAwait(false);
         using var polled = answer.Messages;
         lock (_gate)
         {

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 
 namespace Chirps.Iggy.Consumers;
@@ -11,17 +10,17 @@ namespace Chirps.Iggy.Consumers;
 /// The channel in which version 0.3 recorded the retries of a group in a partition. Its last message is the text <c>1 ID NEXT OFFSET:ATTEMPTS:MILLISECONDS ...</c>: all messages before NEXT are
 /// processed except the listed ones, the first of which has the hexadecimal ID.
 /// </summary>
-internal sealed class OlderRetries(IggyClient client, string stream, string channel, string group, uint partition)
+internal sealed class OlderRetries(IChannelStore store, string channel, string group, uint partition)
 {
     private readonly string _name = $"{DurableChannels.RetriesPrefix}{partition}/{group}/{channel}";
 
     public async Task<bool> ExistAsync(CancellationToken cancellationToken)
-        => Encoding.UTF8.GetByteCount(_name) <= IggyLimits.NameBytesMax && await client.GetTopicAsync(stream, _name, cancellationToken).ConfigureAwait(false) is not null;
+        => Encoding.UTF8.GetByteCount(_name) <= IggyLimits.NameBytesMax && await store.DescribeAsync(_name, ExactEnds.None, cancellationToken).ConfigureAwait(false) is not null;
 
     /// <returns><see langword="null"/> if there is no note, or it is not valid for the messages that the partition has now.</returns>
     public async Task<WorkProgress?> ReadAsync(CancellationToken cancellationToken)
     {
-        var note = await PollAsync(_name, 0, PollingStrategy.Last, cancellationToken).ConfigureAwait(false);
+        var note = await PollAsync(_name, 0, Seek.Newest, cancellationToken).ConfigureAwait(false);
         if (Encoding.UTF8.GetString(note?.Payload ?? []).Split(' ') is not ["1", var id, var end, _, ..] parts || !TryRead(end, out var next) || next == 0)
         {
             return null;
@@ -50,9 +49,9 @@ internal sealed class OlderRetries(IggyClient client, string stream, string chan
     {
         try
         {
-            await client.DeleteTopicAsync(stream, _name, cancellationToken).ConfigureAwait(false);
+            await store.DeleteAsync(_name, cancellationToken).ConfigureAwait(false);
         }
-        catch (IggyException exception) when (exception.Failure == IggyFailure.Refused)
+        catch (StoreException exception) when (exception.IsRefusal)
         {
             // A remaining note does no harm, and the next owner tries again.
         }
@@ -61,16 +60,16 @@ internal sealed class OlderRetries(IggyClient client, string stream, string chan
     private static bool TryRead(string text, out ulong number) => ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
 
     private async Task<ConsumedMessage?> FindAsync(ulong offset, CancellationToken cancellationToken)
-        => await PollAsync(channel, partition, PollingStrategy.FromOffset(offset), cancellationToken).ConfigureAwait(false) is { } message && message.Offset == offset ? message : null;
+        => await PollAsync(channel, partition, Seek.Offset(offset), cancellationToken).ConfigureAwait(false) is { } message && message.Offset == offset ? message : null;
 
-    private async Task<ConsumedMessage?> PollAsync(string topic, uint number, PollingStrategy strategy, CancellationToken cancellationToken)
+    private async Task<ConsumedMessage?> PollAsync(string name, uint number, Seek seek, CancellationToken cancellationToken)
     {
         try
         {
-            using var polled = await client.PollConfirmedAsync(GroupLog.Reader, stream, topic, number, strategy, 1, cancellationToken).ConfigureAwait(false);
+            using var polled = await store.FindAsync(name, number, seek, 1, cancellationToken).ConfigureAwait(false);
             return ConsumedMessage.AllOf((int)number, polled).FirstOrDefault();
         }
-        catch (IggyException exception) when (DamageFinder.IsCorrupt(exception))
+        catch (StoreException exception) when (exception.Fault == StoreFault.Damaged)
         {
             return null;
         }

@@ -1,7 +1,5 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 
 namespace Chirps.Iggy.Consumers;
 
@@ -34,7 +32,7 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
 
     public PartitionClaim Claim => claim;
 
-    public PartitionCursor Cursor { get; } = new(services, claim.State.Channel, (uint)claim.Partition, IggyConsumer.Of(DurableChannels.GroupPrefix + claim.State.Group));
+    public PartitionCursor Cursor { get; } = new(services, claim.State.Channel, (uint)claim.Partition);
 
     protected ReadServices Services => services;
 
@@ -103,7 +101,7 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
             var reconnected = services.ServerChanged;
             try
             {
-                await LoadOnceAsync(services.Client(), stopping).ConfigureAwait(false);
+                await LoadOnceAsync(services.Source.Required(), stopping).ConfigureAwait(false);
                 return true;
             }
             catch (Exception exception)
@@ -137,20 +135,22 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
         }
     }
 
-    /// <exception cref="IggyException">The server cannot be reached or refused a request.</exception>
-    private async Task LoadOnceAsync(IggyClient client, CancellationToken cancellationToken)
+    /// <exception cref="StoreException">The server cannot be reached or refused a request.</exception>
+    private async Task LoadOnceAsync(IChannelStore store, CancellationToken cancellationToken)
     {
         var (state, partition) = (claim.State, (uint)claim.Partition);
-        var store = new ProgressStore(client, services.Server.Stream, state.Channel);
         Cursor.Begin();
-        var stored = await store.LoadGroupAsync(state.Group, partition, cancellationToken).ConfigureAwait(false);
+
+        // A group without progress continues the reader with the same name.
+        var stored = await store.LoadProgressAsync(state.Channel, partition, Name, cancellationToken).ConfigureAwait(false)
+            ?? await store.LoadProgressAsync(state.Channel, partition, state.Group, cancellationToken).ConfigureAwait(false);
         var progress = WorkProgress.Parse(state.Progress);
-        if (progress is not null && await Cursor.FindAsync(client, progress.Next - 1, cancellationToken).ConfigureAwait(false) != progress.StoredAt)
+        if (progress is not null && await Cursor.FindAsync(store, progress.Next - 1, cancellationToken).ConfigureAwait(false) != progress.StoredAt)
         {
             progress = null;
         }
 
-        var retries = new OlderRetries(client, services.Server.Stream, state.Channel, state.Group, partition);
+        var retries = new OlderRetries(store, state.Channel, state.Group, partition);
         if (await retries.ExistAsync(cancellationToken).ConfigureAwait(false))
         {
             if (await retries.ReadAsync(cancellationToken).ConfigureAwait(false) is { } older && older.Next > (progress?.Next ?? 0))
@@ -165,8 +165,8 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
             }
         }
 
-        _stored = stored ?? (progress is null ? await Cursor.OldestAsync(client, cancellationToken).ConfigureAwait(false) : 0);
-        var recordBefore = state.Unclean ? await Cursor.FetchEndAsync(client, cancellationToken).ConfigureAwait(false) : 0;
+        _stored = stored ?? (progress is null ? await Cursor.OldestAsync(store, cancellationToken).ConfigureAwait(false) : 0);
+        var recordBefore = state.Unclean ? await Cursor.FetchEndAsync(store, cancellationToken).ConfigureAwait(false) : 0;
         Begin(_stored.Value, progress, recordBefore);
     }
 
@@ -208,15 +208,14 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
         }
 
         // Do not wait for a lost server: messages whose progress is not stored are delivered again.
-        if (services.Server.Client is not { IsConnected: true } client || !claim.IsFresh || !Cursor.IsChecked(client))
+        if (services.Source.Store is not { IsConnected: true } store || !claim.IsFresh || !Cursor.IsChecked(store))
         {
             return false;
         }
 
         try
         {
-            var store = new ProgressStore(client.WithTimeout(services.ClaimTimeout), services.Server.Stream, claim.State.Channel);
-            await store.StoreAsync(Name, (uint)claim.Partition, done, CancellationToken.None).ConfigureAwait(false);
+            await store.WithTimeout(services.ClaimTimeout).StoreProgressAsync(claim.State.Channel, (uint)claim.Partition, Name, done, Cursor.Newest, CancellationToken.None).ConfigureAwait(false);
             _stored = done;
             problem.Clear();
             return true;

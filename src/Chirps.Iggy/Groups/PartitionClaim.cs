@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 
 namespace Chirps.Iggy.Consumers;
 
@@ -132,7 +131,7 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
     /// <summary>Reacts to an error of reading. If it lasts, another member gets the partition, provided that one can read it.</summary>
     public void ReportFailure(Exception exception, PartitionCursor cursor)
     {
-        if (exception is IggyException missing && PartitionCursor.IsMissing(missing))
+        if (exception is StoreException { IsMissing: true })
         {
             ReportChannelChange();
         }

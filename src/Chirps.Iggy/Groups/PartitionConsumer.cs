@@ -1,6 +1,5 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Consumers;
@@ -150,7 +149,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
             var reconnected = Services.ServerChanged;
             try
             {
-                await ReadAsync(Services.Client(), reconnected, stopping).ConfigureAwait(false);
+                await ReadAsync(Services.Source.Required(), reconnected, stopping).ConfigureAwait(false);
             }
             catch (Exception exception)
             {
@@ -159,7 +158,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         }
     }
 
-    private async Task ReadAsync(IggyClient client, Task reconnected, CancellationToken stopping)
+    private async Task ReadAsync(IChannelStore store, Task reconnected, CancellationToken stopping)
     {
         // Taken before the decision, so that any later change ends the wait.
         var (room, refill) = (_room.Next, _refill.Next);
@@ -172,12 +171,12 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         if (wanted is not { } from)
         {
             // Progress is stored only on a connection on which the partition was checked.
-            Restart(await Cursor.CheckAsync(client, 0, stopping).ConfigureAwait(false));
+            Restart(await Cursor.CheckAsync(store, 0, stopping).ConfigureAwait(false));
             await Services.PauseAsync(Timeout.InfiniteTimeSpan, [room, reconnected], stopping).ConfigureAwait(false);
             return;
         }
 
-        var answer = await Cursor.ReadAsync(client, from, BatchMessages, stopping).ConfigureAwait(false);
+        var answer = await Cursor.ReadAsync(store, from, BatchMessages, stopping).ConfigureAwait(false);
         var hasMoved = Take(from, answer);
         Cursor.Succeed();
         ulong next;
@@ -194,7 +193,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         }
         else if (!needsRefill && !answer.IsRestart && (!hasMoved || next >= Cursor.End))
         {
-            await Cursor.WaitAsync(client, next, [reconnected, refill], stopping).ConfigureAwait(false);
+            await Cursor.WaitAsync(store, next, [reconnected, refill], stopping).ConfigureAwait(false);
         }
     }
 

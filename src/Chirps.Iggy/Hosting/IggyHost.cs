@@ -5,6 +5,7 @@ using Chirps.Engine.Membership;
 using Chirps.Engine.State;
 using Chirps.Engine.Time;
 using Chirps.Iggy.Backup;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Embedded;
 using Chirps.Iggy.Embedded.Log;
@@ -24,7 +25,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
     private static readonly TimeSpan _servingPause = TimeSpan.FromSeconds(10);
 
     private readonly INodeContext _node;
-    private readonly IggyLink _link;
+    private readonly IggyStoreLink _link;
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _log;
@@ -53,7 +54,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
     /// <param name="time">The clock.</param>
     /// <param name="loggers">Creates the loggers.</param>
     public IggyHost(
-        INodeContext node, IggyLink link, Lazy<HostMetrics> metrics, OwnCandidacy candidacy, TemporaryStore temporary, NameResolver resolver, bool isVacant, TimeProvider time, ILoggerFactory loggers)
+        INodeContext node, IggyStoreLink link, Lazy<HostMetrics> metrics, OwnCandidacy candidacy, TemporaryStore temporary, NameResolver resolver, bool isVacant, TimeProvider time, ILoggerFactory loggers)
     {
         (_metrics, _candidacy, _temporary, _resolver, _isVacant) = (metrics, candidacy, temporary, resolver, isVacant);
         _node = node;
@@ -86,9 +87,6 @@ internal sealed partial class IggyHost : IAsyncDisposable
 
     /// <summary>Whether a node has stored messages.</summary>
     public static bool HasStoreOf(INodeContext node) => StoreFiles.HasStore(DirectoryOf(node));
-
-    /// <summary>Whether a node may host: no server is configured, and hosting is not disabled.</summary>
-    public static bool IsAllowed(MeshOptions options) => options.Backends.Iggy.Host && options.Backends.Iggy.Url.Length == 0;
 
     public async ValueTask DisposeAsync()
     {
@@ -348,17 +346,17 @@ internal sealed partial class IggyHost : IAsyncDisposable
     private async Task<bool> HandOverAsync(EmbeddedIggyServer server, AnnouncedServer own, HostElection election)
     {
         var winner = election.Winner!;
-        var target = new IggyLink(_node, _time, _loggers);
+        var target = new IggyStoreLink(_node, _time, _loggers);
         await using var closed = target.ConfigureAwait(false);
         target.Connect(winner);
         var handover = new StoreHandover(_node, target, winner, _log);
         try
         {
-            await target.Client!.WithTimeout(HostElection.Timeout).ConnectAsync(_stopping.Token).ConfigureAwait(false);
+            await target.Client!.WithTimeout(HostElection.Timeout).ConnectAsync(_stopping.Token).AsTask().WithStoreErrors().ConfigureAwait(false);
             LogYielded(_log, winner.Host.ToString(), ExplainWinner(winner));
             await handover.MoveChannelsAsync(server.Storage, _stopping.Token).ConfigureAwait(false);
         }
-        catch (IggyException exception)
+        catch (StoreException exception)
         {
             // Nothing has changed. This node continues to serve, and tries again later.
             Report(exception);
@@ -377,12 +375,12 @@ internal sealed partial class IggyHost : IAsyncDisposable
                 _link.Release();
                 return true;
             }
-            catch (IggyException exception) when (_time.GetElapsedTime(tried) < _servingPause)
+            catch (StoreException exception) when (_time.GetElapsedTime(tried) < _servingPause)
             {
                 Report(exception);
                 await Task.Delay(_retryPause, _time, _stopping.Token).ConfigureAwait(false);
             }
-            catch (IggyException exception)
+            catch (StoreException exception)
             {
                 Report(exception);
                 _unreached[winner] = Now;
@@ -428,7 +426,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         return !_unreached.Keys.Any(one => one.Host == server.Host && one.Address == server.Address);
     }
 
-    private void Report(IggyException exception)
+    private void Report(StoreException exception)
     {
         if (_problem != exception.Message)
         {
@@ -499,7 +497,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
             DataDirectory = DirectoryOf(_node),
             Durability = (Durability)iggy.Durability,
             DeduplicationWindow = iggy.DeduplicationWindow,
-            Password = IggyLink.HostedPassword,
+            Password = IggyStoreLink.HostedPassword,
             Ownership = new MeshOwnership(_node.Self.ToString()),
             UnwatchedTopic = DurableChannels.GroupLog,
             Tls = () => StreamTls.ForServer(_node.Material),

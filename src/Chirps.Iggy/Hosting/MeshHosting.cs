@@ -43,6 +43,10 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
     public static bool IsCaretaker(INodeContext node)
         => node.Membership.Members.Where(static member => member.Status == MemberStatus.Alive).All(member => member.Id.CompareTo(node.Self) >= 0);
 
+    /// <summary>Whether the mesh may have a live node of version 0.3 or older.</summary>
+    public static bool HasOlderNodes(INodeContext node)
+        => !node.Joined.IsCompleted || node.Membership.Members.Any(member => member.IsPresent && member.Id != node.Self && MemberVersion.IsAtMost03(node.ClusterState.Of(member.Id)));
+
     /// <summary>Returns the key-values of live and suspect members. Ignores those of earlier processes, because a server ends with its process.</summary>
     public static IEnumerable<NodeStateView> StatesOf(INodeContext node) => node.ClusterState.Where(node.Membership.IsLive);
 }

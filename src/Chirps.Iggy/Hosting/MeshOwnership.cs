@@ -12,7 +12,7 @@ internal sealed class MeshOwnership(string host) : IOwnership
 
     public string? OwnerOf(string topic) => DurableChannels.NodeOf(topic)?.ToString();
 
-    public string? OwnerOf(IggyConsumer consumer) => DurableChannels.NodeOfReader(consumer);
+    public string? OwnerOf(IggyConsumer consumer) => DurableChannels.NodeOfReader(consumer.Id.Name);
 
     public bool IsHost(string node) => node == host;
 }

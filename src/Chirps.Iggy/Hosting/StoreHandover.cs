@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Runtime.ExceptionServices;
-using Chirps.Iggy.Client;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Copying;
 using Chirps.Iggy.Embedded;
 using Chirps.Iggy.Embedded.Catalog;
@@ -20,7 +20,7 @@ namespace Chirps.Iggy.Backend;
 /// <param name="target">The connection to the other server.</param>
 /// <param name="winner">The other server.</param>
 /// <param name="log">The logger.</param>
-internal sealed partial class StoreHandover(INodeContext node, IggyLink target, AnnouncedServer winner, ILogger log)
+internal sealed partial class StoreHandover(INodeContext node, StoreLink target, AnnouncedServer winner, ILogger log)
 {
     private const int BatchMessages = 512;
     private const int BatchBytes = 1024 * 1024;
@@ -32,10 +32,10 @@ internal sealed partial class StoreHandover(INodeContext node, IggyLink target, 
     private static readonly IggyConsumer _former = IggyConsumer.Of("chirps.handover");
 
     private readonly IggyConsumer _consumer = IggyConsumer.Of(string.Create(CultureInfo.InvariantCulture, $"chirps.handover/{winner.Store}"));
-    private readonly ChannelWriter _writer = new(target, onCaveat: target.ReportCaveat);
+    private readonly ChannelWriter _writer = new(target);
 
     /// <summary>Copies most messages of channels created by users, while new ones are still being stored. The nodes' own channels are short and still being read, so they are copied last.</summary>
-    /// <exception cref="IggyException">The other server cannot be reached or refused a request.</exception>
+    /// <exception cref="StoreException">The other server cannot be reached or refused a request.</exception>
     public async Task MoveChannelsAsync(Storage store, CancellationToken cancellationToken)
     {
         for (var round = 0; round < RoundsMax && await MoveAsync(store, static topic => !DurableChannels.IsReserved(topic.Name), cancellationToken).ConfigureAwait(false) > BatchMessages; round++)
@@ -44,7 +44,7 @@ internal sealed partial class StoreHandover(INodeContext node, IggyLink target, 
     }
 
     /// <summary>Copies all remaining messages, except the claims of groups, which apply only to this store. No message may be stored in the meantime.</summary>
-    /// <exception cref="IggyException">The other server cannot be reached or refused a request.</exception>
+    /// <exception cref="StoreException">The other server cannot be reached or refused a request.</exception>
     public Task MoveAllAsync(Storage store, CancellationToken cancellationToken) => MoveAsync(store, static topic => topic.Name != DurableChannels.GroupLog, cancellationToken);
 
     private async Task<long> MoveAsync(Storage store, Func<TopicState, bool> isWanted, CancellationToken cancellationToken)
@@ -122,13 +122,13 @@ internal sealed partial class StoreHandover(INodeContext node, IggyLink target, 
     {
         // An inbox keeps the retention that its owner has set here.
         var channel = topic.Name;
-        var partitions = await target.PartitionsAsync(channel, DurableChannels.IsInbox(channel) ? topic.ExpiryMicroseconds : null, cancellationToken).ConfigureAwait(false);
+        var partitions = await target.PartitionsAsync(channel, DurableChannels.IsInbox(channel) ? IggyStore.RetentionOf(topic.ExpiryMicroseconds) : null, cancellationToken).ConfigureAwait(false);
         foreach (var group in Decode(stored).GroupBy(message => CopiedMessages.PartitionOf(channel, message, partition, partitions)))
         {
             foreach (var send in CopiedMessages.Split(group))
             {
                 var result = await _writer.WriteAsync(channel, group.Key, send, cancellationToken).ConfigureAwait(false);
-                foreach (var refusal in result.Parts.Select(part => part.Refusal).OfType<IggyException>())
+                foreach (var refusal in result.Parts.Select(part => part.Refusal).OfType<StoreException>())
                 {
                     LogNotMoved(log, refusal.Message);
                 }

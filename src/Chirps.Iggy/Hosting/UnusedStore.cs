@@ -70,8 +70,8 @@ internal static partial class UnusedStore
             foreach (var partition in store.Find(topic)?.Partitions ?? [])
             {
                 var done = consumers.ToLookup(static consumer => consumer, consumer => store.Offsets.Find(new OffsetKey(topic.Key, partition.Key, consumer)) + 1 ?? 0);
-                var processed = consumers.Where(ChannelProgress.ReadsAll).SelectMany(consumer => done[consumer]).DefaultIfEmpty().Min();
-                var copied = consumers.Where(ChannelProgress.IsCopyMark).SelectMany(consumer => done[consumer]).DefaultIfEmpty().Max();
+                var processed = consumers.Where(static consumer => ChannelProgress.ReadsAll(consumer.Id.Name ?? "")).SelectMany(consumer => done[consumer]).DefaultIfEmpty().Min();
+                var copied = consumers.Where(static consumer => ChannelProgress.IsCopyMark(consumer.Id.Name ?? "")).SelectMany(consumer => done[consumer]).DefaultIfEmpty().Max();
                 var extent = partition.Extent;
                 stored += partition.Messages;
                 unread += extent.NextOffset - Math.Clamp(Math.Max(processed, copied), extent.StartOffset, extent.NextOffset);

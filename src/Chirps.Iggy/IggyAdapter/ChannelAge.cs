@@ -1,11 +1,9 @@
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Records;
 
 namespace Chirps.Iggy.Channels;
 
 /// <summary>Compares the messages of a channel with its retention.</summary>
-internal sealed class ChannelAge(IggyClient client, string stream, TopicDetails topic, DateTimeOffset now)
+internal sealed class ChannelAge(IChannelStore store, TopicDetails topic, DateTimeOffset now)
 {
     /// <summary>Releasing an offset takes two minutes, and the server's cleaner another one.</summary>
     private static readonly TimeSpan _deletionTime = TimeSpan.FromMinutes(5);
@@ -16,18 +14,6 @@ internal sealed class ChannelAge(IggyClient client, string stream, TopicDetails 
     /// <returns><see langword="null"/> if there is no limit, or only that of the server.</returns>
     public static TimeSpan? RetentionOf(ulong expiryMicroseconds)
         => expiryMicroseconds is 0 or >= long.MaxValue / TimeSpan.TicksPerMicrosecond ? null : TimeSpan.FromMicroseconds((long)expiryMicroseconds);
-
-    /// <summary>Returns when the oldest message was stored; <see langword="null"/> if none can be read.</summary>
-    public async Task<DateTimeOffset?> OldestAsync(CancellationToken cancellationToken)
-    {
-        var times = new List<DateTimeOffset?>();
-        foreach (var partition in topic.Partitions.Where(static partition => partition.Messages > 0))
-        {
-            times.Add(await StoredAtAsync(partition, 0, cancellationToken).ConfigureAwait(false));
-        }
-
-        return times.Min();
-    }
 
     /// <summary>Returns when the first message from an offset on was stored, if it has expired.</summary>
     public async Task<DateTimeOffset?> FindExpiredAsync(PartitionInfo partition, ulong from, CancellationToken cancellationToken)
@@ -59,10 +45,9 @@ internal sealed class ChannelAge(IggyClient client, string stream, TopicDetails 
     {
         try
         {
-            var strategy = from == 0 ? PollingStrategy.First : PollingStrategy.FromOffset(from);
-            return (await ChannelStart.FindAsync(client, stream, topic.Topic.Name, partition.Id, strategy, cancellationToken).ConfigureAwait(false))?.StoredAt;
+            return (await store.FindOneAsync(topic.Topic.Name, partition.Id, from == 0 ? Seek.Oldest : Seek.Offset(from), cancellationToken).ConfigureAwait(false))?.StoredAt;
         }
-        catch (IggyException)
+        catch (StoreException)
         {
             // Readers report a partition that cannot be read. It must not hide the counts of its channel, nor hold up the other partitions.
             return null;

@@ -4,13 +4,12 @@ using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Iggy.Protocol.Records;
-using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
 
 /// <summary>
 /// Finds channels and creates missing ones, such that a crash of the server loses no confirmed message. Iggy's defaults do not guarantee that, because a confirmed message may only be in
-/// memory. Servers since 0.9 have topic options for it; older ones are told to flush after each send, see <see cref="ChannelWriter"/>.
+/// memory. Servers since 0.9 have topic options for it; older ones are told to flush after each send, see <see cref="IggyAppender"/>.
 /// </summary>
 internal static class ChannelMaker
 {
@@ -18,9 +17,6 @@ internal static class ChannelMaker
 
     /// <summary>Iggy accepts only multiples of this as the size of a segment.</summary>
     private const int SegmentStep = 512;
-
-    /// <summary>The counts of attempts are forgotten if no group has a member for this long.</summary>
-    private static readonly TimeSpan _groupLogRetention = TimeSpan.FromDays(1);
 
     /// <summary>The topic options that guarantee durability, newest first: those of release 0.9.0, and those of its previews.</summary>
     private static readonly byte[][] _safe =
@@ -35,33 +31,26 @@ internal static class ChannelMaker
     /// <param name="channel">The channel.</param>
     /// <param name="partitions">The number of partitions for a new channel.</param>
     /// <param name="expiry">How long a new channel keeps messages, in microseconds; 0 for the server's default.</param>
-    /// <param name="onCaveat">Called with the reason if a crash of the server may lose confirmed messages.</param>
-    /// <param name="beginning">Called before the stream is created. Throws if it must not be created.</param>
+    /// <param name="options">The other settings of a new channel.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    /// <param name="copies">On how many servers a new channel is stored; 0 for the cluster's default. Only servers of Iggy 0.10 have this option.</param>
-    /// <param name="segmentBytes">The size of the segments of a new channel with a retention.</param>
     /// <exception cref="IggyException">The server refused the request or did not answer.</exception>
-    public static async ValueTask<int> PartitionsAsync(
-        IggyClient client, string stream, string channel, int partitions, ulong expiry, Action<string>? onCaveat, Action? beginning, CancellationToken cancellationToken,
-        int copies = 0, int segmentBytes = IggyOptions.DefaultSegmentBytes)
+    public static async Task<int> PartitionsAsync(IggyClient client, string stream, string channel, int partitions, ulong expiry, IggyStoreSettings options, CancellationToken cancellationToken)
     {
+        var onCaveat = options.OnCaveat;
         var topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
         if (topic is null)
         {
-            var count = DurableChannels.PartitionsOf(channel, partitions);
-            var settings = channel == DurableChannels.GroupLog
-                ? SettingsOf(client, (ulong)_groupLogRetention.TotalMicroseconds, GroupLogSegmentBytes, copies)
-                : SettingsOf(client, expiry, segmentBytes, copies);
+            var settings = SettingsOf(client, expiry, channel == DurableChannels.GroupLog ? GroupLogSegmentBytes : options.SegmentBytes, options.Copies);
             try
             {
-                await CreateAsync(client, stream, channel, count, settings, onCaveat, cancellationToken).ConfigureAwait(false);
+                await CreateAsync(client, stream, channel, partitions, settings, onCaveat, cancellationToken).ConfigureAwait(false);
             }
-            catch (IggyException exception) when (ChannelWriter.IsMissing(exception))
+            catch (IggyException exception) when (IggyErrors.IsNoChannel(exception))
             {
                 // Created only if it is missing: a user may have rights on the stream but not the right to create one.
-                beginning?.Invoke();
+                options.BeforeNewStream?.Invoke();
                 await IfMissing(client.CreateStreamAsync(stream, cancellationToken), IggyStatus.StreamNameExists).ConfigureAwait(false);
-                await CreateAsync(client, stream, channel, count, settings, onCaveat, cancellationToken).ConfigureAwait(false);
+                await CreateAsync(client, stream, channel, partitions, settings, onCaveat, cancellationToken).ConfigureAwait(false);
             }
 
             topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
@@ -74,25 +63,12 @@ internal static class ChannelMaker
         return topic is { Partitions.Count: > 0 } found ? found.Partitions.Count : throw IggyException.Refused(IggyCommand.GetTopic, IggyStatus.PartitionNotFound);
     }
 
-    /// <summary>Changes how long an existing channel keeps its messages.</summary>
-    /// <param name="client">The client of the server.</param>
-    /// <param name="stream">The stream that contains the channels.</param>
-    /// <param name="channel">The channel.</param>
-    /// <param name="retention">How long to keep messages. Zero means forever.</param>
-    /// <param name="isExplicit">Whether a user has chosen the time for this channel. If not, forever does not override a time that an operator has set with the server's own tools.</param>
-    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <summary>Changes how long a channel keeps its messages, in microseconds.</summary>
     /// <exception cref="IggyException">The server refused the request or did not answer.</exception>
-    public static async ValueTask RetainAsync(IggyClient client, string stream, string channel, TimeSpan retention, bool isExplicit, CancellationToken cancellationToken)
+    public static async Task RetainAsync(IggyClient client, string stream, string channel, ulong expiry, CancellationToken cancellationToken)
     {
-        var expiry = retention > TimeSpan.Zero ? (ulong)retention.TotalMicroseconds : IggyLimits.Unlimited;
-        if (await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) is not { Topic.Settings: var settings }
-            || settings.ExpiryMicroseconds == expiry
-            || (!isExplicit && expiry == IggyLimits.Unlimited && !InboxExpiry.IsOthers(settings.ExpiryMicroseconds)))
-        {
-            return;
-        }
-
-        settings = settings with { ExpiryMicroseconds = expiry };
+        var topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) ?? throw IggyException.Refused(IggyCommand.UpdateTopic, IggyStatus.TopicNotFound);
+        var settings = topic.Topic.Settings with { ExpiryMicroseconds = expiry };
         try
         {
             await client.UpdateTopicAsync(stream, channel, channel, settings, cancellationToken).ConfigureAwait(false);

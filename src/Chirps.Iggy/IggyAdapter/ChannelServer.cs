@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Client;
 
 namespace Chirps.Iggy.Channels;
@@ -19,7 +18,7 @@ public sealed class ChannelServer(IggyClient client, string stream, int partitio
 
     /// <inheritdoc/>
     public ValueTask<int> PartitionsAsync(string channel, CancellationToken cancellationToken = default)
-        => ChannelMaker.PartitionsAsync(Client, Stream, channel, partitions, expiry: 0, onCaveat: null, beginning: null, cancellationToken);
+        => new FixedSource(new IggyStore(Client, Stream), partitions).PartitionsAsync(channel, cancellationToken).WithIggyErrors();
 
     /// <inheritdoc/>
     public void Forget(string channel)

@@ -10,6 +10,9 @@ namespace Chirps.Iggy.Channels;
 /// </summary>
 internal static class ConfirmedPolls
 {
+    /// <summary>The consumer of all polls. They name their offset and store none, so it has no effect.</summary>
+    public static readonly IggyConsumer Reader = IggyConsumer.Of("chirps.reader");
+
     private const int Repeats = 5;
 
     private static readonly Backoff _pauses = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(400));
@@ -17,12 +20,12 @@ internal static class ConfirmedPolls
     /// <summary>Polls for a caller that draws a conclusion if a message is missing.</summary>
     /// <exception cref="IggyException">The server failed, or its answers still contradict the record after a few repeats.</exception>
     public static async Task<PolledMessages> PollConfirmedAsync(
-        this IggyClient client, IggyConsumer consumer, string stream, string channel, uint partition, PollingStrategy strategy, int count, CancellationToken cancellationToken)
+        this IggyClient client, string stream, string channel, uint partition, PollingStrategy strategy, int count, CancellationToken cancellationToken)
     {
         PartitionInfo? record = null;
         for (var repeats = 0; ; repeats++)
         {
-            var polled = await client.PollAsync(consumer, stream, channel, partition, strategy, count, false, cancellationToken).ConfigureAwait(false);
+            var polled = await client.PollAsync(Reader, stream, channel, partition, strategy, count, false, cancellationToken).ConfigureAwait(false);
             try
             {
                 if (await (polled.Count > 0 ? IsCompleteAsync(polled, repeats) : IsConfirmedAsync(polled.CurrentOffset)).ConfigureAwait(false))
@@ -58,7 +61,7 @@ internal static class ConfirmedPolls
                 return true;
             }
 
-            using var first = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false);
+            using var first = await client.PollAsync(Reader, stream, channel, partition, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false);
             var start = first.TryGetFirst(out var oldest) ? Math.Min(oldest.Offset, strategy.Value) : strategy.Value;
             return await RecordAsync().ConfigureAwait(false) is { } counted && start + skipped + counted.Messages <= ChannelStart.EndOf(counted);
         }
@@ -82,7 +85,7 @@ internal static class ConfirmedPolls
                 return newest > 0 || strategy is { Kind: PollingKind.Offset, Value: > 0 };
             }
 
-            using var polled = await client.PollAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(newest), 1, false, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollAsync(Reader, stream, channel, partition, PollingStrategy.FromOffset(newest), 1, false, cancellationToken).ConfigureAwait(false);
             return polled.TryGetFirst(out var last) ? last.BrokerMicroseconds < strategy.Value : newest > 0 && client.Dialect == IggyDialect.Classic;
         }
     }

@@ -1,6 +1,7 @@
 using System.Net;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Backup;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Checking;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Embedded;
@@ -10,7 +11,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Chirps.Iggy.Copying;
 
 /// <summary>The source or the target of a copy: an Iggy server, or the directory of an embedded store, which is served on loopback meanwhile.</summary>
-internal sealed class CopyEndpoint : IAsyncDisposable
+internal sealed class CopyEndpoint : ICopyEndpoint
 {
     private readonly EmbeddedIggyServer? _server;
 
@@ -25,13 +26,13 @@ internal sealed class CopyEndpoint : IAsyncDisposable
     /// <exception cref="FormatException">The URL is not valid.</exception>
     /// <exception cref="ArgumentException">The directory is not that of a store.</exception>
     /// <exception cref="IOException">A server uses the directory, or the disk has failed.</exception>
-    /// <exception cref="IggyException">The server cannot be reached, or rejects the login.</exception>
+    /// <exception cref="StoreException">The server cannot be reached, or rejects the login.</exception>
     public static async Task<CopyEndpoint> OpenAsync(string location, bool isSource, CancellationToken cancellationToken)
     {
         var endpoint = location.Contains("://", StringComparison.Ordinal) ? new CopyEndpoint(CommandUrl.Parse(location), null) : await ServeAsync(location, isSource).ConfigureAwait(false);
         try
         {
-            await endpoint.Client.WithTimeout(TimeSpan.FromSeconds(10)).ConnectAsync(cancellationToken).ConfigureAwait(false);
+            await endpoint.Client.WithTimeout(TimeSpan.FromSeconds(10)).ConnectAsync(cancellationToken).AsTask().WithStoreErrors().ConfigureAwait(false);
             return endpoint;
         }
         catch
@@ -41,12 +42,10 @@ internal sealed class CopyEndpoint : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the single consumers with stored offsets in a channel. Only a directory can list them.</summary>
-    public IEnumerable<IggyConsumer> ListConsumers(string stream, string channel)
-    {
-        var topic = _server?.Storage.State.Find(stream)?.Topics.Values.FirstOrDefault(one => one.Name == channel);
-        return topic is null ? [] : _server!.Storage.Offsets.All().Where(offset => offset.Key.TopicKey == topic.Key && !offset.Key.Consumer.IsGroup).Select(static offset => offset.Key.Consumer);
-    }
+    public IChannelStore StoreOf(string stream) => new IggyStore(Client, stream, new IggyStoreSettings { StoredReaders = channel => StoredReaders(stream, channel) });
+
+    public async Task<ulong?> CreatedAtAsync(string stream, CancellationToken cancellationToken)
+        => (await Client.GetStreamAsync(stream, cancellationToken).AsTask().WithStoreErrors().ConfigureAwait(false))?.Stream.CreatedMicroseconds;
 
     public async ValueTask DisposeAsync()
     {
@@ -55,6 +54,14 @@ internal sealed class CopyEndpoint : IAsyncDisposable
         {
             await _server.DisposeAsync().ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Returns the single consumers with stored offsets in a channel. Only a directory can list them.</summary>
+    private IEnumerable<string> StoredReaders(string stream, string channel)
+    {
+        var topic = _server?.Storage.State.Find(stream)?.Topics.Values.FirstOrDefault(one => one.Name == channel);
+        var keys = topic is null ? [] : _server!.Storage.Offsets.All().Select(static offset => offset.Key).Where(key => key.TopicKey == topic.Key && !key.Consumer.IsGroup);
+        return keys.Select(static key => key.Consumer.Id.Name).OfType<string>().Distinct();
     }
 
     private static async Task<CopyEndpoint> ServeAsync(string directory, bool isSource)

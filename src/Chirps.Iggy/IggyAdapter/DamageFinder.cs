@@ -4,7 +4,7 @@ using Chirps.Iggy.Protocol;
 namespace Chirps.Iggy.Channels;
 
 /// <summary>Finds the first readable message after damaged ones in a partition.</summary>
-internal sealed class DamageFinder(string channel, uint partition, IggyConsumer consumer)
+internal sealed class DamageFinder(string channel, uint partition)
 {
     /// <summary>The range of Iggy's errors about messages. Real servers also answer with one of them, 4100, if they cannot read a partition after a crash.</summary>
     private const uint FirstMessageError = 4000;
@@ -51,7 +51,7 @@ internal sealed class DamageFinder(string channel, uint partition, IggyConsumer 
     {
         try
         {
-            using var polled = await client.PollConfirmedAsync(consumer, stream, channel, partition, PollingStrategy.FromOffset(offset), 1, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollConfirmedAsync(stream, channel, partition, PollingStrategy.FromOffset(offset), 1, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (IggyException exception) when (IsCorrupt(exception))

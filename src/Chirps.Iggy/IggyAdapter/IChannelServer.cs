@@ -32,7 +32,4 @@ public interface IChannelServer
     {
         // Optional, for implementations that log.
     }
-
-    /// <summary>Whether a result of <see cref="PartitionsAsync"/> is no longer the cached one, so that it must be requested again.</summary>
-    internal bool IsOutdated(string channel, int partitions) => false;
 }

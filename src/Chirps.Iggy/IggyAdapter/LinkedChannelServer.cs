@@ -24,18 +24,10 @@ public sealed class LinkedChannelServer(IggyBackendFactory backends) : IChannelS
     public string Stream => backends.Link?.Stream ?? "";
 
     /// <inheritdoc/>
-    public async ValueTask<int> PartitionsAsync(string channel, CancellationToken cancellationToken = default)
-    {
-        var backend = backends.Backend ?? throw IggyException.NotConnected("This node has no backend for durable messages.");
-        await backend.UseAsync(cancellationToken).ConfigureAwait(false);
-        return await backend.Link.PartitionsAsync(channel, cancellationToken).ConfigureAwait(false);
-    }
+    public ValueTask<int> PartitionsAsync(string channel, CancellationToken cancellationToken = default) => Reading.Source.PartitionsAsync(channel, cancellationToken).WithIggyErrors();
 
     /// <inheritdoc/>
-    public void Forget(string channel) => backends.Link?.Forget(channel);
-
-    /// <inheritdoc/>
-    bool IChannelServer.IsOutdated(string channel, int partitions) => backends.Link is IChannelServer link && link.IsOutdated(channel, partitions);
+    public void Forget(string channel) => Reading.Source.Forget(channel);
 
     /// <inheritdoc/>
     public IDisposable? Use(string channel, string reader) => Names.Use(channel, reader);

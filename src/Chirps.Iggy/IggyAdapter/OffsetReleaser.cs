@@ -1,6 +1,5 @@
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Microsoft.Extensions.Logging;
 
@@ -14,30 +13,30 @@ internal sealed partial class OffsetReleaser : IAsyncDisposable
 {
     private static readonly TimeSpan _period = TimeSpan.FromMinutes(1);
 
-    private readonly IChannelServer _server;
+    private readonly IStoreSource _source;
     private readonly Func<bool> _isResponsible;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly GuardedLoop _loop;
     private HashSet<StoredOffset> _lastRound = [];
 
-    public OffsetReleaser(IChannelServer server, Func<bool> isResponsible, TimeProvider time, ILogger log)
+    public OffsetReleaser(IStoreSource source, Func<bool> isResponsible, TimeProvider time, ILogger log)
     {
-        (_server, _isResponsible, _time, _log) = (server, isResponsible, time, log);
+        (_source, _isResponsible, _time, _log) = (source, isResponsible, time, log);
         _loop = new GuardedLoop("Releasing offsets that hold expired messages", RunAsync, log, time);
     }
 
     public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     /// <summary>Checks all channels with a retention, and releases the offsets that are the same as in the last round. What fails is left to the next one.</summary>
-    internal Task RunRoundAsync(IggyClient client, CancellationToken cancellationToken) => TryAsync(async () =>
+    internal Task RunRoundAsync(IggyStore store, CancellationToken cancellationToken) => TryAsync(async () =>
     {
-        var topics = await client.GetTopicsAsync(_server.Stream, cancellationToken).ConfigureAwait(false);
+        var topics = await store.Client.GetTopicsAsync(store.Stream, cancellationToken).ConfigureAwait(false);
         var nodes = topics.Select(static topic => DurableChannels.NodeOf(topic.Name)).OfType<MemberId>().ToArray();
         var seen = new HashSet<StoredOffset>();
         foreach (var topic in topics.Where(static topic => topic.Messages > 0 && ChannelAge.RetentionOf(topic.Settings.ExpiryMicroseconds) is not null))
         {
-            await TryAsync(() => ReleaseAsync(client, topic.Name, nodes, seen, cancellationToken)).ConfigureAwait(false);
+            await TryAsync(() => ReleaseAsync(store, topic.Name, nodes, seen, cancellationToken)).ConfigureAwait(false);
         }
 
         _lastRound = seen;
@@ -48,9 +47,9 @@ internal sealed partial class OffsetReleaser : IAsyncDisposable
         using var timer = new PeriodicTimer(_period, _time);
         while (await timer.WaitForNextTickAsync(stopping).ConfigureAwait(false))
         {
-            if (_server.Client is { IsConnected: true, IsEmbedded: false } client && _isResponsible())
+            if (_source.Store is IggyStore { IsConnected: true, Client.IsEmbedded: false } store && _isResponsible())
             {
-                await RunRoundAsync(client, stopping).ConfigureAwait(false);
+                await RunRoundAsync(store, stopping).ConfigureAwait(false);
             }
         }
     }
@@ -61,23 +60,23 @@ internal sealed partial class OffsetReleaser : IAsyncDisposable
         {
             await requests().ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is IggyException or ObjectDisposedException)
+        catch (Exception exception) when (exception is StoreException || IggyErrors.Is(exception))
         {
             ChannelReader.LogWaiting(_log, exception.Message);
         }
     }
 
-    private async Task ReleaseAsync(IggyClient client, string channel, MemberId[] nodes, HashSet<StoredOffset> seen, CancellationToken cancellationToken)
+    private async Task ReleaseAsync(IggyStore store, string channel, MemberId[] nodes, HashSet<StoredOffset> seen, CancellationToken cancellationToken)
     {
-        var stream = _server.Stream;
-        if (await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) is not { } topic)
+        var stream = store.Stream;
+        if (await store.Client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false) is not { } topic)
         {
             return;
         }
 
-        var age = new ChannelAge(client, stream, topic, _time.GetUtcNow());
-        var store = new ProgressStore(client, stream, channel);
-        var subscribers = nodes.Where(node => channel == DurableChannels.Broadcast || channel == DurableChannels.Inbox(node)).ToDictionary(static node => DurableChannels.Reader(node).Id.Name!);
+        var age = new ChannelAge(store, topic, _time.GetUtcNow());
+        var offsets = new StoredOffsets(store.Client, stream, channel);
+        var subscribers = nodes.Where(node => channel == DurableChannels.Broadcast || channel == DurableChannels.Inbox(node)).ToDictionary(DurableChannels.ReaderOf);
         string[] derived = [DurableChannels.Resender, .. subscribers.Keys, .. nodes.Select(static node => DurableChannels.SiloPrefix + node)];
         ReaderRecords? records = null;
         foreach (var partition in age.WithClosedSegments)
@@ -87,10 +86,10 @@ internal sealed partial class OffsetReleaser : IAsyncDisposable
                 continue;
             }
 
-            records ??= await ReaderRecords.LoadAsync(client, stream, channel, cancellationToken).ConfigureAwait(false);
+            records ??= await ReaderRecords.LoadAsync(store.Client, stream, channel, cancellationToken).ConfigureAwait(false);
             foreach (var reader in records.Consumers.Union(derived))
             {
-                if (await store.LoadOffsetAsync(IggyConsumer.Of(reader), partition.Id, cancellationToken).ConfigureAwait(false) is not { } done)
+                if (await offsets.LoadOffsetAsync(IggyConsumer.Of(reader), partition.Id, cancellationToken).ConfigureAwait(false) is not { } done)
                 {
                     continue;
                 }
@@ -104,7 +103,7 @@ internal sealed partial class OffsetReleaser : IAsyncDisposable
 
                 if (subscribers.TryGetValue(reader, out var node))
                 {
-                    await RecordTopicsAsync(client, offset, node, cancellationToken).ConfigureAwait(false);
+                    await RecordTopicsAsync(store, offset, node, cancellationToken).ConfigureAwait(false);
                 }
 
                 if (await records.ReleaseAsync(reader, partition.Id, done, IggyTime.ToMicroseconds(storedAt), cancellationToken).ConfigureAwait(false))
@@ -116,15 +115,15 @@ internal sealed partial class OffsetReleaser : IAsyncDisposable
     }
 
     /// <summary>Records a node's offsets for single topics that it has not recorded itself. Their names are found only in the messages that are about to be deleted.</summary>
-    private async Task RecordTopicsAsync(IggyClient client, StoredOffset common, MemberId node, CancellationToken cancellationToken)
+    private static async Task RecordTopicsAsync(IggyStore store, StoredOffset common, MemberId node, CancellationToken cancellationToken)
     {
-        var store = new ProgressStore(client, _server.Stream, common.Channel);
-        var topics = await BroadcastOffsets.FindTopicsAsync(client, _server.Stream, common.Channel, common.Partition, node, cancellationToken).ConfigureAwait(false);
-        foreach (var consumer in topics.SelectMany(topic => DurableChannels.TopicReaders(node, topic)))
+        var offsets = new StoredOffsets(store.Client, store.Stream, common.Channel);
+        var topics = await BroadcastOffsets.FindTopicsAsync(store, common.Channel, common.Partition, node, cancellationToken).ConfigureAwait(false);
+        foreach (var reader in topics.SelectMany(topic => DurableChannels.TopicReaders(node, topic)))
         {
-            if (await store.LoadOffsetAsync(consumer, common.Partition, cancellationToken).ConfigureAwait(false) is not null)
+            if (await offsets.LoadOffsetAsync(IggyConsumer.Of(reader), common.Partition, cancellationToken).ConfigureAwait(false) is not null)
             {
-                await store.RecordOffsetAsync(consumer, cancellationToken).ConfigureAwait(false);
+                await store.RegisterIfNeededAsync(common.Channel, reader, cancellationToken).ConfigureAwait(false);
             }
         }
     }

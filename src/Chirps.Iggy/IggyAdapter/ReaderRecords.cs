@@ -11,19 +11,20 @@ namespace Chirps.Iggy.Channels;
 /// </summary>
 internal sealed class ReaderRecords(IggyClient client, string stream, string channel, IReadOnlyList<GroupInfo> groups)
 {
-    private static readonly string[] _recordPrefixes = [DurableChannels.ReaderRecordPrefix, DurableChannels.OffsetRecordPrefix];
+    /// <summary>The prefix of the consumer groups without members that record a named reader. A group of Chirps has no prefix.</summary>
+    private const string NamedPrefix = "chirps.reader/";
 
-    private readonly ProgressStore _store = new(client, stream, channel);
+    /// <summary>The same for <see cref="ReaderKind.Unlisted"/>.</summary>
+    private const string UnlistedPrefix = "chirps.offset/";
+
+    private readonly StoredOffsets _store = new(client, stream, channel);
     private readonly ILookup<ulong, ReleasedOffset> _released = groups.Select(static group => ReleasedOffset.Parse(group.Name)).OfType<ReleasedOffset>().ToLookup(static one => one.Reader);
 
-    /// <summary>The groups that stand for a named reader, a group of Chirps, or a group of another program.</summary>
-    public IEnumerable<string> Readers => Records.Where(static name => !name.StartsWith(DurableChannels.OffsetRecordPrefix, StringComparison.Ordinal));
-
     /// <summary>All groups except released offsets.</summary>
-    public IEnumerable<string> Records => groups.Select(static group => group.Name).Where(static name => ReleasedOffset.Parse(name) is null);
+    public IEnumerable<ReaderRecord> All => groups.Where(static group => ReleasedOffset.Parse(group.Name) is null).Select(RecordOf);
 
     /// <summary>The recorded names under which Chirps may have stored an offset. No name of another program is among them.</summary>
-    public IEnumerable<string> Consumers => Records.Select(ConsumerOf).Where(static name => Encoding.UTF8.GetByteCount(name) is > 0 and <= IggyLimits.NameBytesMax);
+    public IEnumerable<string> Consumers => All.Select(static record => record.ProgressName).Where(static name => Encoding.UTF8.GetByteCount(name) is > 0 and <= IggyLimits.NameBytesMax);
 
     public static async Task<ReaderRecords> LoadAsync(IggyClient client, string stream, string channel, CancellationToken cancellationToken)
     {
@@ -31,12 +32,37 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
         {
             return new ReaderRecords(client, stream, channel, await client.GetGroupsAsync(stream, channel, cancellationToken).ConfigureAwait(false));
         }
-        catch (IggyException exception) when (ChannelWriter.IsMissing(exception) || exception.Status == IggyStatus.Unauthorized)
+        catch (IggyException exception) when (IggyErrors.IsNoChannel(exception) || exception.Status == IggyStatus.Unauthorized)
         {
             // A user who may not list groups has not created any.
             return new ReaderRecords(client, stream, channel, []);
         }
     }
+
+    /// <summary>Creates the group for a record, unless it exists or its name would be too long.</summary>
+    public static async Task AddAsync(IggyClient client, string stream, string channel, ReaderRecord record, CancellationToken cancellationToken)
+    {
+        var name = NameOf(record);
+        try
+        {
+            if (Encoding.UTF8.GetByteCount(name) <= IggyLimits.NameBytesMax)
+            {
+                await client.CreateGroupAsync(stream, channel, name, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (IggyException exception) when (exception.Status == IggyStatus.GroupNameExists)
+        {
+            // It is already recorded.
+        }
+    }
+
+    /// <summary>Returns the name of the group for a record.</summary>
+    public static string NameOf(ReaderRecord record) => record.Kind switch
+    {
+        ReaderKind.Named => NamedPrefix + record.Name,
+        ReaderKind.Unlisted => UnlistedPrefix + record.Name,
+        _ => record.Name,
+    };
 
     /// <summary>Returns the progress of a reader without a stored offset; <see langword="null"/> if none was released, or the channel was emptied since.</summary>
     public async Task<ulong?> FindReleasedAsync(IggyConsumer reader, uint partition, CancellationToken cancellationToken)
@@ -48,7 +74,7 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
 
         try
         {
-            using var polled = await client.PollConfirmedAsync(reader, stream, channel, partition, PollingStrategy.FromOffset(released.Done), 1, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollConfirmedAsync(stream, channel, partition, PollingStrategy.FromOffset(released.Done), 1, cancellationToken).ConfigureAwait(false);
             var applies = polled.TryGetFirst(out var next) ? next.Offset > released.Done || next.BrokerMicroseconds == released.StoredAt : polled.CurrentOffset >= released.Done;
             return applies ? released.Done : null;
         }
@@ -76,7 +102,7 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
             return false;
         }
 
-        await _store.StoreAsync(reader, partition, done: 0, cancellationToken).ConfigureAwait(false);
+        await _store.StoreAsync(IggyConsumer.Of(reader), partition, done: 0, cancellationToken).ConfigureAwait(false);
         return true;
     }
 
@@ -84,7 +110,7 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
     /// <returns>Whether there were any.</returns>
     public async Task<bool> RemoveAsync(string reader, int partitions, CancellationToken cancellationToken)
     {
-        var isNode = DurableChannels.NodeOfReader(IggyConsumer.Of(reader)) is not null;
+        var isNode = DurableChannels.NodeOfReader(reader) is not null;
         var consumers = Consumers.Where(name => name == reader || name == DurableChannels.GroupPrefix + reader || (isNode && name.StartsWith(reader + "/", StringComparison.Ordinal))).ToHashSet();
         if (DurableChannels.IsReserved(reader))
         {
@@ -98,14 +124,14 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
             hadOffset |= await _store.HasOffsetAsync(IggyConsumer.Of(consumer), partitions, cancellationToken).ConfigureAwait(false);
             for (var partition = 0u; partition < partitions; partition++)
             {
-                await _store.StoreAsync(consumer, partition, done: 0, cancellationToken).ConfigureAwait(false);
+                await _store.StoreAsync(IggyConsumer.Of(consumer), partition, done: 0, cancellationToken).ConfigureAwait(false);
             }
 
             records.AddRange(_released[ReleasedOffset.HashOf(consumer)].Select(static one => one.Name));
         }
 
         // A group that has members or offsets itself belongs to another program.
-        foreach (var group in groups.Where(group => group.Members == 0 && consumers.Contains(ConsumerOf(group.Name))))
+        foreach (var group in groups.Where(group => group.Members == 0 && consumers.Contains(RecordOf(group).ProgressName)))
         {
             if (!await _store.HasOffsetAsync(IggyConsumer.Group(group.Name), partitions, cancellationToken).ConfigureAwait(false))
             {
@@ -117,8 +143,12 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
         return hadOffset || records.Count > 0;
     }
 
-    private static string ConsumerOf(string group)
-        => Array.Find(_recordPrefixes, one => group.StartsWith(one, StringComparison.Ordinal)) is { } prefix ? group[prefix.Length..] : DurableChannels.GroupPrefix + group;
+    private static ReaderRecord RecordOf(GroupInfo group) => group.Name switch
+    {
+        var name when name.StartsWith(NamedPrefix, StringComparison.Ordinal) => new(ReaderKind.Named, name[NamedPrefix.Length..]),
+        var name when name.StartsWith(UnlistedPrefix, StringComparison.Ordinal) => new(ReaderKind.Unlisted, name[UnlistedPrefix.Length..]),
+        var name => new(ReaderKind.Group, name) { HasMembers = group.Members > 0 },
+    };
 
     private IEnumerable<ReleasedOffset> ReleasedOf(string reader, uint partition) => _released[ReleasedOffset.HashOf(reader)].Where(one => one.Partition == partition);
 

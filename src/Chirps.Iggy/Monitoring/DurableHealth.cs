@@ -1,5 +1,4 @@
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Backend;
@@ -153,25 +152,25 @@ internal sealed class DurableProblem(DurableHealth health, (ProblemKind Kind, st
     public static readonly TimeSpan SilenceTime = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
-    private (Connection Connection, long Since)? _failing;
+    private (StoreConnection Connection, long Since)? _failing;
     private volatile bool _isReported;
 
     public bool IsReported => _isReported;
 
     /// <summary>Returns how long an error must last before it is reported. Without one, an answer is missing.</summary>
-    public static TimeSpan TimeFor(Exception? failure) => failure is IggyException { Failure: IggyFailure.Refused or IggyFailure.Malformed } ? RefusalTime : SilenceTime;
+    public static TimeSpan TimeFor(Exception? failure) => failure is StoreException { IsAnswer: true } ? RefusalTime : SilenceTime;
 
     /// <summary>Records a failure, and reports the problem once failures have lasted for a time.</summary>
     /// <param name="why">The reason.</param>
     /// <param name="connection">The current connection; <see langword="null"/> without one, which the status already shows.</param>
     /// <param name="lasting">The time.</param>
-    public void Fail(string why, Connection? connection, TimeSpan lasting)
+    public void Fail(string why, StoreConnection? connection, TimeSpan lasting)
     {
         lock (_gate)
         {
             if (_failing?.Connection != connection)
             {
-                _failing = connection is null ? null : (connection, time.GetTimestamp());
+                _failing = connection is null ? null : (connection.Value, time.GetTimestamp());
             }
 
             if (_failing is { } failing && time.GetElapsedTime(failing.Since) >= lasting)

@@ -8,12 +8,12 @@ internal sealed class OutboxWatch : IAsyncDisposable
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
 
     private readonly Outbox _outbox;
-    private readonly IggyLink _link;
+    private readonly StoreLink _link;
     private readonly DurableHealth _health;
     private readonly TimeProvider _time;
     private readonly GuardedLoop _loop;
 
-    public OutboxWatch(Outbox outbox, IggyLink link, DurableHealth health, TimeProvider time, ILogger log)
+    public OutboxWatch(Outbox outbox, StoreLink link, DurableHealth health, TimeProvider time, ILogger log)
     {
         (_outbox, _link, _health, _time) = (outbox, link, health, time);
         _loop = new GuardedLoop("Watching the outbox", WatchAsync, log, time);

@@ -1,5 +1,5 @@
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
-using Chirps.Iggy.Protocol.Records;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
@@ -20,7 +20,7 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
     private readonly INodeContext _node;
     private readonly TimeProvider _time;
     private readonly GuardedLoop _loop;
-    private Dictionary<string, (TopicInfo Channel, IReadOnlyList<ConsumerLag> Readers)> _measured = [];
+    private Dictionary<string, (ChannelSummary Channel, IReadOnlyList<ConsumerLag> Readers)> _measured = [];
     private volatile ReaderLag[] _lags = [];
 
     public ReaderLagWatch(MeshChannels channels, INodeContext node, TimeProvider time, ILogger log)
@@ -49,9 +49,9 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
     /// <param name="stopping">Stops measuring.</param>
     internal async Task<ReaderLag[]> MeasureAsync(bool isComplete, CancellationToken stopping)
     {
-        var measured = new Dictionary<string, (TopicInfo Channel, IReadOnlyList<ConsumerLag> Readers)>(StringComparer.Ordinal);
+        var measured = new Dictionary<string, (ChannelSummary Channel, IReadOnlyList<ConsumerLag> Readers)>(StringComparer.Ordinal);
         var lags = new List<ReaderLag>();
-        foreach (var channel in (await _channels.ListTopicsAsync(stopping).ConfigureAwait(false)).Where(static channel => !DurableChannels.IsReserved(channel.Name)))
+        foreach (var channel in (await _channels.ListSummariesAsync(stopping).ConfigureAwait(false)).Where(static channel => !DurableChannels.IsReserved(channel.Name)))
         {
             var before = _measured.GetValueOrDefault(channel.Name);
             var isSettled = !isComplete && (before.Channel?.Messages, before.Channel?.SizeBytes) == (channel.Messages, channel.SizeBytes) && before.Readers.All(static reader => reader.Lag == 0);

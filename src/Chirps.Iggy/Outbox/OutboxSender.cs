@@ -1,5 +1,4 @@
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol.Records;
 using Microsoft.Extensions.Logging;
@@ -24,7 +23,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
     private readonly Outbox _outbox;
     private readonly RefusedMessages _refused;
     private readonly HeldPartitions _held;
-    private readonly IggyLink _link;
+    private readonly StoreLink _link;
     private readonly DurableMetrics _metrics;
     private readonly OutboxFeeds _feeds;
     private readonly Action<string> _stored;
@@ -41,7 +40,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
     /// <summary>The position to continue at. Earlier messages wait for partitions that accept none.</summary>
     private ulong _next;
 
-    public OutboxSender(Outbox outbox, RefusedMessages refused, HeldPartitions held, IggyLink link, DurableMetrics metrics, OutboxFeeds feeds, Action<string> stored, TimeProvider time, ILogger log)
+    public OutboxSender(Outbox outbox, RefusedMessages refused, HeldPartitions held, StoreLink link, DurableMetrics metrics, OutboxFeeds feeds, Action<string> stored, TimeProvider time, ILogger log)
     {
         _outbox = outbox;
         _refused = refused;
@@ -54,7 +53,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         _log = log;
 
         // It does not wait for a primary that is away, because the messages of other partitions would wait too.
-        _writer = new ChannelWriter(link, _sendTimeout, link.ReportCaveat);
+        _writer = new ChannelWriter(link, new AppendWait(_sendTimeout));
         _running = Task.Run(() => LoopGuard.RunAsync("Sending the outbox", _ => RunAsync(), _log, TimeProvider.System, _stopping.Token));
     }
 
@@ -158,7 +157,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
             }
 
             SentPart[] results = [.. sends.SelectMany(parts => parts)];
-            var isAway = Array.Exists(results, static part => part.Failure is IggyException { Failure: IggyFailure.NotConnected });
+            var isAway = Array.Exists(results, static part => part.Failure is StoreException { Fault: StoreFault.NotConnected });
             _untilTrial.Begin(Environment.TickCount64, isAway ? FailoverPauseMilliseconds : PartitionPause.LongestMilliseconds);
             return Settle(results);
         }
@@ -251,7 +250,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         {
             partitions = await _link.PartitionsAsync(channel, _stopping.Token).ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is IggyException or ObjectDisposedException or OperationCanceledException)
+        catch (Exception exception) when (exception is StoreException or OperationCanceledException)
         {
             return [new SentPart(null, messages, exception)];
         }
@@ -292,7 +291,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         {
             if (part.Failure is { } failure)
             {
-                _link.Report(channel, failure);
+                _link.NotStored(channel, failure);
             }
 
             return;
@@ -300,7 +299,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
 
         if (kind == OutboxChangeKind.Delivered)
         {
-            _link.Report(channel, null);
+            _link.Stored(channel);
             _stored(channel);
         }
 
@@ -345,6 +344,6 @@ internal sealed partial class OutboxSender : IAsyncDisposable
         public bool IsUnknown { get; init; }
 
         /// <summary>Why the server rejected the messages.</summary>
-        public IggyException? Why { get; init; }
+        public StoreException? Why { get; init; }
     }
 }

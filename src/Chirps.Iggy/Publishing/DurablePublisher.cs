@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Chirps.Engine.Membership;
-using Chirps.Iggy.Client;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
@@ -28,7 +28,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
     private static readonly TimeSpan _timeoutMax = TimeSpan.FromMilliseconds(int.MaxValue);
 
     private readonly INodeContext _node;
-    private readonly IggyLink _link;
+    private readonly StoreLink _link;
     private readonly Outbox _outbox;
     private readonly HeldPartitions _held;
     private readonly DurableMetrics _metrics;
@@ -43,11 +43,11 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
     private int _waitingMessages;
     private bool _isStopped;
 
-    public DurablePublisher(INodeContext node, IggyLink link, Outbox outbox, HeldPartitions held, MessageClock clock, DurableMetrics metrics, Action<string> stored, TimeProvider time, ILogger log)
+    public DurablePublisher(INodeContext node, StoreLink link, Outbox outbox, HeldPartitions held, MessageClock clock, DurableMetrics metrics, Action<string> stored, TimeProvider time, ILogger log)
     {
         (_node, _link, _outbox, _held, _clock, _metrics, _stored, _time, _log) = (node, link, outbox, held, clock, metrics, stored, time, log);
         _timeout = node.Options.Backends.Iggy.SendTimeout;
-        _batcher = new PublishBatcher(link, new ChannelWriter(link, _timeout, link.ReportCaveat), this, _timeout, time);
+        _batcher = new PublishBatcher(link, new ChannelWriter(link, new AppendWait(_timeout)), this, _timeout, time);
     }
 
     /// <summary>Counts a result, and returns it. Sends to inboxes and broadcasts pass through the node, which counts them itself.</summary>
@@ -122,7 +122,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
 
     void IPublishRules.Stored(string channel)
     {
-        _link.Report(channel, null);
+        _link.Stored(channel);
         _stored(channel);
     }
 
@@ -130,25 +130,25 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
     {
         if (failure is not null)
         {
-            _link.Report(channel, failure);
+            _link.NotStored(channel, failure);
         }
 
         // The outcome of messages that were not stored:
         //   rejected for good        Rejected
         //   certainly not stored     added to the outbox: Queued, or Rejected if it is full
         //   possibly stored          Unknown, so that the sender decides whether to resend. Added to the outbox while this node moves its messages to another host
-        if (failure is IggyException refusal && ChannelWriter.IsFinal(refusal))
+        if (failure is StoreException { IsFinal: true } refusal)
         {
             LogRefused(_log, messages.Count, channel, refusal.Message);
             Complete(messages, Outcome.Rejected, FailureReason.Refused);
         }
-        else if ((!isUnknown || _link.IsMoving) && failure is null or IggyException or ObjectDisposedException or OperationCanceledException)
+        else if ((!isUnknown || _link.IsMoving) && failure is null or StoreException or OperationCanceledException)
         {
             await QueueAsync(messages).ConfigureAwait(false);
         }
-        else if (failure is IggyException lost)
+        else if (failure is StoreException lost)
         {
-            Complete(messages, Outcome.Unknown, ReasonOf(lost.Failure));
+            Complete(messages, Outcome.Unknown, ReasonOf(lost));
         }
         else
         {
@@ -224,10 +224,10 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         }
     }
 
-    private static FailureReason ReasonOf(IggyFailure failure) => failure switch
+    private static FailureReason ReasonOf(StoreException failure) => failure switch
     {
-        IggyFailure.ConnectionLost => FailureReason.NotConnected,
-        IggyFailure.Refused or IggyFailure.Malformed => FailureReason.ServerFailed,
+        { Fault: StoreFault.ConnectionLost } => FailureReason.NotConnected,
+        { IsAnswer: true } => FailureReason.ServerFailed,
         _ => FailureReason.DeadlinePassed,
     };
 

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Node;
 
@@ -11,12 +10,12 @@ namespace Chirps.Iggy.Backend;
 /// Queues messages by partition, and passes them to the <see cref="ChannelWriter"/> in batches. Each partition has one request at a time, with the messages that arrived during the previous one, so
 /// they are stored in the order of the calls. Thread-safe.
 /// </summary>
-/// <param name="server">The server.</param>
+/// <param name="source">Finds the store.</param>
 /// <param name="writer">Sends a batch.</param>
 /// <param name="rules">Handles messages that were not stored.</param>
 /// <param name="timeout">The maximum time to find the partitions of a channel, or to create it.</param>
 /// <param name="time">The clock.</param>
-internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer, IPublishRules rules, TimeSpan timeout, TimeProvider time)
+internal sealed class PublishBatcher(IStoreSource source, ChannelWriter writer, IPublishRules rules, TimeSpan timeout, TimeProvider time)
 {
     /// <summary>Idle channels are forgotten when there are this many, or twice as many as were busy the last time.</summary>
     internal const int KeptChannels = 1024;
@@ -89,7 +88,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
     /// <summary>An inbox has one partition on every server. For other channels, another server can have a different number, and operators can add some.</summary>
     private bool KnowsPartitions(ChannelQueue channel)
         => DurableChannels.IsInbox(channel.Name)
-            || (channel.Known is { Client: { } client } known && client == server.Client && time.GetElapsedTime(known.At) < IggyLink.CacheTime && !server.IsOutdated(channel.Name, known.Partitions));
+            || (channel.Known is { Store: { } store } known && store == source.Store && time.GetElapsedTime(known.At) < StoreLink.CacheTime && !source.IsOutdated(channel.Name, known.Partitions));
 
     /// <summary>Requests the number of partitions of a channel, and routes the messages that wait for it.</summary>
     private async Task ResolveAsync(ChannelQueue channel)
@@ -100,12 +99,12 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
             await DrainedAsync(channel).ConfigureAwait(false);
 
             // Read before the request: if the server changes in the meantime, the answer belongs to the previous one and is requested again.
-            var client = server.Client;
+            var store = source.Store;
             var found = await RequestPartitionsAsync(channel).ConfigureAwait(false);
             var started = new List<PartitionQueue>();
             lock (_gate)
             {
-                channel.Known = found is { } partitions ? (client, partitions, time.GetTimestamp()) : default;
+                channel.Known = found is { } partitions ? (store, partitions, time.GetTimestamp()) : default;
                 if (KnowsPartitions(channel))
                 {
                     started.AddRange(TakeAll(channel.Unrouted).Select(channel.Route).OfType<PartitionQueue>());
@@ -135,7 +134,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
             if (!await rules.MustWaitAsync(channel.Name, partition: null).ConfigureAwait(false))
             {
                 using var deadline = new CancellationTokenSource(timeout, time);
-                return await server.PartitionsAsync(channel.Name, deadline.Token).ConfigureAwait(false);
+                return await source.PartitionsAsync(channel.Name, deadline.Token).ConfigureAwait(false);
             }
         }
         catch (Exception exception)
@@ -242,14 +241,13 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
                 encoded[index] = batch[index].Encoded;
             }
 
-            var client = server.Client;
             var result = await writer.WriteAsync(channel, partition, encoded.AsMemory(0, batch.Count), queue.ChosenAmong).ConfigureAwait(false);
             foreach (var part in result.Parts)
             {
                 var messages = part.Count == batch.Count ? batch : batch[part.Start..(part.Start + part.Count)];
                 if (part.Refusal is null)
                 {
-                    CompleteStored(messages, partition, part, client);
+                    CompleteStored(messages, partition, part);
                     rules.Stored(channel);
                 }
                 else
@@ -276,15 +274,15 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
         return true;
     }
 
-    private static void CompleteStored(List<OutgoingMessage> messages, uint partition, in WrittenPart part, IggyClient? client)
+    private static void CompleteStored(List<OutgoingMessage> messages, uint partition, in WrittenPart part)
     {
         var hasOffsets = part.Place switch
         {
             null => false,
             { Offsets: { } each } => each.Count == messages.Count,
 
-            // Iggy reports the offset of the first message only. If one of the messages may have been stored before, the offsets of the others cannot be derived from it.
-            _ => client?.ReportsEachOffset != false || messages.Count == 1 || !messages.Exists(static message => message.HasChosenId),
+            // Some stores report the offset of the first message only. If one of the messages may have been stored before, the offsets of the others cannot be derived from it.
+            _ => part.IsExact || messages.Count == 1 || !messages.Exists(static message => message.HasChosenId),
         };
         for (var index = 0; index < messages.Count; index++)
         {
@@ -302,7 +300,7 @@ internal sealed class PublishBatcher(IChannelServer server, ChannelWriter writer
         public Queue<OutgoingMessage> Unrouted { get; } = new();
 
         /// <summary>The number of partitions, with the server that reported it and the time.</summary>
-        public (IggyClient? Client, int Partitions, long At) Known { get; set; }
+        public (IChannelStore? Store, int Partitions, long At) Known { get; set; }
 
         public bool IsResolving { get; set; }
 

@@ -1,5 +1,5 @@
 using System.Runtime.ExceptionServices;
-using Chirps.Iggy.Client;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol.Records;
 
 namespace Chirps.Iggy.Backend;
@@ -13,10 +13,17 @@ internal readonly record struct WriteResult(WrittenPart[] Parts, Exception? Fail
     public int Settled => Parts.Length == 0 ? 0 : Parts[^1].Start + Parts[^1].Count;
 
     /// <summary>Whether the remaining messages may have been stored.</summary>
-    public bool IsUnknown => Failure is not (null or IggyException { MayHaveTakenEffect: false } or ObjectDisposedException);
+    public bool IsUnknown => Failure is not (null or StoreException { MayHaveTakenEffect: false });
 
     /// <summary>The failure or the first rejection; <see langword="null"/> if all messages were stored.</summary>
     public Exception? Error => Failure ?? Array.Find(Parts, static part => part.Refusal is not null).Refusal;
+
+    /// <summary>Adds the result of the remaining messages.</summary>
+    public WriteResult FollowedBy(WriteResult rest)
+    {
+        var settled = Settled;
+        return new WriteResult([.. Parts, .. rest.Parts.Select(part => part with { Start = settled + part.Start })], rest.Failure);
+    }
 
     /// <summary>Throws the <see cref="Error"/>, if there is one.</summary>
     public void EnsureStored()
@@ -33,4 +40,8 @@ internal readonly record struct WriteResult(WrittenPart[] Parts, Exception? Fail
 /// <param name="Count">The number of messages.</param>
 /// <param name="Place">Where they are stored, if the server reports it.</param>
 /// <param name="Refusal">Why the server rejected the message.</param>
-internal readonly record struct WrittenPart(int Start, int Count, SendPlace? Place, IggyException? Refusal);
+internal readonly record struct WrittenPart(int Start, int Count, SendPlace? Place, StoreException? Refusal)
+{
+    /// <inheritdoc cref="Appended.IsExact"/>
+    public bool IsExact { get; init; }
+}

@@ -1,7 +1,3 @@
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol.Records;
-
 namespace Chirps.Iggy.Channels;
 
 /// <summary>
@@ -11,12 +7,6 @@ internal sealed class ChannelWatch(ReadServices services)
 {
     /// <summary>How long a server holds a request before it answers that nothing has changed. Shorter than the timeout of a request.</summary>
     public static readonly TimeSpan HoldTime = TimeSpan.FromSeconds(20);
-
-    /// <summary>Up to this many readers all ask the server themselves.</summary>
-    private const int FewReaders = 32;
-
-    /// <summary>The embedded server holds 64 requests of a connection. The rest is for the group log and for watches.</summary>
-    private const int HeldPollsMax = 56;
 
     /// <summary>Each channel lengthens the pause between two lists by this much, so that their cost does not grow with the number of channels.</summary>
     private static readonly TimeSpan _pausePerChannel = TimeSpan.FromMicroseconds(500);
@@ -28,8 +18,8 @@ internal sealed class ChannelWatch(ReadServices services)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, List<TaskCompletionSource>> _waiters = new(StringComparer.Ordinal);
-    private Dictionary<string, (TopicInfo Topic, long ChangedIn)> _channels = new(StringComparer.Ordinal);
-    private (Connection? Connection, long At, Task<Dictionary<string, TopicInfo>>? Topics) _cached;
+    private Dictionary<string, (ChannelSummary Summary, long ChangedIn)> _channels = new(StringComparer.Ordinal);
+    private (StoreConnection? Connection, long At, Task<Dictionary<string, ChannelSummary>>? Channels) _cached;
     private long _version;
     private int _readers;
     private int _heldPolls;
@@ -38,17 +28,18 @@ internal sealed class ChannelWatch(ReadServices services)
     /// <summary>Counts the lists. Read it before polling, and pass it to <see cref="WaitAsync"/>.</summary>
     public long Version => Interlocked.Read(ref _version);
 
-    public bool HasFewReaders => Volatile.Read(ref _readers) <= FewReaders;
+    /// <summary>Whether all readers ask the store themselves.</summary>
+    public bool HasFewReaders(IChannelStore store) => Volatile.Read(ref _readers) <= store.Traits.DirectReadersMax;
 
     /// <summary>Counts readers that start or stop.</summary>
     public void AddReaders(int count) => Interlocked.Add(ref _readers, count);
 
     /// <summary>Reserves one of the polls that the server holds.</summary>
-    public bool TryHoldPoll(bool isUrgent)
+    public bool TryHoldPoll(IChannelStore store, bool isUrgent)
     {
         lock (_gate)
         {
-            var isFree = isUrgent || _heldPolls < HeldPollsMax;
+            var isFree = isUrgent || _heldPolls < store.Traits.WaitsMax;
             _heldPolls += isFree ? 1 : 0;
             return isFree;
         }
@@ -63,25 +54,25 @@ internal sealed class ChannelWatch(ReadServices services)
     }
 
     /// <summary>Returns a channel as a recent list shows it; <see langword="null"/> if it is missing, or the server refuses the list.</summary>
-    public async Task<TopicInfo?> FindAsync(IggyClient client, string channel)
+    public async Task<ChannelSummary?> FindAsync(IChannelStore store, string channel)
     {
-        Task<Dictionary<string, TopicInfo>> listing;
+        Task<Dictionary<string, ChannelSummary>> listing;
         lock (_gate)
         {
-            var connection = Connection.Of(client);
-            if (_cached.Topics is null or { IsFaulted: true } || _cached.Connection != connection || TimeProvider.System.GetElapsedTime(_cached.At) >= _listAge)
+            var connection = StoreConnection.Of(store);
+            if (_cached.Channels is null or { IsFaulted: true } || _cached.Connection != connection || TimeProvider.System.GetElapsedTime(_cached.At) >= _listAge)
             {
-                _cached = (connection, TimeProvider.System.GetTimestamp(), ListAsync(client));
+                _cached = (connection, TimeProvider.System.GetTimestamp(), ListAsync(store));
             }
 
-            listing = _cached.Topics!;
+            listing = _cached.Channels!;
         }
 
         try
         {
             return (await listing.ConfigureAwait(false)).GetValueOrDefault(channel);
         }
-        catch (IggyException exception) when (exception.Failure == IggyFailure.Refused)
+        catch (StoreException exception) when (exception.IsRefusal)
         {
             return null;
         }
@@ -118,38 +109,29 @@ internal sealed class ChannelWatch(ReadServices services)
         }
     }
 
-    private static bool IsSame(TopicInfo one, TopicInfo other)
-        => (one.CreatedMicroseconds, one.Partitions, one.Messages, one.SizeBytes) == (other.CreatedMicroseconds, other.Partitions, other.Messages, other.SizeBytes);
+    private static bool IsSame(ChannelSummary one, ChannelSummary other)
+        => (one.CreatedAt, one.Partitions, one.Messages, one.SizeBytes) == (other.CreatedAt, other.Partitions, other.Messages, other.SizeBytes);
 
-    private async Task<Dictionary<string, TopicInfo>> ListAsync(IggyClient client)
-    {
-        try
-        {
-            return (await client.GetTopicsAsync(services.Server.Stream).ConfigureAwait(false)).ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
-        }
-        catch (IggyException exception) when (ChannelWriter.IsMissing(exception))
-        {
-            return [];
-        }
-    }
+    private static async Task<Dictionary<string, ChannelSummary>> ListAsync(IChannelStore store)
+        => (await store.ListAsync(CancellationToken.None).ConfigureAwait(false)).ToDictionary(static channel => channel.Name, StringComparer.Ordinal);
 
     private async Task RunAsync()
     {
-        (Connection? Connection, ulong Change) seen = default;
+        (StoreConnection? Connection, ulong Change) seen = default;
         while (HasWaiters())
         {
             var pause = services.PollInterval * 10;
             try
             {
-                var client = services.Client();
-                var connection = Connection.Of(client);
+                var store = services.Source.Required();
+                var connection = StoreConnection.Of(store);
                 var isSame = seen.Connection is null || seen.Connection == connection;
                 var lastChange = isSame ? seen.Change : 0;
-                var change = client.CanWaitForChange ? await client.WaitForChangeAsync(lastChange, HoldTime).ConfigureAwait(false) : 0;
-                var topics = await ListAsync(client).ConfigureAwait(false);
+                var change = store.Traits.ReportsChanges ? await store.WaitForChangeAsync(lastChange, HoldTime).ConfigureAwait(false) : 0;
+                var summaries = await ListAsync(store).ConfigureAwait(false);
                 seen = (connection, change);
-                Apply(topics, wakesAll: !isSame);
-                pause = TimeSpan.FromTicks(Math.Max((change > 0 ? services.PollInterval : pause).Ticks, _pausePerChannel.Ticks * topics.Count));
+                Apply(summaries, wakesAll: !isSame);
+                pause = TimeSpan.FromTicks(Math.Max((change > 0 ? services.PollInterval : pause).Ticks, _pausePerChannel.Ticks * summaries.Count));
             }
             catch (Exception)
             {
@@ -171,12 +153,12 @@ internal sealed class ChannelWatch(ReadServices services)
         }
     }
 
-    private void Apply(Dictionary<string, TopicInfo>? topics, bool wakesAll)
+    private void Apply(Dictionary<string, ChannelSummary>? summaries, bool wakesAll)
     {
         lock (_gate)
         {
             var (version, before) = (Interlocked.Increment(ref _version), _channels);
-            _channels = topics?.ToDictionary(static one => one.Key, one => (one.Value, ChangedIn(one.Value)), StringComparer.Ordinal) ?? before;
+            _channels = summaries?.ToDictionary(static one => one.Key, one => (one.Value, ChangedIn(one.Value)), StringComparer.Ordinal) ?? before;
             foreach (var (channel, waiters) in _waiters)
             {
                 var hasChanged = _channels.TryGetValue(channel, out var known) ? known.ChangedIn == version : before.ContainsKey(channel);
@@ -186,7 +168,7 @@ internal sealed class ChannelWatch(ReadServices services)
                 }
             }
 
-            long ChangedIn(TopicInfo topic) => before.TryGetValue(topic.Name, out var known) && IsSame(known.Topic, topic) ? known.ChangedIn : version;
+            long ChangedIn(ChannelSummary summary) => before.TryGetValue(summary.Name, out var known) && IsSame(known.Summary, summary) ? known.ChangedIn : version;
         }
     }
 }

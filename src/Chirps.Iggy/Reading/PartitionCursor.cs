@@ -1,6 +1,5 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 
 namespace Chirps.Iggy.Channels;
 
@@ -8,13 +7,8 @@ namespace Chirps.Iggy.Channels;
 /// The access of every kind of reader to a partition: it polls, waits for new messages, pauses after errors, and reports what lasts. The reader keeps the position. One call at a time, except that
 /// <see cref="PollAsync"/> can run twice.
 /// </summary>
-internal sealed class PartitionCursor(ReadServices services, string channel, uint partition, IggyConsumer consumer) : IDisposable
+internal sealed class PartitionCursor(ReadServices services, string channel, uint partition) : IDisposable
 {
-    private const int HeldPollMessages = 256;
-
-    /// <summary>The size of an answer that is requested from servers that do not limit it themselves.</summary>
-    private const long AnswerBytes = 4 * 1024 * 1024;
-
     /// <summary>A partition counts as busy for this long after a message.</summary>
     private static readonly TimeSpan _busyTime = TimeSpan.FromSeconds(10);
 
@@ -28,7 +22,7 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     private static readonly TimeSpan _unpolledMax = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
-    private readonly PartitionPoller _poller = new(channel, partition, consumer);
+    private readonly ReadHistory _history = new(channel, partition);
     private readonly PartitionPause _pause = new();
     private readonly DurableProblem _problem = services.Health.Track(ProblemKind.Read, channel, (int)partition);
     private HeldPoll? _held;
@@ -36,15 +30,14 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     private long _busyUntil;
     private long _answeredAt;
     private long _listVersion;
-    private long _messageBytes = AnswerBytes / 8; // the average size; a guess until the first answer
     private bool _hasLost; // whether the server has counted messages but returned none of them
     private bool _isCounted;
 
     /// <summary>If set, the partition always counts as busy, and servers that hold no polls are polled at this interval.</summary>
     public TimeSpan? BusyPollInterval { get; init; }
 
-    /// <inheritdoc cref="PartitionPoller.End"/>
-    public ulong End => _poller.End;
+    /// <inheritdoc cref="ReadHistory.End"/>
+    public ulong End => _history.End;
 
     /// <summary>Whether errors have lasted, and are reported.</summary>
     public bool IsUnreadable => _problem.IsReported && !_hasLost;
@@ -57,79 +50,75 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
 
     private static TimeProvider Clock => TimeProvider.System;
 
-    private string Stream => services.Server.Stream;
+    /// <summary>The newest message that was read.</summary>
+    public ReadMark? Newest => _history.Newest;
 
-    /// <summary>Whether an error says that the partition or its channel was deleted.</summary>
-    public static bool IsMissing(IggyException exception) => ChannelWriter.IsMissing(exception) || exception.Status is IggyStatus.PartitionNotFound or IggyStatus.PartitionReplaced;
+    /// <summary>Whether the partition was checked on the current connection.</summary>
+    public bool IsChecked(IChannelStore store) => _history.IsCheckedOn(store.Connection);
 
-    /// <inheritdoc cref="PartitionPoller.IsChecked"/>
-    public bool IsChecked(IggyClient client) => _poller.IsChecked(client);
+    /// <summary>Whether to poll although the counts of the channel show nothing new. They may come from a replica that stays behind.</summary>
+    public bool IsPollOverdue(IChannelStore store) => store.Traits.HasReplicas && Clock.GetElapsedTime(_answeredAt) >= _unpolledMax;
 
-    /// <summary>Whether to poll although the record of the topic shows nothing new. In a cluster, it may come from a backup that stays behind.</summary>
-    public bool IsPollOverdue(IggyClient client) => client.IsCluster && Clock.GetElapsedTime(_answeredAt) >= _unpolledMax;
+    /// <summary>Sets an end that is known from elsewhere, so that an empty answer before it is not believed.</summary>
+    public void Expect(ulong end) => _history.End = end;
 
-    /// <inheritdoc cref="PartitionPoller.Expect"/>
-    public void Expect(ulong end) => _poller.Expect(end);
-
-    /// <inheritdoc cref="PartitionPoller.Begin"/>
+    /// <inheritdoc cref="ReadHistory.Begin"/>
     public void Begin()
     {
-        _poller.Begin();
+        _history.Begin();
         DropHeld();
     }
 
     /// <summary>Returns the offset at which a reader without progress starts.</summary>
-    public async Task<ulong> OldestAsync(IggyClient client, CancellationToken cancellationToken)
-    {
-        var topic = await client.GetTopicFromPrimariesAsync(Stream, channel, partition, cancellationToken).ConfigureAwait(false);
-        return topic?.Partitions.ElementAtOrDefault((int)partition) is { } known ? await ChannelStart.OldestAsync(client, Stream, channel, known, cancellationToken).ConfigureAwait(false) : 0;
-    }
+    public async Task<ulong> OldestAsync(IChannelStore store, CancellationToken cancellationToken)
+        => await store.DescribeAsync(channel, partition, cancellationToken).ConfigureAwait(false) is { } known ? await store.OldestAsync(channel, known, cancellationToken).ConfigureAwait(false) : 0;
 
-    /// <inheritdoc cref="PartitionPoller.FetchEndAsync"/>
-    public Task<ulong> FetchEndAsync(IggyClient client, CancellationToken cancellationToken) => _poller.FetchEndAsync(client, Stream, cancellationToken);
+    /// <summary>Requests the end of the partition without reading messages.</summary>
+    public async Task<ulong> FetchEndAsync(IChannelStore store, CancellationToken cancellationToken)
+        => _history.End = (await store.DescribeAsync(channel, partition, cancellationToken).ConfigureAwait(false))?.End ?? 0;
 
-    /// <inheritdoc cref="PartitionPoller.HasNewestAsync"/>
-    public Task<bool> HasNewestAsync(IggyClient client, CancellationToken cancellationToken) => _poller.HasNewestAsync(client, Stream, cancellationToken);
+    /// <summary>Whether a store has the newest message that was read, at its offset and with its time. It then has the same partition.</summary>
+    public async Task<bool> HasNewestAsync(IChannelStore store, CancellationToken cancellationToken)
+        => _history.Newest is { } newest && await store.MarkAtAsync(channel, partition, newest.Offset, cancellationToken).ConfigureAwait(false) == newest;
 
     /// <summary>Returns when a message was stored, in microseconds; <see langword="null"/> if it cannot be read.</summary>
-    public async Task<ulong?> FindAsync(IggyClient client, ulong offset, CancellationToken cancellationToken)
-        => (await _poller.FindAsync(client, Stream, offset, cancellationToken).ConfigureAwait(false))?.StoredAt;
+    public async Task<ulong?> FindAsync(IChannelStore store, ulong offset, CancellationToken cancellationToken)
+        => (await store.MarkAtAsync(channel, partition, offset, cancellationToken).ConfigureAwait(false))?.StoredAt;
 
     /// <summary>Checks that the partition still has the messages that were read.</summary>
-    /// <param name="client">The client of the server.</param>
+    /// <param name="store">The store.</param>
     /// <param name="position">The position of the reader; 0 if it has several.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>Where to continue if the offsets have started again; otherwise <see langword="null"/>.</returns>
-    public async ValueTask<ulong?> CheckAsync(IggyClient client, ulong position, CancellationToken cancellationToken)
+    public async ValueTask<ulong?> CheckAsync(IChannelStore store, ulong position, CancellationToken cancellationToken)
     {
-        if (await _poller.CheckAsync(client, Stream, cancellationToken).ConfigureAwait(false) is { } first)
+        if (_history.IsCheckDue(store.Connection) && await store.CheckAsync(_history, cancellationToken).ConfigureAwait(false) is { } first)
         {
             DropHeld();
             return first;
         }
 
-        await _poller.MarkAsync(client, Stream, position, cancellationToken).ConfigureAwait(false);
+        if (position > 0 && _history.NeedsMark)
+        {
+            _history.Mark(await store.MarkAtAsync(channel, partition, position - 1, cancellationToken).ConfigureAwait(false));
+        }
+
         return null;
     }
 
     /// <summary>Checks the partition, and requests messages from an offset on.</summary>
-    /// <inheritdoc cref="PartitionPoller.PollAsync" path="/exception"/>
-    public async Task<PartitionAnswer> ReadAsync(IggyClient client, ulong from, int count, CancellationToken cancellationToken)
-        => await CheckAsync(client, from, cancellationToken).ConfigureAwait(false) is { } first
+    /// <exception cref="StoreException">The store failed, or can read nothing from the offset on.</exception>
+    public async Task<PartitionAnswer> ReadAsync(IChannelStore store, ulong from, int count, CancellationToken cancellationToken)
+        => await CheckAsync(store, from, cancellationToken).ConfigureAwait(false) is { } first
             ? PartitionAnswer.Restart(first)
-            : await PollAsync(client, from, count, cancellationToken).ConfigureAwait(false);
+            : await PollAsync(store, from, count, cancellationToken).ConfigureAwait(false);
 
     /// <summary>Requests messages from an offset on. Call <see cref="CheckAsync"/> first. After a wait, the messages that ended it are returned, whatever their number.</summary>
-    /// <inheritdoc cref="PartitionPoller.PollAsync" path="/exception"/>
-    public async Task<PartitionAnswer> PollAsync(IggyClient client, ulong from, int count, CancellationToken cancellationToken)
+    /// <exception cref="StoreException">The store failed, or can read nothing from the offset on.</exception>
+    public async Task<PartitionAnswer> PollAsync(IChannelStore store, ulong from, int count, CancellationToken cancellationToken)
     {
         _listVersion = services.Channels.Version;
-        if (!client.IsEmbedded)
-        {
-            count = (int)Math.Clamp(AnswerBytes / _messageBytes, 1, count);
-        }
-
-        var answer = await _poller.PollAsync(client, Stream, from, count, cancellationToken, TakeHeld(client, from)).ConfigureAwait(false);
+        var answer = await store.ReadAsync(_history, from, count, TakeHeld(store, from), cancellationToken).ConfigureAwait(false);
         _answeredAt = Clock.GetTimestamp();
         if (answer.IsRestart)
         {
@@ -140,9 +129,9 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
             _hasLost = true;
             _problem.Report($"the server reports messages {from} to {answer.Next - 1} but returns none of them");
         }
-        else if (answer.Messages is { } polled)
+        else if (answer.Messages is not null)
         {
-            (_hasLost, _messageBytes) = (false, (polled.Bytes / polled.Count) + 1);
+            _hasLost = false;
             Volatile.Write(ref _busyUntil, Clock.DeadlineIn(_busyTime));
         }
 
@@ -150,7 +139,7 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     }
 
     /// <summary>Waits until there may be a message at or after an offset, or until one of the events. Does not throw.</summary>
-    public Task WaitAsync(IggyClient client, ulong from, Task[] events, CancellationToken cancellationToken)
+    public Task WaitAsync(IChannelStore store, ulong from, Task[] events, CancellationToken cancellationToken)
     {
         if (!_isCounted)
         {
@@ -159,28 +148,28 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
         }
 
         // An answer that arrived on a new connection was discarded.
-        if (!IsChecked(client))
+        if (!IsChecked(store))
         {
             return services.PauseAsync(services.PollInterval, events, cancellationToken);
         }
 
-        if (!IsBusy && !services.Channels.HasFewReaders)
+        if (!IsBusy && !services.Channels.HasFewReaders(store))
         {
             return services.Channels.WaitAsync(channel, _listVersion, events, cancellationToken);
         }
 
-        return HoldPoll(client, from) is { } held
+        return HoldPoll(store, from) is { } held
             ? services.PauseAsync(Timeout.InfiniteTimeSpan, [.. events, held], cancellationToken)
             : services.PauseAsync(BusyPollInterval ?? services.PollInterval, events, cancellationToken);
     }
 
     /// <summary>Sends a poll that the server holds until there is a message at or after an offset.</summary>
     /// <returns>Completes with the answer; <see langword="null"/> if the server holds no polls, or no more.</returns>
-    public Task? HoldPoll(IggyClient client, ulong from)
+    public Task? HoldPoll(IChannelStore store, ulong from)
     {
         lock (_gate)
         {
-            if (!client.CanWait || Connection.Of(client) is not { } connection || (_refusedAt is { } refused && Clock.GetElapsedTime(refused) < _refusalPause))
+            if (!store.Traits.CanWait || StoreConnection.Of(store) is not { } connection || (_refusedAt is { } refused && Clock.GetElapsedTime(refused) < _refusalPause))
             {
                 return null;
             }
@@ -191,9 +180,9 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
             }
 
             DropHeld();
-            if (services.Channels.TryHoldPoll(isUrgent: BusyPollInterval is not null))
+            if (services.Channels.TryHoldPoll(store, isUrgent: BusyPollInterval is not null))
             {
-                _held = new HeldPoll(connection, from, Clock.GetElapsedTime(_answeredAt) < _continuation, HoldAsync(client, from));
+                _held = new HeldPoll(connection, from, Clock.GetElapsedTime(_answeredAt) < _continuation, HoldAsync(store, from));
             }
 
             return _held?.Answer;
@@ -223,14 +212,14 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <returns>The pause before the next attempt.</returns>
     public TimeSpan Fail(Exception exception)
     {
-        if (exception is IggyException missing && IsMissing(missing))
+        if (exception is StoreException { IsMissing: true })
         {
             // The channel may be created again, and then its offsets start again.
-            services.Server.Forget(channel);
-            _poller.Invalidate();
+            services.Source.Forget(channel);
+            _history.Invalidate();
         }
 
-        if (exception is IggyException damage && DamageFinder.IsDamage(damage))
+        if (exception is StoreException { IsOfMessages: true })
         {
             _problem.Report(exception.Message);
         }
@@ -255,17 +244,17 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     }
 
     /// <summary>The poll is never canceled, because it counts against the limit of the server until it is answered.</summary>
-    private async Task<PolledMessages?> HoldAsync(IggyClient client, ulong from)
+    private async Task<PolledMessages?> HoldAsync(IChannelStore store, ulong from)
     {
         try
         {
-            return await client.PollAndWaitAsync(consumer, Stream, channel, partition, from, HeldPollMessages, ChannelWatch.HoldTime).ConfigureAwait(false);
+            return await store.WaitForMessageAsync(channel, partition, from, ChannelWatch.HoldTime).ConfigureAwait(false);
         }
         catch (Exception exception)
         {
             // The next ordinary poll reports an error that lasts.
             Volatile.Write(ref _busyUntil, 0);
-            var isLasting = exception is not IggyException failure || (failure.Failure is IggyFailure.Refused or IggyFailure.Malformed && !IsMissing(failure));
+            var isLasting = exception is not StoreException or StoreException { IsAnswer: true, IsMissing: false };
             lock (_gate)
             {
                 if (isLasting)
@@ -282,11 +271,11 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
         }
     }
 
-    private PolledMessages? TakeHeld(IggyClient client, ulong from)
+    private PolledMessages? TakeHeld(IChannelStore store, ulong from)
     {
         lock (_gate)
         {
-            if (_held is not { IsContinuation: true, Answer: { IsCompletedSuccessfully: true, Result: { Count: > 0 } polled } } held || held.From != from || held.Connection != Connection.Of(client))
+            if (_held is not { IsContinuation: true, Answer: { IsCompletedSuccessfully: true, Result: { Count: > 0 } polled } } held || held.From != from || held.Connection != StoreConnection.Of(store))
             {
                 return null;
             }
@@ -305,5 +294,5 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
         }
     }
 
-    private sealed record HeldPoll(Connection Connection, ulong From, bool IsContinuation, Task<PolledMessages?> Answer);
+    private sealed record HeldPoll(StoreConnection Connection, ulong From, bool IsContinuation, Task<PolledMessages?> Answer);
 }

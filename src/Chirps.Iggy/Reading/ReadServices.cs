@@ -1,19 +1,15 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Consumers;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Iggy.Channels;
 
-/// <summary>What all readers of one server share. It needs no mesh. Thread-safe.</summary>
+/// <summary>What all readers of one store share. It needs no mesh. Thread-safe.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore has nothing to release unless its wait handle is used.")]
 internal sealed class ReadServices
 {
-    private static readonly ConditionalWeakTable<IChannelServer, ReadServices> _withoutNode = [];
     private static readonly IggyOptions _defaults = new();
 
     private readonly Lock _gate = new();
@@ -21,13 +17,13 @@ internal sealed class ReadServices
     private readonly long _createdAt;
     private GroupSession? _session;
 
-    public ReadServices(IChannelServer server, DurableHealth health, TimeProvider time, ILogger log)
+    public ReadServices(IStoreSource source, DurableHealth health, TimeProvider time, ILogger log)
     {
-        (Server, Health, Time, Log, _createdAt) = (server, health, time, log, time.GetTimestamp());
+        (Source, Health, Time, Log, _createdAt) = (source, health, time, log, time.GetTimestamp());
         Channels = new ChannelWatch(this);
     }
 
-    public IChannelServer Server { get; }
+    public IStoreSource Source { get; }
 
     public DurableHealth Health { get; }
 
@@ -39,7 +35,7 @@ internal sealed class ReadServices
     public ChannelWatch Channels { get; }
 
     /// <summary>Returns the backend of the node, if there is one.</summary>
-    public Func<IggyBackend?> Backend { get; init; } = static () => null;
+    public Func<ChannelBackend?> Backend { get; init; } = static () => null;
 
     /// <summary>Those of the node; <see langword="null"/> without one.</summary>
     public Losses? Losses => Backend()?.Losses;
@@ -57,20 +53,8 @@ internal sealed class ReadServices
 
     public TimeSpan ClaimTimeout => (Backend()?.Options ?? _defaults).ClaimTimeout;
 
-    /// <summary>Returns the services for a server. The other arguments apply to one without a node, at the first call.</summary>
-    public static ReadServices Of(IChannelServer server, TimeProvider? time = null, ILogger? log = null)
-    {
-        if (server is LinkedChannelServer linked)
-        {
-            return linked.Reading;
-        }
-
-        (time, log) = (time ?? TimeProvider.System, log ?? NullLogger.Instance);
-        return _withoutNode.GetValue(server, _ => new ReadServices(server, new DurableHealth(log, time) { PartitionChanged = server.Report }, time, log));
-    }
-
-    /// <exception cref="IggyException">No server is known.</exception>
-    public IggyClient Client() => Server.Client ?? throw IggyException.NotConnected("No durable server is known.");
+    /// <summary>The open connection to the store; <see langword="null"/> if there is none.</summary>
+    public StoreConnection? Connection => StoreConnection.Of(Source.Store);
 
     /// <summary>
     /// Waits for a time, or until one of the events. Does not throw. The time ends on <see cref="Time"/> or on the system's clock, whichever is first: a test can skip a pause, and reading continues
@@ -99,12 +83,12 @@ internal sealed class ReadServices
     /// <summary>Reports an error of a request that is going to be repeated.</summary>
     public void Report(DurableProblem problem, Exception exception)
     {
-        if (exception is ObjectDisposedException or OperationCanceledException)
+        if (exception is StoreException { Fault: StoreFault.Replaced } or ObjectDisposedException or OperationCanceledException)
         {
             return;
         }
 
-        if (exception is IggyException)
+        if (exception is StoreException)
         {
             ChannelReader.LogWaiting(Log, exception.Message);
         }
@@ -113,7 +97,7 @@ internal sealed class ReadServices
             ChannelReader.LogBroken(Log, exception);
         }
 
-        problem.Fail(exception.Message, Connection.Of(Server.Client), DurableProblem.TimeFor(exception));
+        problem.Fail(exception.Message, Connection, DurableProblem.TimeFor(exception));
     }
 
     private async Task PauseOnBothClocksAsync(TimeSpan longest, Task[] events, CancellationToken cancellationToken)

@@ -2,47 +2,46 @@ using System.Runtime.CompilerServices;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 
 namespace Chirps.Iggy.Durable;
 
 /// <summary>One replay of a channel: polls its partitions and merges their messages by the time at which they were stored. Supports one reader.</summary>
-internal sealed class Replay(IggyBackend backend, IggyClient client, string channel, ReplaySettings settings)
+internal sealed class Replay(ChannelBackend backend, string channel, ReplaySettings settings)
 {
     private const int BatchMessages = 512;
 
     private readonly List<ReplayCursor> _cursors = [];
     private readonly MemberId _host = backend.Link.Host;
-    private IggyClient _found = client; // the client from the link; _client is the same one with the timeout of this replay
-    private IggyClient _client = client.WithTimeout(backend.RequestTimeout);
+
+    private IChannelStore Store => backend.Link.Required().WithTimeout(backend.RequestTimeout);
 
     /// <summary>Fixes the start of the replay and, unless it follows, the end.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        var topic = await _client.GetTopicFromPrimariesAsync(backend.Link.Stream, channel, (uint?)settings.Partition, cancellationToken).ConfigureAwait(false)
+        var store = Store;
+        var state = await store.DescribeAsync(channel, ExactEnds.Of((uint?)settings.Partition), cancellationToken).ConfigureAwait(false)
             ?? throw MeshChannels.UnknownChannel(channel);
         var from = settings.From;
-        if (settings.Partition is { } wanted && topic.Partitions.All(partition => partition.Id != wanted))
+        if (settings.Partition is { } wanted && state.Partitions.All(partition => partition.Id != wanted))
         {
-            throw new ChannelException(ChannelFault.UnknownPartition, $"channel '{channel}' has no partition {wanted}; it has {topic.Partitions.Count}");
+            throw new ChannelException(ChannelFault.UnknownPartition, $"channel '{channel}' has no partition {wanted}; it has {state.Partitions.Count}");
         }
 
-        if (from.Kind == ReplayStartKind.Offset && settings.Partition is null && topic.Partitions.Count > 1)
+        if (from.Kind == ReplayStartKind.Offset && settings.Partition is null && state.Partitions.Count > 1)
         {
-            throw new ArgumentException($"partition: required with an offset, because channel '{channel}' has {topic.Partitions.Count} partitions");
+            throw new ArgumentException($"partition: required with an offset, because channel '{channel}' has {state.Partitions.Count} partitions");
         }
 
-        ulong[] ends = [.. topic.Partitions.Select(ChannelStart.EndOf)];
+        var ends = state.Ends();
         var starts = from.Kind switch
         {
             ReplayStartKind.Now => ends,
             ReplayStartKind.Offset => [.. ends.Select(_ => from.OffsetValue)],
-            _ => await StartOf(from).ResolveAsync(_client, backend.Link.Stream, channel, topic.Partitions, cancellationToken).ConfigureAwait(false),
+            _ => await StartOf(from).ResolveAsync(store, channel, state.Partitions, cancellationToken).ConfigureAwait(false),
         };
-        foreach (var (index, partition) in topic.Partitions.Index().Where(one => settings.Partition is null || one.Item.Id == settings.Partition))
+        foreach (var (index, partition) in state.Partitions.Index().Where(one => settings.Partition is null || one.Item.Id == settings.Partition))
         {
-            _cursors.Add(new ReplayCursor(
-                backend.Reading, channel, partition.Id, starts[index], settings.Follow ? ulong.MaxValue : ends[index], (long)(partition.SizeBytes / Math.Max(1, partition.Messages)) + 1));
+            _cursors.Add(new ReplayCursor(backend.Reading, channel, partition.Id, starts[index], settings.Follow ? ulong.MaxValue : ends[index], partition.MessageBytes));
         }
     }
 
@@ -103,13 +102,7 @@ internal sealed class Replay(IggyBackend backend, IggyClient client, string chan
         MeshChannels.ThrowIfStopping(backend);
         if (backend.Link.Host != _host)
         {
-            throw MeshChannels.Explain(new ObjectDisposedException(nameof(IggyClient)));
-        }
-
-        if (backend.Link.Client is { } present && present != _found)
-        {
-            // The same host is back at another address.
-            (_found, _client) = (present, present.WithTimeout(backend.RequestTimeout));
+            throw MeshChannels.Replaced();
         }
 
         // One answer for each partition is in memory, so request fewer messages if there are many partitions or large messages. Never request more than needed.
@@ -119,18 +112,19 @@ internal sealed class Replay(IggyBackend backend, IggyClient client, string chan
         var concurrency = (int)Math.Clamp(settings.AheadBytes / empty.Max(static cursor => cursor.MessageBytes), 1, empty.Length);
         try
         {
+            var store = Store;
             foreach (var cursors in empty.Chunk(concurrency))
             {
-                await Task.WhenAll(cursors.Select(cursor => cursor.PollAsync(_client, (int)Math.Clamp(settings.AheadBytes / _cursors.Count / cursor.MessageBytes, 1, count), cancellationToken)))
+                await Task.WhenAll(cursors.Select(cursor => cursor.PollAsync(store, (int)Math.Clamp(settings.AheadBytes / _cursors.Count / cursor.MessageBytes, 1, count), cancellationToken)))
                     .ConfigureAwait(false);
             }
         }
-        catch (Exception exception) when (settings.Follow && exception is IggyException { Failure: not IggyFailure.Refused } or ObjectDisposedException)
+        catch (StoreException exception) when (settings.Follow && !exception.IsRefusal)
         {
             // The server is unavailable. Continue when it is back.
             Array.ForEach(empty, cursor => cursor.IsAtEnd = cursor.Read.Count == 0);
         }
-        catch (Exception exception) when (exception is IggyException or ObjectDisposedException)
+        catch (StoreException exception)
         {
             throw MeshChannels.Explain(exception);
         }

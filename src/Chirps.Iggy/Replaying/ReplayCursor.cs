@@ -17,9 +17,7 @@ namespace Chirps.Iggy.Durable;
 /// <param name="messageBytes">The average size of the messages.</param>
 internal sealed class ReplayCursor(ReadServices services, string channel, uint partition, ulong next, ulong end, long messageBytes) : IDisposable
 {
-    private static readonly IggyConsumer _reader = IggyConsumer.Of("chirps.replay");
-
-    private readonly PartitionCursor _cursor = new(services, channel, partition, _reader);
+    private readonly PartitionCursor _cursor = new(services, channel, partition);
     private ulong _next = next;
     private bool _hasGoneBack; // whether a gap has reported that the offsets started again
 
@@ -36,7 +34,7 @@ internal sealed class ReplayCursor(ReadServices services, string channel, uint p
     public bool HasMore => _next < end;
 
     /// <summary>Requests the next messages.</summary>
-    public async Task PollAsync(IggyClient client, int count, CancellationToken cancellationToken)
+    public async Task PollAsync(IChannelStore store, int count, CancellationToken cancellationToken)
     {
         var hasEnd = end < ulong.MaxValue;
         if (hasEnd)
@@ -48,11 +46,11 @@ internal sealed class ReplayCursor(ReadServices services, string channel, uint p
         {
             do
             {
-                await PollOnceAsync(client, count, cancellationToken).ConfigureAwait(false);
+                await PollOnceAsync(store, count, cancellationToken).ConfigureAwait(false);
             }
-            while (Read.Count == 0 && !_cursor.IsChecked(client));
+            while (Read.Count == 0 && !_cursor.IsChecked(store));
         }
-        catch (IggyException exception) when (!hasEnd && exception.Failure == IggyFailure.NotConnected)
+        catch (StoreException exception) when (!hasEnd && exception.Fault == StoreFault.NotConnected)
         {
             // A replay that follows waits, so only the status can tell why.
             _cursor.Fail(exception);
@@ -71,12 +69,12 @@ internal sealed class ReplayCursor(ReadServices services, string channel, uint p
     public void Dispose() => _cursor.Dispose();
 
     /// <summary>Polls once. Returns no messages if the connection has changed since the partition was checked.</summary>
-    private async Task PollOnceAsync(IggyClient client, int count, CancellationToken cancellationToken)
+    private async Task PollOnceAsync(IChannelStore store, int count, CancellationToken cancellationToken)
     {
-        var answer = await _cursor.ReadAsync(client, _next, count, cancellationToken).ConfigureAwait(false);
+        var answer = await _cursor.ReadAsync(store, _next, count, cancellationToken).ConfigureAwait(false);
         if (answer.IsRestart && answer.Next >= _next)
         {
-            answer = await _cursor.PollAsync(client, _next, count, cancellationToken).ConfigureAwait(false);
+            answer = await _cursor.PollAsync(store, _next, count, cancellationToken).ConfigureAwait(false);
         }
 
         _cursor.Succeed();

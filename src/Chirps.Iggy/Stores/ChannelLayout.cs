@@ -1,7 +1,17 @@
-namespace Chirps.Iggy.Backend;
+using Chirps.Iggy.Backend;
 
-/// <summary>How a channel is created, in place of the node's configuration.</summary>
+namespace Chirps.Iggy.Channels;
+
+/// <summary>How a channel is created.</summary>
 /// <param name="Partitions">The number of partitions.</param>
-/// <param name="Retention">How long messages are kept. Zero means forever.</param>
+/// <param name="Retention">How long messages are kept. Zero means the store's default, which is normally forever.</param>
 /// <param name="ReplacesRetention">Whether an existing channel gets this retention too.</param>
-internal sealed record ChannelLayout(int Partitions, TimeSpan Retention, bool ReplacesRetention);
+internal sealed record ChannelLayout(int Partitions, TimeSpan Retention, bool ReplacesRetention = false)
+{
+    /// <summary>The counts of attempts are forgotten if no group has a member for this long.</summary>
+    private static readonly TimeSpan _groupLogRetention = TimeSpan.FromDays(1);
+
+    /// <summary>Returns the layout for configured values. Inboxes and the group log have their own.</summary>
+    public static ChannelLayout Of(string channel, int partitions, TimeSpan retention)
+        => new(DurableChannels.PartitionsOf(channel, partitions), channel == DurableChannels.GroupLog ? _groupLogRetention : retention);
+}

@@ -4,9 +4,9 @@ using Chirps.Node;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>Makes all members forget a deleted channel. It can be created again with another number of partitions, and the server would accept sends that use the old one.</summary>
-internal sealed class DeletedChannels(INodeContext node, IggyLink link) : IDisposable
+internal sealed class DeletedChannels(INodeContext node, StoreLink link) : IDisposable
 {
-    /// <summary>A member that is not reached in this time forgets the channel after <see cref="IggyLink.CacheTime"/>.</summary>
+    /// <summary>A member that is not reached in this time forgets the channel after <see cref="StoreLink.CacheTime"/>.</summary>
     private static readonly SendSettings _settings = new(TimeSpan.FromSeconds(2));
 
     private readonly IDisposable _notices = node.Receive(Topics.ChannelDeleted, message =>

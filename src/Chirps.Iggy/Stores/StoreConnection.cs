@@ -1,13 +1,10 @@
-using Chirps.Iggy.Client;
-
 namespace Chirps.Iggy.Channels;
 
-/// <summary>Identifies a connection to a server. On another one, the server may have other data.</summary>
-internal sealed record Connection(IggyClient Client, long Login)
+/// <summary>Identifies a connection to a store. On another one, the store may have other data.</summary>
+/// <param name="Owner">The object that connects.</param>
+/// <param name="Number">Counts its connections.</param>
+internal readonly record struct StoreConnection(object Owner, long Number)
 {
     /// <returns><see langword="null"/> if there is no connection.</returns>
-    public static Connection? Of(IggyClient? client) => client is { IsConnected: true } ? new(client, client.Logins) : null;
-
-    /// <summary>Whether this is the current connection of a client.</summary>
-    public bool IsOf(IggyClient? client) => client == Client && Client.Logins == Login && Client.IsConnected;
+    public static StoreConnection? Of(IChannelStore? store) => store is { IsConnected: true } ? store.Connection : null;
 }

@@ -45,14 +45,14 @@ internal sealed partial class ChannelReader : IAsyncDisposable
         while (!_stopping.IsCancellationRequested)
         {
             var changed = _context.Link.Changed.Next;
-            var isFound = _context.Link.Client is not null;
+            var isFound = _context.Link.Store is not null;
             foreach (var channel in isFound ? channels : [])
             {
                 isFound &= await FindAsync(channel, channel == DurableChannels.Broadcast ? broadcast : inbox).ConfigureAwait(false);
             }
 
-            var untilRetry = _context.Link.Client is null ? Timeout.InfiniteTimeSpan : _pause;
-            await changed.WaitAsync(isFound ? IggyLink.CacheTime : untilRetry, _context.Time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var untilRetry = _context.Link.Store is null ? Timeout.InfiniteTimeSpan : _pause;
+            await changed.WaitAsync(isFound ? StoreLink.CacheTime : untilRetry, _context.Time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

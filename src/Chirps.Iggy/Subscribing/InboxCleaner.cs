@@ -1,37 +1,29 @@
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
-using Chirps.Iggy.Protocol.Messages;
-using Chirps.Iggy.Protocol.Records;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Backend;
 
-/// <summary>Removes the inboxes and offsets of nodes that do not return, and watches the limits of the server. One node does it for the whole mesh.</summary>
+/// <summary>Removes the inboxes and offsets of nodes that do not return, and lets the store clean up. One node does it for the whole mesh.</summary>
 internal sealed partial class InboxCleaner : IAsyncDisposable
 {
     /// <summary>How long the owner must have been away. If it returns later, it creates its inbox again.</summary>
     public static readonly TimeSpan Absence = TimeSpan.FromHours(1);
 
-    private const int BatchMessages = 512;
-
     private static readonly TimeSpan _period = TimeSpan.FromMinutes(5);
 
     private readonly INodeContext _node;
-    private readonly IggyLink _link;
+    private readonly StoreLink _link;
     private readonly Func<int> _ownOffsets;
-    private readonly ServerLimits _limits;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly Dictionary<MemberId, long> _awaySince = [];
     private readonly GuardedLoop _loop;
 
-    public InboxCleaner(INodeContext node, IggyLink link, Func<int> ownOffsets, TimeProvider time, ILogger log)
+    public InboxCleaner(INodeContext node, StoreLink link, Func<int> ownOffsets, TimeProvider time, ILogger log)
     {
         (_node, _link, _ownOffsets, _time, _log) = (node, link, ownOffsets, time, log);
-        _limits = new ServerLimits(log);
         _loop = new GuardedLoop("Removing inboxes of nodes that are gone", RunAsync, log, time);
     }
 
@@ -40,29 +32,21 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     /// <summary>Checks all inboxes once.</summary>
     /// <param name="absence">How long the owner must have been away.</param>
     /// <param name="cancellationToken">Stops the check.</param>
-    /// <exception cref="IggyException">The server cannot be reached or refused a request.</exception>
+    /// <exception cref="StoreException">The server cannot be reached or refused a request.</exception>
     internal async Task CleanAsync(TimeSpan absence, CancellationToken cancellationToken)
     {
-        if (_link.Client is not { } client)
+        if (_link.Store is not { } store)
         {
             return;
         }
 
-        var topics = await client.GetTopicsAsync(_link.Stream, cancellationToken).ConfigureAwait(false);
-        if (client is { IsEmbedded: false, Dialect: IggyDialect.Vsr })
+        var channels = await store.ListAsync(cancellationToken).ConfigureAwait(false);
+        await _link.CleanUpAsync(channels, _ownOffsets(), cancellationToken).ConfigureAwait(false);
+        foreach (var channel in channels)
         {
-            _limits.Check(_link.Stream, [.. topics.Select(static topic => topic.Name)], _ownOffsets());
-        }
-
-        foreach (var topic in topics)
-        {
-            if (topic.Name.StartsWith(DurableChannels.RemovedPrefix, StringComparison.Ordinal))
+            if (DurableChannels.NodeOf(channel.Name) is { } owner && IsGone(owner, absence))
             {
-                await RemoveAsync(client, topic.Name, cancellationToken).ConfigureAwait(false);
-            }
-            else if (DurableChannels.NodeOf(topic.Name) is { } owner && IsGone(owner, absence))
-            {
-                await CleanAsync(client, topic, owner, cancellationToken).ConfigureAwait(false);
+                await CleanAsync(store, channel.Name, owner, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -80,7 +64,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
                     await CleanAsync(Absence, stopping).ConfigureAwait(false);
                 }
             }
-            catch (Exception exception) when (exception is IggyException or ObjectDisposedException)
+            catch (StoreException exception)
             {
                 ChannelReader.LogWaiting(_log, exception.Message);
             }
@@ -99,108 +83,51 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         return _time.GetElapsedTime(_awaySince[owner]) >= absence;
     }
 
-    private async Task CleanAsync(IggyClient client, TopicInfo topic, MemberId owner, CancellationToken cancellationToken)
+    private async Task CleanAsync(IChannelStore store, string inbox, MemberId owner, CancellationToken cancellationToken)
     {
-        var next = await FirstUnreadAsync(client, topic.Name, owner, cancellationToken).ConfigureAwait(false);
-        var (unread, oldest) = await FindUnreadAsync(client, topic.Name, owner, next, cancellationToken).ConfigureAwait(false);
-        var limit = _node.Options.Backends.Iggy.DeleteInboxesAfter;
-        if (unread > 0 && limit > TimeSpan.Zero && _time.GetUtcNow() - oldest >= limit)
-        {
-            await RetireOffsetsAsync(client, owner, cancellationToken).ConfigureAwait(false);
-            await client.DeleteTopicAsync(_link.Stream, topic.Name, cancellationToken).ConfigureAwait(false);
-            _node.Losses.Count(LossCause.Gap, (long)unread);
-            LogDeleted(_log, unread, owner.ToString(), limit);
-        }
-        else if (unread == 0 && await IsReadAsync(client, topic.Name, next, cancellationToken).ConfigureAwait(false))
-        {
-            await RetireOffsetsAsync(client, owner, cancellationToken).ConfigureAwait(false);
-
-            // A message that arrives at this moment must not be deleted. After renaming, the channel receives no more messages, so that the remaining ones can be moved.
-            var removed = DurableChannels.RemovedPrefix + owner;
-            await client.UpdateTopicAsync(_link.Stream, topic.Name, removed, topic.Settings with { Options = default }, cancellationToken).ConfigureAwait(false);
-            await RemoveAsync(client, removed, cancellationToken).ConfigureAwait(false);
-            LogRemoved(_log, owner.ToString());
-        }
-
-        _link.Forget(topic.Name);
-        _awaySince.Remove(owner);
-    }
-
-    /// <summary>Deletes a node's offsets in the broadcasts, and records those of its silo in other channels. After its inbox, nothing else has its name.</summary>
-    private async Task RetireOffsetsAsync(IggyClient client, MemberId owner, CancellationToken cancellationToken)
-    {
-        await BroadcastOffsets.DeleteAsync(client, _link.Stream, owner, cancellationToken).ConfigureAwait(false);
-        var silo = IggyConsumer.Of(DurableChannels.SiloPrefix + owner);
-        var topics = client.IsEmbedded ? [] : await client.GetTopicsAsync(_link.Stream, cancellationToken).ConfigureAwait(false);
-        foreach (var topic in topics.Where(static topic => !DurableChannels.IsInbox(topic.Name)))
-        {
-            var store = new ProgressStore(client, _link.Stream, topic.Name);
-            if (await store.HasOffsetAsync(silo, (int)topic.Partitions, cancellationToken).ConfigureAwait(false))
-            {
-                await store.RecordOffsetAsync(silo, cancellationToken).ConfigureAwait(false);
-            }
-        }
-    }
-
-    /// <summary>Moves unread messages back to the inbox, then deletes the removed topic.</summary>
-    private async Task RemoveAsync(IggyClient client, string removed, CancellationToken cancellationToken)
-    {
-        if (!MemberId.TryParse(removed[DurableChannels.RemovedPrefix.Length..], out var owner))
+        var next = await store.LoadProgressAsync(inbox, 0, DurableChannels.ReaderOf(owner), cancellationToken).ConfigureAwait(false) ?? 0;
+        if (await store.DescribeAsync(inbox, 0, cancellationToken).ConfigureAwait(false) is not { } partition)
         {
             return;
         }
 
-        var writer = new ChannelWriter(_link, onCaveat: _link.ReportCaveat);
-        var next = await FirstUnreadAsync(client, removed, owner, cancellationToken).ConfigureAwait(false);
-        while (true)
+        var unread = Math.Min(partition.Messages, partition.End - Math.Min(partition.End, next));
+        var limit = _node.Options.Backends.Iggy.DeleteInboxesAfter;
+        if (unread == 0)
         {
-            using var polled = await client.PollAsync(DurableChannels.Reader(owner), _link.Stream, removed, 0, PollingStrategy.FromOffset(next), BatchMessages, false, cancellationToken)
-                .ConfigureAwait(false);
-            if (polled.Count == 0)
+            await RetireOffsetsAsync(store, owner, cancellationToken).ConfigureAwait(false);
+            if (await store.DeleteIfUnchangedAsync(inbox, partition.End, cancellationToken).ConfigureAwait(false))
             {
-                break;
-            }
-
-            var messages = new List<IggyMessage>(polled.Count);
-            foreach (var message in polled)
-            {
-                messages.Add(new IggyMessage(message.Payload.ToArray()) { Id = message.Id, UserHeaders = message.UserHeaders.ToArray(), OriginMicroseconds = message.OriginMicroseconds });
-                next = message.Offset + 1;
-            }
-
-            if ((await writer.WriteAsync(DurableChannels.Inbox(owner), 0, messages.ToArray(), cancellationToken).ConfigureAwait(false)).Failure is { } failure)
-            {
-                // The renamed channel remains, and the next check continues with it.
-                throw failure;
+                LogRemoved(_log, owner.ToString());
             }
         }
-
-        if (await IsReadAsync(client, removed, next, cancellationToken).ConfigureAwait(false))
+        else if (limit > TimeSpan.Zero && _time.GetUtcNow() - (await store.FindOneAsync(inbox, 0, Seek.Offset(next), cancellationToken).ConfigureAwait(false))?.StoredAt >= limit)
         {
-            await client.DeleteTopicAsync(_link.Stream, removed, cancellationToken).ConfigureAwait(false);
+            await RetireOffsetsAsync(store, owner, cancellationToken).ConfigureAwait(false);
+            await store.DeleteAsync(inbox, cancellationToken).ConfigureAwait(false);
+            _node.Losses.Count(LossCause.Gap, (long)unread);
+            LogDeleted(_log, unread, owner.ToString(), limit);
         }
+
+        _link.Forget(inbox);
+        _awaySince.Remove(owner);
     }
 
-    /// <summary>Whether an inbox has no message from an offset on. An empty poll does not prove it: after a full disk, Iggy 0.8 counts messages and returns none.</summary>
-    private async Task<bool> IsReadAsync(IggyClient client, string channel, ulong next, CancellationToken cancellationToken)
+    /// <summary>Deletes a node's offsets in the broadcasts, and records those of its silo in other channels. After its inbox, nothing else has its name.</summary>
+    private static async Task RetireOffsetsAsync(IChannelStore store, MemberId owner, CancellationToken cancellationToken)
     {
-        var topic = await client.GetTopicFromPrimariesAsync(_link.Stream, channel, null, cancellationToken).ConfigureAwait(false);
-        return topic is not null && topic.Partitions.All(partition => partition.Messages == 0 || ChannelStart.EndOf(partition) <= next);
-    }
-
-    private async Task<(ulong Count, DateTimeOffset Oldest)> FindUnreadAsync(IggyClient client, string channel, MemberId owner, ulong next, CancellationToken cancellationToken)
-    {
-        using var polled = await client.PollAsync(DurableChannels.Reader(owner), _link.Stream, channel, 0, PollingStrategy.FromOffset(next), 1, false, cancellationToken).ConfigureAwait(false);
-        foreach (var message in polled)
+        await BroadcastOffsets.DeleteAsync(store, owner, cancellationToken).ConfigureAwait(false);
+        var silo = DurableChannels.SiloPrefix + owner;
+        var channels = store.Traits.NeedsRegistration ? await store.ListAsync(cancellationToken).ConfigureAwait(false) : [];
+        foreach (var channel in channels.Where(static channel => !DurableChannels.IsInbox(channel.Name)))
         {
-            return (polled.CurrentOffset + 1 - message.Offset, IggyTime.ToInstant(message.BrokerMicroseconds));
+            var progress = await store.ListProgressAsync(channel.Name, channel.Partitions, [silo], cancellationToken).ConfigureAwait(false);
+            if (Array.Exists(progress[0], static done => done is not null))
+            {
+                await store.RegisterIfNeededAsync(channel.Name, silo, cancellationToken).ConfigureAwait(false);
+            }
         }
-
-        return default;
     }
-
-    private async Task<ulong> FirstUnreadAsync(IggyClient client, string channel, MemberId owner, CancellationToken cancellationToken)
-        => await new ProgressStore(client, _link.Stream, channel).LoadAsync(DurableChannels.Reader(owner), 0, cancellationToken).ConfigureAwait(false) ?? 0;
 
     [LoggerMessage(3260, LogLevel.Information, "Removed the inbox of node {Node}, which is gone and has read all its messages")]
     private static partial void LogRemoved(ILogger logger, string node);

@@ -6,14 +6,13 @@ namespace Chirps.Iggy.Backend;
 /// </summary>
 internal static class InboxExpiry
 {
-    private const ulong Mark = 1;
-    private const ulong Millisecond = 1000;
+    private static readonly TimeSpan _mark = TimeSpan.FromMicroseconds(1);
 
-    /// <summary>Returns the marked time, in microseconds, for an inbox that another node creates.</summary>
+    /// <summary>Returns the marked time for an inbox that another node creates.</summary>
     /// <param name="retention">The retention configured on that node; zero for forever.</param>
-    public static ulong UntilOwnerComes(TimeSpan retention)
-        => retention == TimeSpan.Zero ? 0 : ((ulong)Math.Ceiling(retention.TotalMilliseconds) * Millisecond) + Mark;
+    public static TimeSpan UntilOwnerComes(TimeSpan retention)
+        => retention == TimeSpan.Zero ? TimeSpan.Zero : TimeSpan.FromMilliseconds((long)Math.Ceiling(retention.TotalMilliseconds)) + _mark;
 
     /// <summary>Whether the time was set by another node than the owner.</summary>
-    public static bool IsOthers(ulong expiryMicroseconds) => expiryMicroseconds % Millisecond == Mark;
+    public static bool IsOthers(TimeSpan retention) => retention.Ticks % TimeSpan.TicksPerMillisecond == _mark.Ticks;
 }

@@ -1,11 +1,9 @@
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 
 namespace Chirps.Iggy.Backend;
 
 /// <content>
-/// Stores progress at the server, as offsets of consumers. The consumer <c>chirps.node.NODE</c> is the one that version 0.1.0 uses: everything up to its offset is processed. A topic that
+/// Stores progress at the server, under the names of readers. The name <c>chirps.node.NODE</c> is the one that version 0.1.0 uses: everything up to its offset is processed. A topic that
 /// is further has an offset under its own name until the common one has caught up. The higher of the two applies.
 /// </content>
 internal sealed partial class PartitionReader
@@ -28,15 +26,15 @@ internal sealed partial class PartitionReader
     /// <summary>The number of offsets that this node has stored in the partition: the common one, and two for each topic that is ahead.</summary>
     public int StoredOffsets => 1 + (2 * _positions.StoredTopics);
 
-    private IggyConsumer[] NamesOf(string topic) => DurableChannels.TopicReaders(_node.Membership.Self.Id, topic);
+    private string[] NamesOf(string topic) => DurableChannels.TopicReaders(_node.Membership.Self.Id, topic);
 
     /// <returns>The offset after the last processed message of a topic; 0 if none is stored.</returns>
-    private async Task<ulong> LoadStoredAsync(IggyClient client, string topic)
+    private async Task<ulong> LoadStoredAsync(IChannelStore store, string topic)
     {
         var lowest = ulong.MaxValue;
         foreach (var name in NamesOf(topic))
         {
-            var stored = await new ProgressStore(client, _link.Stream, Channel).LoadAsync(name, (uint)_partition, _stopping.Token).ConfigureAwait(false);
+            var stored = await store.LoadProgressAsync(Channel, (uint)_partition, name, _stopping.Token).ConfigureAwait(false);
             lowest = Math.Min(lowest, stored ?? 0);
         }
 
@@ -75,7 +73,7 @@ internal sealed partial class PartitionReader
     private async Task<bool> StoreProgressAsync(DurableProblem problem, bool isLast)
     {
         // Do not wait for a lost server: messages whose progress is not stored are delivered again.
-        if (_client is not { IsConnected: true } known || _link.Client != known || _link.Host != _host || !_cursor.IsChecked(known))
+        if (_store is not { IsConnected: true } known || _link.Store != known || _link.Host != _host || !_cursor.IsChecked(known))
         {
             return true;
         }
@@ -86,18 +84,18 @@ internal sealed partial class PartitionReader
             _context.WarnOfMissingDispose(topic);
         }
 
-        var client = known.WithTimeout(_node.Options.Backends.Iggy.SendTimeout);
+        var store = known.WithTimeout(_node.Options.Backends.Iggy.SendTimeout);
         try
         {
             // The common offset and those of topics may be stored in any order, because the higher one applies.
-            var storing = _storedMark == mark ? Task.CompletedTask : StoreProgressAsync(client, _self, mark);
-            await StoreProgressAsync(client, ahead.Where(one => one.Done > 0)).ConfigureAwait(false);
+            var storing = _storedMark == mark ? Task.CompletedTask : StoreProgressAsync(store, _self, mark);
+            await StoreProgressAsync(store, ahead.Where(one => one.Done > 0)).ConfigureAwait(false);
             await storing.ConfigureAwait(false);
             _storedMark = mark;
 
             // Delete offsets of topics last, because only now the common one covers them.
-            await StoreProgressAsync(client, ahead.Where(one => one.Done == 0)).ConfigureAwait(false);
-            await RecordTopicsAsync(client, ahead.Where(one => one.Done > 0).Select(one => one.Topic)).ConfigureAwait(false);
+            await StoreProgressAsync(store, ahead.Where(one => one.Done == 0)).ConfigureAwait(false);
+            await RecordTopicsAsync(store, ahead.Where(one => one.Done > 0).Select(one => one.Topic)).ConfigureAwait(false);
             _positions.Stored(ahead);
             problem.Clear();
             return true;
@@ -113,9 +111,9 @@ internal sealed partial class PartitionReader
     }
 
     /// <summary>Records which topics have offsets of their own, if these could hold up retention. Other nodes cannot derive their names.</summary>
-    private async Task RecordTopicsAsync(IggyClient client, IEnumerable<string> topics)
+    private async Task RecordTopicsAsync(IChannelStore store, IEnumerable<string> topics)
     {
-        if (client.IsEmbedded || _node.Options.Backends.Iggy.Retention == TimeSpan.Zero)
+        if (!store.Traits.NeedsRegistration || _node.Options.Backends.Iggy.Retention == TimeSpan.Zero)
         {
             return;
         }
@@ -125,22 +123,21 @@ internal sealed partial class PartitionReader
             _recordedTopics.Clear();
         }
 
-        var store = new ProgressStore(client, _link.Stream, Channel);
         foreach (var topic in topics.Where(topic => !_recordedTopics.Contains(topic)))
         {
-            await Task.WhenAll(NamesOf(topic).Select(name => store.RecordOffsetAsync(name, CancellationToken.None))).ConfigureAwait(false);
+            await Task.WhenAll(NamesOf(topic).Select(name => store.RegisterIfNeededAsync(Channel, name, CancellationToken.None))).ConfigureAwait(false);
             _recordedTopics.Add(topic);
         }
     }
 
-    private async Task StoreProgressAsync(IggyClient client, IEnumerable<(string Topic, ulong Done)> topics)
+    private async Task StoreProgressAsync(IChannelStore store, IEnumerable<(string Topic, ulong Done)> topics)
     {
         foreach (var some in topics.Chunk(StoresAtOnce))
         {
-            await Task.WhenAll(some.SelectMany(one => NamesOf(one.Topic).Select(name => StoreProgressAsync(client, name, one.Done)))).ConfigureAwait(false);
+            await Task.WhenAll(some.SelectMany(one => NamesOf(one.Topic).Select(name => StoreProgressAsync(store, name, one.Done)))).ConfigureAwait(false);
         }
     }
 
-    private Task StoreProgressAsync(IggyClient client, IggyConsumer name, ulong done)
-        => new ProgressStore(client, _link.Stream, Channel).StoreAsync(name, (uint)_partition, done, CancellationToken.None);
+    private Task StoreProgressAsync(IChannelStore store, string name, ulong done)
+        => store.StoreProgressAsync(Channel, (uint)_partition, name, done, _cursor.Newest, CancellationToken.None);
 }

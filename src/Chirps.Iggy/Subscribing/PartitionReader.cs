@@ -1,7 +1,5 @@
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
-using Chirps.Iggy.Protocol;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
@@ -24,10 +22,10 @@ internal sealed partial class PartitionReader : IAsyncDisposable
 
     private readonly ReaderContext _context;
     private readonly INodeContext _node;
-    private readonly IggyLink _link;
+    private readonly StoreLink _link;
     private readonly int _partition;
     private readonly TimeProvider _time;
-    private readonly IggyConsumer _self;
+    private readonly string _self;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ProgressSignal _progress = new();
     private readonly ChangeSignal _wake = new();
@@ -35,7 +33,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     private readonly PartitionPositions _positions;
     private readonly Task _reading;
     private readonly Task _storing;
-    private volatile IggyClient? _client;
+    private volatile IChannelStore? _store;
     private MemberId _host;
     private long _heardAt; // when the last message or notification arrived
     private long _endFetchedAt; // when the end was last requested while nothing was read
@@ -49,8 +47,8 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     public PartitionReader(ReaderContext context, string channel, int partition)
     {
         (_context, _node, _link, _time, Channel, _partition) = (context, context.Node, context.Link, context.Time, channel, partition);
-        _self = DurableChannels.Reader(_node.Membership.Self.Id);
-        _cursor = new PartitionCursor(context.Reading, channel, (uint)partition, _self);
+        _self = DurableChannels.ReaderOf(_node.Membership.Self.Id);
+        _cursor = new PartitionCursor(context.Reading, channel, (uint)partition);
         _positions = new PartitionPositions(channel, partition, _node.Subscribers, context.Memory, _progress, _wake);
         _node.Subscribers.Changed += OnSubscribersChanged;
         _reading = Task.Run(() => context.Reading.GuardAsync("Reading a partition", ReadAsync, _stopping.Token));
@@ -89,20 +87,20 @@ internal sealed partial class PartitionReader : IAsyncDisposable
             var (changed, wake, notified) = (_link.Changed.Next, _wake.Next, _context.Notifications.Next);
             try
             {
-                if (_link.Client is not { } client || !_node.Subscribers.Readers.Any())
+                if (_link.Store is not { } store || !_node.Subscribers.Readers.Any())
                 {
                     await Task.WhenAny(changed, wake).WaitAsync(_stopping.Token).ConfigureAwait(false);
                     continue;
                 }
 
                 // The order matters: if the partition's offsets started again, positions must be moved back before new subscribers get theirs and anything is read.
-                await FindStartAsync(client).ConfigureAwait(false);
-                await UpdateSubscriptionsAsync(client).ConfigureAwait(false);
-                _hasJustRead = await ReadRoundAsync(client).ConfigureAwait(false);
+                await FindStartAsync(store).ConfigureAwait(false);
+                await UpdateSubscriptionsAsync(store).ConfigureAwait(false);
+                _hasJustRead = await ReadRoundAsync(store).ConfigureAwait(false);
                 _cursor.Succeed();
                 if (!_hasJustRead)
                 {
-                    var arrival = _end is { } end ? _cursor.HoldPoll(client, end) : null;
+                    var arrival = _end is { } end ? _cursor.HoldPoll(store, end) : null;
                     var interval = _node.Options.Backends.Iggy.PollInterval * (_time.GetElapsedTime(_heardAt) < _busyTime ? 1 : QuietFactor);
                     var pause = arrival is not null ? ChannelWatch.HoldTime : interval;
                     await Waits.ForAnyAsync([changed, wake, arrival ?? notified], pause, _time, _stopping.Token).ConfigureAwait(false);
@@ -138,10 +136,10 @@ internal sealed partial class PartitionReader : IAsyncDisposable
         try
         {
             await _link.PartitionsAsync(Channel, _stopping.Token).ConfigureAwait(false);
-            if (_link.Client is { } client)
+            if (_link.Store is { } store)
             {
                 // Keeps the reported lag correct.
-                await _cursor.FetchEndAsync(client, _stopping.Token).ConfigureAwait(false);
+                await _cursor.FetchEndAsync(store, _stopping.Token).ConfigureAwait(false);
             }
         }
         catch (Exception)
@@ -153,31 +151,31 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     }
 
     /// <summary>At the start and after a change of the host, finds where to start. Otherwise, checks that it is still the same partition.</summary>
-    private async Task FindStartAsync(IggyClient client)
+    private async Task FindStartAsync(IChannelStore store)
     {
         var host = _link.Host;
-        if (_client is not null && _host != host && await _cursor.HasNewestAsync(client, _stopping.Token).ConfigureAwait(false))
+        if (_store is not null && _host != host && await _cursor.HasNewestAsync(store, _stopping.Token).ConfigureAwait(false))
         {
             // The store has moved. Its stored progress is older than the positions, and would repeat messages.
             (_host, _storedMark) = (host, null);
         }
 
-        if (_client is null || _host != host)
+        if (_store is null || _host != host)
         {
             // The offsets of another store do not apply to this one.
-            var stored = await new ProgressStore(client, _link.Stream, Channel).LoadAsync(_self, (uint)_partition, _stopping.Token).ConfigureAwait(false);
+            var stored = await store.LoadProgressAsync(Channel, (uint)_partition, _self, _stopping.Token).ConfigureAwait(false);
             _cursor.Begin();
             _positions.Begin(stored);
             (_subscribersChanged, _host, _storedMark) = (true, host, stored ?? 0);
         }
 
-        var wasChecked = _client == client && _cursor.IsChecked(client);
-        if (await _cursor.CheckAsync(client, 0, _stopping.Token).ConfigureAwait(false) is { } first)
+        var wasChecked = _store == store && _cursor.IsChecked(store);
+        if (await _cursor.CheckAsync(store, 0, _stopping.Token).ConfigureAwait(false) is { } first)
         {
             GoBack(first);
         }
 
-        _client = client;
+        _store = store;
         if (!wasChecked)
         {
             // Store the progress that could not be stored in the meantime.
@@ -186,7 +184,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     }
 
     /// <summary>Adds new subscriptions and removes those that have ended.</summary>
-    private async Task UpdateSubscriptionsAsync(IggyClient client)
+    private async Task UpdateSubscriptionsAsync(IChannelStore store)
     {
         if (!_subscribersChanged)
         {
@@ -201,7 +199,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
             var stored = new Dictionary<string, ulong>(StringComparer.Ordinal);
             foreach (var topics in _positions.Unknown(readers).Chunk(StoresAtOnce))
             {
-                var offsets = await Task.WhenAll(topics.Select(topic => LoadStoredAsync(client, topic))).ConfigureAwait(false);
+                var offsets = await Task.WhenAll(topics.Select(topic => LoadStoredAsync(store, topic))).ConfigureAwait(false);
                 topics.Zip(offsets).ToList().ForEach(pair => stored[pair.First] = pair.Second);
             }
 
@@ -215,33 +213,33 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     }
 
     /// <returns>Whether a position has changed.</returns>
-    private async Task<bool> ReadRoundAsync(IggyClient client)
+    private async Task<bool> ReadRoundAsync(IChannelStore store)
     {
         var (front, other) = _positions.Choose(Environment.TickCount64, _turn, _cursor.End);
         _end = null;
         if (front is not { } foremost)
         {
-            await RefreshEndAsync(client).ConfigureAwait(false);
+            await RefreshEndAsync(store).ConfigureAwait(false);
             return false;
         }
 
         if (other is not { } position)
         {
             // If the last answer has reached the end, a held poll gets the next message sooner than another ordinary one.
-            var isAtEnd = _hasJustRead && _cursor.End == foremost && client.CanWait;
-            var hasMoved = !isAtEnd && await PollAsync(client, foremost).ConfigureAwait(false);
+            var isAtEnd = _hasJustRead && _cursor.End == foremost && store.Traits.CanWait;
+            var hasMoved = !isAtEnd && await PollAsync(store, foremost).ConfigureAwait(false);
             // The server can only wait for new messages from the end of the partition; see HoldPoll.
             _end = !hasMoved && _cursor.End <= foremost ? foremost : null;
             return hasMoved;
         }
 
         _turn = position + 1;
-        return (await Task.WhenAll(PollAsync(client, foremost), PollAsync(client, position)).ConfigureAwait(false)).Contains(true);
+        return (await Task.WhenAll(PollAsync(store, foremost), PollAsync(store, position)).ConfigureAwait(false)).Contains(true);
     }
 
-    private async Task<bool> PollAsync(IggyClient client, ulong from)
+    private async Task<bool> PollAsync(IChannelStore store, ulong from)
     {
-        var answer = await _cursor.PollAsync(client, from, BatchMessages, _stopping.Token).ConfigureAwait(false);
+        var answer = await _cursor.PollAsync(store, from, BatchMessages, _stopping.Token).ConfigureAwait(false);
         if (answer.IsRestart)
         {
             GoBack(answer.Next);
@@ -270,11 +268,11 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     }
 
     /// <summary>Called while all subscribers are full and nothing is read. Requests the end of the partition from time to time, so that the reported lag stays correct.</summary>
-    private async Task RefreshEndAsync(IggyClient client)
+    private async Task RefreshEndAsync(IChannelStore store)
     {
         if (_time.GetElapsedTime(_endFetchedAt) >= _busyTime)
         {
-            await _cursor.FetchEndAsync(client, _stopping.Token).ConfigureAwait(false);
+            await _cursor.FetchEndAsync(store, _stopping.Token).ConfigureAwait(false);
             _endFetchedAt = _time.GetTimestamp();
         }
     }

@@ -12,7 +12,7 @@ namespace Chirps.Iggy.Backend;
 /// <param name="Seen">Called with the metadata of each message when it is first read, or with <see langword="null"/> if another program wrote it.</param>
 /// <param name="Time">The clock.</param>
 /// <param name="Log">The logger.</param>
-internal sealed record ReaderContext(INodeContext Node, IggyLink Link, StoreNotifications Notifications, ReadServices Reading, Action<DurableHeader?> Seen, TimeProvider Time, ILogger Log)
+internal sealed record ReaderContext(INodeContext Node, StoreLink Link, StoreNotifications Notifications, ReadServices Reading, Action<DurableHeader?> Seen, TimeProvider Time, ILogger Log)
 {
     private int _hasWarned;
 

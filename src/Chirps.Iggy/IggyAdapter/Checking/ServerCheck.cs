@@ -148,7 +148,7 @@ internal sealed class ServerCheck(IggyClientOptions options, string stream, Acti
         }
 
         var guarantee = client.IsEmbedded ? "as set by --durability of the embedded server" : "topics write messages to disk before they confirm them";
-        Report((topic.Caveat ?? IggyLink.WeaknessOf(client)) is { } caveat
+        Report((topic.Caveat ?? IggyStoreLink.WeaknessOf(client)) is { } caveat
             ? new CheckResult("durability", CheckOutcome.Warning, $"a crash may lose confirmed messages: {caveat}", "Use Iggy 0.10, or accept this risk.")
             : new CheckResult("durability", CheckOutcome.Ok, guarantee));
         await StepAsync("read", "poll_messages", () => topic.ReadAsync(cancellationToken)).ConfigureAwait(false);

@@ -29,11 +29,13 @@ internal sealed class TopicCheck(IggyClient client, string stream, string topic)
     /// <summary>Whether the topic may have been created.</summary>
     public bool MayExist { get; private set; } = true;
 
+    private IggyStoreSettings Settings => new() { OnCaveat = why => Caveat = why };
+
     public async Task<string> CreateAsync(CancellationToken cancellationToken)
     {
         try
         {
-            var partitions = await ChannelMaker.PartitionsAsync(client, stream, topic, _sent.Length, expiry: 0, why => Caveat = why, beginning: null, cancellationToken).ConfigureAwait(false);
+            var partitions = await ChannelMaker.PartitionsAsync(client, stream, topic, _sent.Length, expiry: 0, Settings, cancellationToken).ConfigureAwait(false);
             Require(partitions == _sent.Length, $"The topic has {partitions} partitions instead of {_sent.Length}.");
             return $"{topic}, with {partitions} partitions";
         }
@@ -47,7 +49,7 @@ internal sealed class TopicCheck(IggyClient client, string stream, string topic)
     public async Task<string> ChangeAsync(CancellationToken cancellationToken)
     {
         var retention = TimeSpan.FromHours(1);
-        await ChannelMaker.RetainAsync(client, stream, topic, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
+        await ChannelMaker.RetainAsync(client, stream, topic, (ulong)retention.TotalMicroseconds, cancellationToken).ConfigureAwait(false);
         var changed = await client.GetTopicAsync(stream, topic, cancellationToken).ConfigureAwait(false);
         Require(changed?.Topic.Settings.ExpiryMicroseconds == (ulong)retention.TotalMicroseconds, "The topic does not have the retention that was set.");
         return "the retention can be set";
@@ -55,11 +57,15 @@ internal sealed class TopicCheck(IggyClient client, string stream, string topic)
 
     public async Task<string> SendAsync(CancellationToken cancellationToken)
     {
-        var writer = new ChannelWriter(new ChannelServer(client, stream), onCaveat: why => Caveat = why);
+        var writer = new ChannelWriter(new FixedSource(new IggyStore(client, stream, Settings)));
         for (var partition = 0u; partition < _sent.Length; partition++)
         {
             var result = await writer.WriteAsync(topic, partition, _sent[partition], cancellationToken).ConfigureAwait(false);
-            result.EnsureStored();
+            if (result.Error is { } error)
+            {
+                throw error.InnerException as IggyException ?? error;
+            }
+
             Require(result.Parts[0].Place is null or { Offset: 0 }, $"The first message of partition {partition} did not get offset 0.");
         }
 
@@ -133,7 +139,7 @@ internal sealed class TopicCheck(IggyClient client, string stream, string topic)
 
     private async Task ExpectAsync(uint partition, PollingStrategy strategy, int from, CancellationToken cancellationToken)
     {
-        using var polled = await client.PollConfirmedAsync(_reader, stream, topic, partition, strategy, MessagesPerPartition, cancellationToken).ConfigureAwait(false);
+        using var polled = await client.PollConfirmedAsync(stream, topic, partition, strategy, MessagesPerPartition, cancellationToken).ConfigureAwait(false);
         Require(polled.Count == MessagesPerPartition - from, $"A poll of partition {partition} ({strategy.Kind}) returned {polled.Count} messages instead of {MessagesPerPartition - from}.");
         var offset = from;
         foreach (var message in polled)

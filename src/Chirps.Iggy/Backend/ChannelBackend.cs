@@ -6,10 +6,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Backend;
 
-/// <summary>The durable messages of one node: publishes them to an Iggy server, and reads them. The mesh hosts the server unless one is configured.</summary>
-internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds feeds, ReadServices reading, ReaderNames names, StoreHostSettings hosting, TimeProvider time, ILoggerFactory loggers)
+/// <summary>The durable messages of one node: publishes them to a store, and reads them. The mesh hosts the store unless one is configured.</summary>
+internal sealed class ChannelBackend(
+    INodeContext node, StoreLink link, OutboxFeeds feeds, ReadServices reading, ReaderNames names, StoreHostSettings hosting, TimeProvider time, ILoggerFactory loggers)
     : IStoringBackend
 {
+    /// <summary>The released log category of this class.</summary>
+    private const string LogCategory = "Chirps.Iggy.Backend.IggyBackend";
+
     private static readonly TimeSpan _discoveryPause = TimeSpan.FromMilliseconds(20);
 
     private readonly MessageClock _clock = new(time);
@@ -49,7 +53,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     }
 
     /// <summary>The connection to the server.</summary>
-    internal IggyLink Link => link;
+    internal StoreLink Link => link;
 
     /// <summary>Tells the members about deleted channels.</summary>
     internal DeletedChannels Deleted { get; } = new(node, link);
@@ -64,14 +68,10 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     internal MemberId Self => node.Self;
 
     /// <summary>Whether the mesh may have a live node of version 0.3 or older.</summary>
-    internal bool HasOlderNodes => !node.Joined.IsCompleted
-        || node.Membership.Members.Any(member => member.IsPresent && member.Id != Self && MemberVersion.IsAtMost03(node.ClusterState.Of(member.Id)));
+    internal bool HasOlderNodes => MeshHosting.HasOlderNodes(node);
 
     /// <summary>Removes inboxes of nodes that are gone. Exposed for tests.</summary>
     internal InboxCleaner? Cleaner { get; private set; }
-
-    /// <summary>Lets retention pass the offsets of readers. Exposed for tests.</summary>
-    internal OffsetReleaser? Releaser { get; private set; }
 
     /// <summary>Measures the lag of readers. Exposed for tests.</summary>
     internal ReaderLagWatch? Lags { get; private set; }
@@ -116,9 +116,11 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
     /// <summary>The host of the embedded server; <see langword="null"/> if this node may not host, or durable messages are not used.</summary>
     internal IggyHost? Host => _host;
 
+    private bool MayHost => !link.IsConfigured && Options.Host;
+
     /// <summary>Whether this node is about to learn of a server, or that the mesh uses none.</summary>
     private bool IsDiscovering => IsOpen
-        ? link.Client is null && (link.IsBeginning || time.GetElapsedTime(_startedAt) < IggyLink.HostTimeout)
+        ? link.Store is null && (link.IsBeginning || time.GetElapsedTime(_startedAt) < StoreLink.StartTimeout)
         : FirstUse.IsPossible(node, time.GetUtcNow());
 
     public void Start()
@@ -139,24 +141,23 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             () => (IsOpen && (link.Problem ?? _host?.Loss) is not null ? 1 : 0) + reading.Health.Count);
         node.Metrics.ObservedCounter("chirps.durable.dead.letters", "{message}", "Messages that readers on this node gave up as dead letters.", null, [], _ => reading.Health.DeadLetters);
         _hostMetrics = new Lazy<HostMetrics>(() => new HostMetrics(node.Metrics, () => _host?.Connections ?? 0));
-        if (IggyHost.IsAllowed(node.Options) && IggyHost.IsFirstOf(node.Options))
+        if (MayHost && IggyHost.IsFirstOf(node.Options))
         {
             _ = _hostMetrics.Value;
         }
 
         feeds.Losses = Losses;
-        _candidacy = IggyHost.IsAllowed(node.Options) ? new OwnCandidacy(node) : null;
+        _candidacy = MayHost ? new OwnCandidacy(node) : null;
         node.OnLeaving(HandOverAsync);
         _names = new ReaderNameWatch(names, node, time, loggers.CreateLogger<ReaderNameWatch>());
         Lags = new ReaderLagWatch(new MeshChannels(() => this, feeds), node, time, loggers.CreateLogger<ReaderLagWatch>());
         _startedAt = time.GetTimestamp();
-        if (IggyHost.IsAllowed(node.Options))
+        if (MayHost)
         {
             Backup.StorePlace.Prepare(node, loggers.CreateLogger<IggyHost>());
         }
 
-        var iggy = node.Options.Backends.Iggy;
-        var hasServer = iggy.Url.Length > 0 || iggy.Port > 0 || (IggyHost.IsAllowed(node.Options) && IggyHost.HasStoreOf(node));
+        var hasServer = link.IsConfigured || Options.Port > 0 || (MayHost && IggyHost.HasStoreOf(node));
         if (hasServer || Directory.Exists(OutboxDirectory))
         {
             Open(isLate: false);
@@ -167,14 +168,14 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
                 link.MarkUsed();
             }
 
-            if (iggy.Url.Length > 0 && IggyHost.HasStoreOf(node))
+            if (link.IsConfigured && IggyHost.HasStoreOf(node))
             {
                 _unusedStore = Task.Run(() => UnusedStore.ReportAsync(node, link.Stream, time, loggers.CreateLogger<IggyHost>(), _stopping.Token));
             }
         }
         else
         {
-            link.PublishNoUse();
+            (link as IggyStoreLink)?.PublishNoUse();
             _waiting = Task.Run(() => LoopGuard.RunAsync("The wait for the first durable message", WaitForUseAsync, Log, time, _stopping.Token));
         }
     }
@@ -262,8 +263,8 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
         // The order matters: readers and sender store their progress, so the server must still be running. The end of the link fails the messages that wait for
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
-        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, Releaser, _reader, _outboxWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
-        await Cleanup.RunAsync(loggers.CreateLogger<IggyBackend>(), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
+        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, _reader, _outboxWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
+        await Cleanup.RunAsync(loggers.CreateLogger(LogCategory), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
         Deleted.Dispose();
         feeds.Close();
     }
@@ -279,10 +280,6 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
         var waiting = outbox.Messages == 1 ? "1 message waits" : $"{outbox.Messages} messages wait";
         return link.Problem is { } why ? $"{why.TrimEnd('.')}; {waiting} in the outbox, which {_outbox?.Condition ?? "has space left"}" : null;
     }
-
-    /// <summary>Nodes of version 0.4 and older would take a reader with a released offset for a new one.</summary>
-    private bool MayReleaseOffsets()
-        => MeshHosting.IsCaretaker(node) && !HasOlderNodes && !MeshHosting.StatesOf(node).Any(static state => MemberVersion.Of(state).StartsWith("0.4.", StringComparison.Ordinal));
 
     private DurablePublisher? Publisher()
     {
@@ -323,7 +320,7 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
 
             // A node that has been a member for some time knows that no other member hosts.
             var isVacant = isLate && node.Joined.IsCompleted && time.GetElapsedTime(_startedAt) >= 2 * HostElection.Timeout;
-            _host = _candidacy is null ? null : new IggyHost(node, link, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
+            _host = _candidacy is null ? null : new IggyHost(node, (IggyStoreLink)link, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
             _stop = new DurableStop(node, link, _outbox, _host, hosting.ShutdownTimeout, time, loggers.CreateLogger<Outbox>());
             link.Start(isLate);
             _notifications = new StoreNotifications(node, time);
@@ -332,7 +329,6 @@ internal sealed class IggyBackend(INodeContext node, IggyLink link, OutboxFeeds 
             _sender = new OutboxSender(_outbox, _refused, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
             _outboxWatch = new OutboxWatch(_outbox, link, reading.Health, time, Log);
             _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log));
-            Releaser = iggy.Url.Length > 0 ? new OffsetReleaser(link, MayReleaseOffsets, time, Log) : null;
             Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);
             // Last, because it accepts messages as soon as it exists.
             _publisher = new DurablePublisher(node, link, _outbox, held, _clock, _metrics!, _notifications.Notify, time, loggers.CreateLogger<DurablePublisher>());

@@ -1,0 +1,22 @@
+namespace Chirps.Iggy.Channels;
+
+/// <summary>The abilities in which stores differ. They affect speed and cost, never what a result means.</summary>
+internal readonly record struct StoreTraits
+{
+    /// <summary>How many calls of <see cref="IChannelStore.WaitForMessageAsync"/> should run at once; 0 if readers must poll.</summary>
+    public int WaitsMax { get; init; }
+
+    /// <summary>With more readers than this, the idle ones do not ask the store themselves, but share one list of all channels.</summary>
+    public int DirectReadersMax { get; init; }
+
+    /// <summary>Whether it supports <see cref="IChannelStore.WaitForChangeAsync"/>.</summary>
+    public bool ReportsChanges { get; init; }
+
+    /// <summary>Whether partitions have servers of their own. Counts can then be behind unless they are <see cref="ExactEnds"/>, and one partition can be unavailable alone.</summary>
+    public bool HasReplicas { get; init; }
+
+    /// <summary>Whether progress keeps expired messages from being deleted, unless its reader is registered.</summary>
+    public bool NeedsRegistration { get; init; }
+
+    public bool CanWait => WaitsMax > 0;
+}
