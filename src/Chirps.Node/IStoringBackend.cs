@@ -14,6 +14,9 @@ public interface IStoringBackend : IAsyncDisposable
     /// <summary>Whether the backend can accept messages now: its server is reachable, or its queue has room. Part of the node's readiness. Must be cheap and thread-safe.</summary>
     HealthCheck Health => new(Name, true, "ok");
 
+    /// <summary>Whether it also gets messages for targets that this node has never seen, and rejects those that it does not know either.</summary>
+    internal bool KnowsFormerMembers => false;
+
     /// <summary>Starts the backend. Called once, when the node runs. Returns at once.</summary>
     void Start();
 

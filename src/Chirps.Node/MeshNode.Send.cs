@@ -165,7 +165,7 @@ public sealed partial class MeshNode
     private ValueTask<SendResult> Store(MemberId? target, ReadOnlyMemory<byte> payload, string topic, in SendSettings options, CancellationToken cancellationToken)
     {
         var storing = _router.DurableRoute;
-        var refusal = storing is null ? FailureReason.NoRoute : StoreRefusalOf(target, payload.Length, options);
+        var refusal = storing is null ? FailureReason.NoRoute : StoreRefusalOf(storing, target, payload.Length, options);
         if (refusal != FailureReason.None)
         {
             return Finished(Profile.Durable, SendResult.Rejected(refusal));
@@ -175,7 +175,7 @@ public sealed partial class MeshNode
     }
 
     /// <summary>Returns why a message cannot be stored, if there is a reason.</summary>
-    private FailureReason StoreRefusalOf(MemberId? target, int payloadBytes, in SendSettings options)
+    private FailureReason StoreRefusalOf(IStoringBackend storing, MemberId? target, int payloadBytes, in SendSettings options)
     {
         if (_leaving)
         {
@@ -187,7 +187,7 @@ public sealed partial class MeshNode
             return FailureReason.TooLarge;
         }
 
-        if (target is { } member && !Membership.TryGet(member, out _))
+        if (target is { } member && !storing.KnowsFormerMembers && !Membership.TryGet(member, out _))
         {
             return FailureReason.UnknownNode;
         }

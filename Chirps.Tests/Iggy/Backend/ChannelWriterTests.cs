@@ -7,14 +7,13 @@ using Chirps.Iggy.Protocol.Messages;
 using Chirps.Iggy.Protocol.Records;
 using Chirps.Iggy.Protocol.Requests;
 using Chirps.Tests.Iggy.Client;
-using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>The results of writes for answers that real servers give.</summary>
 public sealed class ChannelWriterTests
 {
-    private static readonly IggyMessage[] _four = [.. Enumerable.Range(1, 4).Select(id => new IggyMessage(new byte[] { 1 }) { Id = (UInt128)id })];
+    private static readonly IggyMessage[] _four = [.. Enumerable.Range(1, 4).Select(static _ => new IggyMessage(new byte[] { 1 }))];
 
     [Fact]
     public async Task A_refused_message_does_not_affect_the_others_of_its_batch()
@@ -99,31 +98,50 @@ public sealed class ChannelWriterTests
 
     /// <summary>After a crash, Iggy 0.8 may store new messages such that they cannot be read.</summary>
     [Fact]
-    public async Task The_first_messages_after_a_reconnect_are_sent_again_if_they_cannot_be_read()
+    public async Task The_first_message_of_a_connection_is_sent_alone_and_again_if_it_cannot_be_read()
     {
         await using var server = new ScriptedServer();
         var (client, peer) = await server.ConnectAsync();
         await using var _ = client;
-        var writer = WriterOf(client);
-        var before = writer.WriteAsync("c", 0, _four).AsTask();
-        await StoreAsync(peer);
-        await before;
-        await peer.DisposeAsync();
-        await MeshFixture.Eventually("the loss is noticed", () => !client.IsConnected);
 
-        var after = writer.WriteAsync("c", 0, _four).AsTask();
-        var next = await server.AcceptLoginAsync();
-        await StoreAsync(next);
-        await next.AnswerAsync(await next.ReceiveAsync(IggyCommand.PollMessages), IggyStatus.Ok, static buffer => buffer.WriteBytes(new byte[16]));
-        await StoreAsync(next);
+        var writing = WriterOf(client).WriteAsync("c", 0, _four.Select(static (message, index) => message with { Id = (UInt128)index + 1 }).ToArray()).AsTask();
+        var first = await StoreAsync();
+        await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.PollMessages), IggyStatus.Ok, static buffer => buffer.WriteBytes(new byte[16]));
+        var (again, rest) = (await StoreAsync(), await StoreAsync());
 
-        Assert.Equal(4, (await after).Settled);
+        Assert.Equal([(0, 1), (1, 3)], (await writing).Parts.Select(static part => (part.Start, part.Count)));
+        Assert.True(again == first && rest > first);
 
-        static async Task StoreAsync(ScriptedPeer peer)
+        async Task<int> StoreAsync()
         {
-            await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.SendMessages));
+            var send = await peer.ReceiveAsync(IggyCommand.SendMessages);
+            await peer.AnswerAsync(send);
             await peer.AnswerAsync(await peer.ReceiveAsync(IggyCommand.FlushUnsavedBuffer));
+            return send.Body.Length;
         }
+    }
+
+    [Fact]
+    public async Task Messages_that_a_server_of_0_8_confirms_just_before_it_is_killed_do_not_count_as_stored()
+    {
+        await using var server = new ScriptedServer();
+        var (client, peer) = await server.ConnectAsync();
+        await using var _ = client;
+        var writing = WriterOf(client).WriteAsync("c", 0, _four).AsTask();
+        var send = await peer.ReceiveAsync(IggyCommand.SendMessages);
+
+        await peer.AnswerAsync(send);
+        await peer.DisposeAsync();
+
+        // The flush goes to the old connection or to the next one. The restarted server confirms it.
+        var next = await server.AcceptLoginAsync();
+        var flush = next.ReceiveAsync(IggyCommand.FlushUnsavedBuffer);
+        if (await Task.WhenAny(flush, writing) == flush)
+        {
+            await next.AnswerAsync(await flush);
+        }
+
+        Assert.True((await writing).IsUnknown);
     }
 
     [Fact]

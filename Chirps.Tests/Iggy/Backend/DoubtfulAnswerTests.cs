@@ -74,6 +74,20 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    public async Task An_empty_answer_with_the_right_end_does_not_prove_that_a_counted_message_is_gone()
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.PublishAsync(3);
+
+        await _mesh.Cluster.RunAsync("omit orders 2 2");
+        Assert.Equal(2ul, (await _mesh.Store.FindOneAsync("orders", 0, Seek.Newest, default))?.Offset);
+
+        await _mesh.Cluster.RunAsync("omit orders 2 1000000");
+        var doubt = await Assert.ThrowsAsync<StoreException>(() => _mesh.Store.FindOneAsync("orders", 0, Seek.Offset(2), default));
+        Assert.StartsWith($"The server at 127.0.0.1:{_mesh.Cluster.Port} counts messages from offset 2 to 2 in partition 0", doubt.Message, StringComparison.Ordinal);
+    }
+
+    [IndependentServerFact]
     public async Task A_search_by_time_is_not_empty_because_one_poll_left_out_its_message()
     {
         await _mesh.StartAsync(OneServer);

@@ -216,7 +216,7 @@ public sealed class DurableReadingTests : IAsyncLifetime
     }
 
     [EmbeddedFact]
-    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.PartitionWentBack)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.ReadMessagesLost)]
     public async Task A_node_that_was_down_while_the_server_lost_messages_gets_the_new_ones()
     {
         await using var server = await ServerKit.StartAsync();

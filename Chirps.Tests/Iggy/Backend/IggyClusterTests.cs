@@ -4,7 +4,6 @@ using System.Text.Json;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
-using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Client;

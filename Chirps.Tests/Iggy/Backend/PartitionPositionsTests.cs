@@ -63,6 +63,33 @@ public sealed class PartitionPositionsTests : IDisposable
     }
 
     [Fact]
+    public void At_a_stop_only_topics_whose_messages_would_be_repeated_get_an_offset()
+    {
+        var (read, _) = (Join("read"), Join("quiet"));
+        Store("unread", "read", "unread");
+        Read();
+        Finish(read, 1);
+
+        Assert.Equal([("read", 3ul)], _positions.Progress(isLast: true).Ahead);
+    }
+
+    [Fact]
+    public void The_offset_of_an_ended_subscription_is_deleted_if_none_of_its_messages_would_be_repeated()
+    {
+        var quiet = Join("quiet");
+        Store([.. Enumerable.Repeat("unread", 10_001)]);
+        Read();
+        var (_, ahead) = _positions.Progress(isLast: false);
+        _positions.Stored(ahead);
+        Assert.Equal([("quiet", 10_001ul)], ahead);
+
+        quiet.Dispose();
+        Join("other");
+
+        Assert.Contains(("quiet", 0ul), _positions.Progress(isLast: false).Ahead);
+    }
+
+    [Fact]
     public void A_full_subscriber_does_not_delay_the_others()
     {
         var (full, other) = (Join("full"), Join("t"));

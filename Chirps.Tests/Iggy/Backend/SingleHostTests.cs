@@ -49,6 +49,7 @@ public sealed class SingleHostTests
 
     [Fact]
     [Expects(LogEvent.TwoProcessesClaimName, LogEvent.GenerationRaised, LogEvent.RejectedByMembers, LogEvent.HostSuperseded, LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
+    [Expects(LogEvent.StoreReplaced)]
     [Trait("Group", "waits")]
     public async Task A_host_confirms_nothing_while_a_later_process_has_its_name()
     {

@@ -144,7 +144,7 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     [Fact]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
     [Trait("Group", "waits")]
-    public async Task After_a_change_of_the_host_readers_continue_and_a_replay_says_why_it_ends()
+    public async Task After_a_move_of_the_store_all_readers_continue()
     {
         var former = (await _hosting.StartHostAsync("former", configure: static options => options.Backends.Iggy.Partitions = 1)).Services.GetRequiredService<IggyBackendFactory>().Host(starts: true);
         _host = await _hosting.StartHostAsync("a", configure: static options => options.Backends.Iggy.Partitions = 1);
@@ -155,8 +155,17 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
         await MeshFixture.Eventually("the new server is reached", () => Channels.Status is { IsConnected: true } status && status.Host.ToString() == "a");
         await PublishAsync(3, 2);
 
-        await RecoversAsync(Enumerable.Range(0, 5), _channels[..^1]);
-        Assert.Contains("replaced by another one", (await Assert.ThrowsAsync<ChannelException>(() => _replaying)).Message, StringComparison.Ordinal);
+        await RecoversAsync(Enumerable.Range(0, 5), _channels);
+    }
+
+    [Fact]
+    public async Task A_replay_that_follows_waits_for_the_first_message_of_its_channel()
+    {
+        var replay = await Channels.ReplayAsync("replayed", new ReplaySettings { Follow = true, From = ReplayStart.Now, Limit = 2 });
+
+        await PublishAsync(0, 2);
+
+        Assert.Equal([0ul, 1ul], await replay.Select(static item => item.Offset).ToListAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout));
     }
 
     [Fact]

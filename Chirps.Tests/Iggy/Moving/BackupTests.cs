@@ -175,6 +175,7 @@ public sealed class BackupTests : IDisposable
     [InlineData("", false)]
     [InlineData("iggy/lost", true)]
     [InlineData("iggy/lost", false)]
+    [Expects(LogEvent.StoreReplaced)] // the backup has only the stream of another cluster
     public async Task A_node_serves_a_backup_that_was_restored_to_its_data_directory_or_under_another_name(string below, bool hasRun)
     {
         await SaveAsync("saved");

@@ -101,11 +101,12 @@ public sealed class HostCommandTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.StoreTakenOver)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.StoreTakenOver, LogEvent.StoreReplaced)]
     [Trait("Group", "waits")]
     public async Task A_node_takes_over_from_a_lost_host_with_an_empty_or_a_restored_store(bool restores)
     {
         var nodes = await _mesh.StartAsync("a", "b", "c");
+        await MeshFixture.Eventually("the store has a name", () => _mesh.Backend(nodes[1]).StoreName is not null);
         await _mesh.PublishAsync(nodes[1], 0);
         using var backup = new MemoryStream();
         await _mesh.Host(nodes[0]).PrepareBackup()(backup, CancellationToken.None);
@@ -124,10 +125,11 @@ public sealed class HostCommandTests : IAsyncLifetime
         await _mesh.AllUseAsync("c", nodes[1..]);
         string[] expected = restores ? ["0", "1"] : ["1"];
         Assert.Equal(expected, await _mesh.ReadAsync(nodes[1], expected.Length));
+        await MeshFixture.Eventually("only an empty store is reported", () => _mesh.Warnings.Count(LogEvent.StoreReplaced) > 0 != restores);
     }
 
     [Fact]
-    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.UnreadInFormerStore)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.UnreadInFormerStore, LogEvent.StoreReplaced)]
     public async Task A_host_that_gets_a_url_reports_the_messages_that_were_neither_processed_nor_copied()
     {
         await using var server = await ServerKit.StartAsync();

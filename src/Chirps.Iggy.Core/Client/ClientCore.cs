@@ -20,6 +20,7 @@ internal sealed partial class ClientCore
     private static readonly TimeSpan _limitWarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly RouteTable _routes;
+    private readonly SearchOffset _search;
 
     // Since 0.9, Iggy accepts one metadata change of a session at a time, and none with a lower number than the last.
     private readonly SemaphoreSlim _changeLock = new(1);
@@ -31,7 +32,8 @@ internal sealed partial class ClientCore
     {
         Options = options;
         Servers = new ServerSet(options);
-        _routes = new RouteTable(Servers, options.Time);
+        _search = new SearchOffset(this);
+        _routes = new RouteTable(Servers, _search, options.Time);
     }
 
     /// <summary>The settings.</summary>
@@ -39,6 +41,17 @@ internal sealed partial class ClientCore
 
     /// <summary>The servers and their connections.</summary>
     public ServerSet Servers { get; }
+
+    /// <summary>Removes what the client has recorded at the servers, and closes its connections.</summary>
+    public async ValueTask CloseAsync()
+    {
+        if (Servers.Current is not null)
+        {
+            await _search.RemoveRecordsAsync().ConfigureAwait(false);
+        }
+
+        await Servers.DisposeAsync().ConfigureAwait(false);
+    }
 
     /// <summary>Returns the primary in the last route of a partition.</summary>
     public ServerLink? LastPrimaryOf(RouteRequest partition) => _routes.Of(partition).Route?.Primary;
@@ -111,7 +124,7 @@ internal sealed partial class ClientCore
                 }
 
                 route?.Fail();
-                var step = RetryPolicy.Decide(failure, kind, traits, Servers.IsLeader(server));
+                var step = RetryPolicy.Decide(failure, kind, traits, Servers.IsLeader(server), isDeletion: call.Command == IggyCommand.DeleteConsumerOffset);
                 if (write is not null && (failure.MayHaveTakenEffect || step == RetryStep.StartAgain))
                 {
                     open = failure.MayHaveTakenEffect ? write : null;
@@ -211,6 +224,7 @@ internal sealed partial class ClientCore
         if (RetryPolicy.IsMissing(failure.Status) && call.Partition is { } missing)
         {
             _routes.Remove(missing);
+            _search.Forget(missing);
         }
 
         if (failure.Status is IggyStatus.TooManyTopics or IggyStatus.PartitionLimitReached or IggyStatus.TooManyOffsets && Options.Time.GetTimestamp() >= Volatile.Read(ref _nextLimitWarning))
@@ -219,7 +233,9 @@ internal sealed partial class ClientCore
             LogLimit(Options.Logger, failure.Message);
         }
 
-        return failure;
+        // A single server answers like this when its disk is full, and a cluster also during every election.
+        var isElection = failure is { Status: IggyStatus.TransientNotAccepted, MayHaveTakenEffect: false } && call.Command == IggyCommand.SendMessages && Servers.View.IsCluster;
+        return isElection ? IggyException.Refused(call.Command, failure.Status, "The servers may be electing a primary. If this lasts, see their logs.") : failure;
     }
 
     [LoggerMessage(3006, LogLevel.Warning, "A limit of the Iggy server is reached, so new channels or the progress of new readers cannot be stored. Delete unused ones. {Reason}")]

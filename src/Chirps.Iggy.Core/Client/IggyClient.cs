@@ -137,7 +137,7 @@ public sealed partial class IggyClient : IAsyncDisposable
     public ValueTask PingAsync(CancellationToken cancellationToken = default) => CallAsync(IggyCommand.Ping, default(EmptyRequest), cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync() => _ownsCore ? Servers.DisposeAsync() : ValueTask.CompletedTask;
+    public ValueTask DisposeAsync() => _ownsCore ? _core.CloseAsync() : ValueTask.CompletedTask;
 
     /// <summary>Returns the server that got the last request to a partition; <see langword="null"/> if no route is known.</summary>
     internal IggyClientOptions? LastPrimaryOf(string stream, string topic, uint partition) => _core.LastPrimaryOf(new RouteRequest(stream, topic, partition))?.Options;

@@ -140,6 +140,9 @@ public sealed record IggyClientOptions
     /// <summary>The local address to connect from; <see langword="null"/> to let the system choose.</summary>
     internal System.Net.IPAddress? LocalAddress { get; init; }
 
+    /// <summary>The name of this client in its <see cref="SearchOffset"/>, which no other running client has; <see langword="null"/> for a random one.</summary>
+    internal string? SearchName { get; init; }
+
     /// <summary>Whether the server is an embedded one. It reports individual offsets if messages are not stored consecutively.</summary>
     internal bool IsEmbedded { get; init; }
 

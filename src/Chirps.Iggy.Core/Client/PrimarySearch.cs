@@ -6,12 +6,10 @@ using Chirps.Iggy.Protocol.Requests;
 namespace Chirps.Iggy.Client;
 
 /// <summary>One search for the primary of a partition in a cluster of Iggy 0.9. Its backups answer reads, also when they are far behind.</summary>
-internal sealed class PrimarySearch(ClusterView cluster, RouteRequest target, long deadline)
+internal sealed class PrimarySearch(ClusterView cluster, RouteRequest target, SearchOffset offset, long deadline)
 {
     /// <summary>The bytes before the primary in a response to <see cref="IggyCommand.GetOffsetRoute"/>: client id, session and metadata number.</summary>
     private const uint SessionBytes = 32;
-
-    private static readonly IggyConsumer _consumer = IggyConsumer.Of("chirps.route");
 
     /// <summary>Asks a server for the primary.</summary>
     /// <returns><see langword="null"/> if it does not name one, like the previews of 0.9.0.</returns>
@@ -19,7 +17,7 @@ internal sealed class PrimarySearch(ClusterView cluster, RouteRequest target, lo
     {
         try
         {
-            var request = new GetOffsetRequest(_consumer, target.Stream, target.Topic, target.Partition);
+            var request = new GetOffsetRequest(offset.Consumer, target.Stream, target.Topic, target.Partition);
             var response = await CallAsync(source, IggyCommand.GetOffsetRoute, request, cancellationToken).ConfigureAwait(false);
             return cluster.At(response.Read<ClusterNode>(IggyCommand.GetOffsetRoute, ReadPrimary));
         }
@@ -36,18 +34,16 @@ internal sealed class PrimarySearch(ClusterView cluster, RouteRequest target, lo
     /// <exception cref="IggyException">No primary was found.</exception>
     public async Task<ServerLink> ProbeAsync(ServerLink first, CancellationToken cancellationToken)
     {
-        var store = new StoreOffsetRequest(_consumer, target.Stream, target.Topic, target.Partition, 0);
-        var delete = new DeleteOffsetRequest(_consumer, target.Stream, target.Topic, target.Partition);
+        await offset.RecordAsync(target, deadline, cancellationToken).ConfigureAwait(false);
+        var store = new StoreOffsetRequest(offset.Consumer, target.Stream, target.Topic, target.Partition, 0);
+        var delete = new DeleteOffsetRequest(offset.Consumer, target.Stream, target.Topic, target.Partition);
         var withNothingToRead = new List<ServerLink>();
         IggyException? refusal = null;
         foreach (var server in cluster.Members.OrderBy(member => member != first))
         {
             try
             {
-                (await CallAsync(server, IggyCommand.StoreConsumerOffset, store, cancellationToken).ConfigureAwait(false)).Return();
-
-                // An offset that stays would hold up retention until the next search.
-                (await CallAsync(server, IggyCommand.DeleteConsumerOffset, delete, CancellationToken.None).ConfigureAwait(false)).Return();
+                await StoreAndDeleteAsync(server, store, delete, cancellationToken).ConfigureAwait(false);
                 return server;
             }
             catch (IggyException failure) when (failure.Status is IggyStatus.InvalidOffset or IggyStatus.Unauthorized || RetryPolicy.IsMissing(failure.Status))
@@ -69,6 +65,23 @@ internal sealed class PrimarySearch(ClusterView cluster, RouteRequest target, lo
     {
         primary = null!;
         return reader.TryReadBytes(SessionBytes, out _) && ClusterNode.TryRead(ref reader, out primary!);
+    }
+
+    /// <summary>Each deletion follows a write of the offset, so it is never a repeat of one that may still run.</summary>
+    private async Task StoreAndDeleteAsync(ServerLink server, StoreOffsetRequest store, DeleteOffsetRequest delete, CancellationToken cancellationToken)
+    {
+        var isStored = false;
+        try
+        {
+            (await CallAsync(server, IggyCommand.StoreConsumerOffset, store, cancellationToken).ConfigureAwait(false)).Return();
+            isStored = true;
+            (await CallAsync(server, IggyCommand.DeleteConsumerOffset, delete, CancellationToken.None).ConfigureAwait(false)).Return();
+        }
+        catch (Exception failure) when (isStored || failure is not IggyException { MayHaveTakenEffect: false })
+        {
+            offset.MayRemain(target);
+            throw;
+        }
     }
 
     private ValueTask<ResponseLease> CallAsync<T>(ServerLink server, IggyCommand command, T request, CancellationToken cancellationToken)

@@ -16,9 +16,16 @@ internal static class RetryPolicy
     /// <param name="kind">The effect of the request.</param>
     /// <param name="servers">The kind of the servers.</param>
     /// <param name="isLeader">Whether the attempt went to the leader of the metadata.</param>
-    public static RetryStep Decide(IggyException failure, RequestEffect kind, ServerTraits servers, bool isLeader)
+    /// <param name="isDeletion">Whether the request deletes an offset.</param>
+    public static RetryStep Decide(IggyException failure, RequestEffect kind, ServerTraits servers, bool isLeader, bool isDeletion = false)
     {
         if (failure.Failure is IggyFailure.DeadlinePassed or IggyFailure.Malformed || failure.Status == IggyStatus.SessionExpired)
+        {
+            return RetryStep.Fail;
+        }
+
+        // A deletion that overlaps with its repeat crashes servers of a cluster.
+        if (isDeletion && failure.MayHaveTakenEffect && servers is { IsIggy09: true, IsCluster: true })
         {
             return RetryStep.Fail;
         }

@@ -7,7 +7,7 @@ using Chirps.Iggy.Protocol.Requests;
 namespace Chirps.Iggy.Client;
 
 /// <summary>The primary of each partition that the client uses. A route is kept until a request on it fails, or a connection was replaced. Thread-safe.</summary>
-internal sealed class RouteTable(ServerSet servers, TimeProvider time)
+internal sealed class RouteTable(ServerSet servers, SearchOffset offset, TimeProvider time)
 {
     /// <summary>Entries that were not used for this long are removed when another is added. Inboxes of nodes with changing names would accumulate otherwise.</summary>
     private static readonly TimeSpan _sweepInterval = TimeSpan.FromMinutes(10);
@@ -120,7 +120,7 @@ internal sealed class RouteTable(ServerSet servers, TimeProvider time)
     /// <summary>Finds the primary on servers 0.9. If they do not name it, a send goes to the asked server, so that refused ones try all servers in turn.</summary>
     private async Task<Route> SearchAsync(PartitionEntry partition, ServerLink source, bool mayGuess, long logins, long deadline, CancellationToken cancellationToken)
     {
-        var search = new PrimarySearch(servers.View, partition.Target, deadline);
+        var search = new PrimarySearch(servers.View, partition.Target, offset, deadline);
         var primary = await search.AskAsync(source, cancellationToken).ConfigureAwait(false);
         if (primary is null && !mayGuess)
         {

@@ -41,7 +41,8 @@ internal sealed class PartitionEnds
     public FileFinding[] Check() => _content.State == FileState.Missing ? [] : [_content.ToFinding(_disk.At(Name), FileVerdict.Repairable, "The server writes it again")];
 
     /// <summary>Returns the folder and the next offset of each partition that had messages, and whose files are gone or were overwritten with an older backup.</summary>
-    public Dictionary<string, ulong> FindLost() => _ends.Where(end => end.Value > 0 && IsLost(end.Key, end.Value)).ToDictionary();
+    /// <param name="marked">Returns the end mark of a folder, if the caller has read it. Folders whose marks are current are not read again.</param>
+    public Dictionary<string, ulong> FindLost(Func<string, ulong>? marked = null) => _ends.Where(end => end.Value > (marked?.Invoke(end.Key) ?? 0) && IsLost(end.Key, end.Value)).ToDictionary();
 
     /// <summary>Updates the file.</summary>
     /// <param name="reached">The next offset of each partition, by its folder.</param>

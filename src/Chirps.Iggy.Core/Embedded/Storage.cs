@@ -145,12 +145,13 @@ internal sealed partial class Storage : IAsyncDisposable
             storage._catalog = await CatalogLog.OpenAsync(disk, stored, storage._state, directory => storage.OpenLog(directory, settings), log).ConfigureAwait(false);
             root.Delete(StoreSwap.RestoredName);
             storage.RecoverDirectories();
-            await storage.RecoverLostPartitionsAsync().ConfigureAwait(false);
+            var found = await storage.RecoverPartitionsAsync().ConfigureAwait(false);
             foreach (var topic in storage.State.Topics)
             {
-                storage.Use(topic);
+                storage.Use(topic, path => found[path]);
             }
 
+            await storage.RewindOffsetsAsync().ConfigureAwait(false);
             return storage;
         }
         catch
@@ -221,7 +222,7 @@ internal sealed partial class Storage : IAsyncDisposable
             after = records.Aggregate(before, static (state, record) => record.ApplyTo(state));
             foreach (var topic in records.OfType<TopicRecord>())
             {
-                removed.AddRange(Use(topic.Topic));
+                removed.AddRange(Use(topic.Topic, ReadInventory));
             }
 
             _state = after;
@@ -351,25 +352,28 @@ internal sealed partial class Storage : IAsyncDisposable
     };
 
     /// <summary>Applies the catalog state of a topic to its runtime state.</summary>
+    /// <param name="topic">The catalog state.</param>
+    /// <param name="inventoryOf">Returns the files in the folder of a partition.</param>
     /// <returns>The partitions that the topic no longer has.</returns>
-    private Dictionary<uint, ServerPartition>.ValueCollection Use(TopicState topic)
+    private Dictionary<uint, ServerPartition>.ValueCollection Use(TopicState topic, Func<string, LogInventory?> inventoryOf)
     {
         var running = _topics.GetOrAdd(topic.Key, static _ => new ServerTopic());
         var former = running.Partitions.ToDictionary(static partition => partition.Key);
-        running.Use(topic, [.. topic.Partitions.Select((partition, index) => former.Remove(partition.Key, out var same) ? same : Partition(running, topic, (uint)index, partition.Key))]);
+        running.Use(topic, [.. topic.Partitions.Select((partition, index) => former.Remove(partition.Key, out var same) ? same : Create((uint)index, partition.Key))]);
         foreach (var log in running.Partitions.Select(static partition => partition.OpenLog).OfType<PartitionLog>())
         {
             log.Settings = Retention(topic, log.Settings);
         }
 
         return former.Values;
+
+        ServerPartition Create(uint id, uint key) => Partition(running, id, key, PathOf(topic, key), inventoryOf(PathOf(topic, key)));
     }
 
-    private ServerPartition Partition(ServerTopic topic, TopicState state, uint id, uint key)
-    {
-        var path = PathOf(state, key);
-        return new ServerPartition(id, key, LogInventory.Read(_disk.At(path)), lostEnd => OpenPartition(topic.State, path, lostEnd), () => LogExtent.Read(_disk.Open(path)));
-    }
+    private ServerPartition Partition(ServerTopic topic, uint id, uint key, string path, LogInventory? found)
+        => new(id, key, found, lostEnd => OpenPartition(topic.State, path, lostEnd), () => LogExtent.Read(_disk.Open(path)));
+
+    private LogInventory? ReadInventory(string path) => LogInventory.Read(_disk.At(path));
 
     private PartitionLog OpenPartition(TopicState topic, string path, ulong lostEnd)
     {
@@ -503,13 +507,48 @@ internal sealed partial class Storage : IAsyncDisposable
     }
 
     /// <summary>Gives partitions with missing or older files their end marks back. Their logs then report the loss, and continue after it.</summary>
-    private async Task RecoverLostPartitionsAsync()
+    /// <returns>The files of each partition, by its folder.</returns>
+    private async Task<Dictionary<string, LogInventory?>> RecoverPartitionsAsync()
     {
-        foreach (var (path, end) in new PartitionEnds(_disk, State).FindLost())
+        // This is most of the time that a store with thousands of channels needs to start.
+        var paths = State.Topics.SelectMany(static topic => topic.Partitions.Select(partition => PathOf(topic, partition.Key))).ToArray();
+        var found = paths.AsParallel().Select(path => KeyValuePair.Create(path, ReadInventory(path))).ToDictionary(static one => one.Key, static one => one.Value);
+        foreach (var (path, end) in new PartitionEnds(_disk, State).FindLost(path => found[path]?.NextOffset ?? 0))
         {
             var directory = _disk.Open(path);
             CleanShutdownMarker.Write(directory, end, position: 0);
             await OpenLog(directory, new LogSettings { DeduplicationWindow = 0 }).CloseAsync().ConfigureAwait(false);
+            found[path] = ReadInventory(path);
+        }
+
+        return found;
+    }
+
+    /// <summary>
+    /// Moves stored offsets back that are beyond the end of their partition, as after a power failure without syncs. New messages get the offsets of the lost ones, so a reader that
+    /// returns later would skip them.
+    /// </summary>
+    private async Task RewindOffsetsAsync()
+    {
+        foreach (var offsets in Offsets.All().GroupBy(static offset => (offset.Key.TopicKey, offset.Key.Partition)))
+        {
+            var topic = _topics.GetValueOrDefault(offsets.Key.TopicKey);
+            var furthest = offsets.Max(static offset => offset.Value);
+            if (topic?.Partitions.FirstOrDefault(one => one.Key == offsets.Key.Partition) is not { } partition || furthest < partition.KnownEnd)
+            {
+                continue;
+            }
+
+            await IgnoreFailures(async () =>
+            {
+                var end = partition.Extent.NextOffset;
+                var beyond = offsets.Where(offset => offset.Value >= end).Select(static offset => offset.Key).ToHashSet();
+                if (beyond.Count > 0)
+                {
+                    await (end == 0 ? Offsets.RemoveAsync(beyond.Contains) : Offsets.StoreAsync(beyond.Select(key => (key, end - 1)))).ConfigureAwait(false);
+                    LogRewound(_log, partition.Id, topic.State.Name, end, furthest, beyond.Count);
+                }
+            }).ConfigureAwait(false);
         }
     }
 
@@ -543,6 +582,9 @@ internal sealed partial class Storage : IAsyncDisposable
 
     [LoggerMessage(3131, LogLevel.Error, "Another program has deleted or changed {Path}, so stored messages may be lost. Backups are refused until the process restarts")]
     private static partial void LogFileLost(ILogger logger, string path);
+
+    [LoggerMessage(3132, LogLevel.Warning, "Partition {Partition} of channel {Channel} has lost messages {First} to {Last}, which were already read. {Readers} readers continue with the next new one")]
+    private static partial void LogRewound(ILogger logger, uint partition, string channel, ulong first, ulong last, int readers);
 
     [LoggerMessage(3130, LogLevel.Error, "A request failed, because a file of the store in {Directory} cannot be opened or read")]
     private static partial void LogRequestFailed(ILogger logger, string directory, Exception failure);

@@ -17,6 +17,7 @@ internal sealed class ChannelBackend(
     private static readonly TimeSpan _discoveryPause = TimeSpan.FromMilliseconds(20);
 
     private readonly MessageClock _clock = new(time);
+    private readonly AbsentTargets _absent = new(node);
     private readonly Lock _opening = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly TemporaryStore _temporary = new(node, hosting.ShutdownTimeout, time, loggers.CreateLogger<IggyHost>());
@@ -34,6 +35,7 @@ internal sealed class ChannelBackend(
     private RefusedMessages? _refused;
     private OutboxSender? _sender;
     private OutboxWatch? _outboxWatch;
+    private StoreWatch? _storeWatch;
     private ChannelReader? _reader;
     private ReaderNameWatch? _names;
     private StoreNotifications? _notifications;
@@ -51,6 +53,9 @@ internal sealed class ChannelBackend(
             return new HealthCheck(Name, status.IsReady, status.Problem ?? _temporary.RiskOf(status.Host) ?? "ok") { IsDegraded = status.Problem is not null };
         }
     }
+
+    /// <inheritdoc />
+    bool IStoringBackend.KnowsFormerMembers => true;
 
     /// <summary>The connection to the server.</summary>
     internal StoreLink Link => link;
@@ -72,6 +77,9 @@ internal sealed class ChannelBackend(
 
     /// <summary>Removes inboxes of nodes that are gone. Exposed for tests.</summary>
     internal InboxCleaner? Cleaner { get; private set; }
+
+    /// <summary>The name of the store that this node has used last. Exposed for tests.</summary>
+    internal string? StoreName => _storeWatch?.Name;
 
     /// <summary>Measures the lag of readers. Exposed for tests.</summary>
     internal ReaderLagWatch? Lags { get; private set; }
@@ -101,7 +109,7 @@ internal sealed class ChannelBackend(
                 outbox = outbox with { Refused = kept, RefusedDirectory = refused.Directory };
             }
 
-            var problems = string.Join("; ", new[] { ExplainSending(outbox), _host?.Loss, reading.Health.Text }.OfType<string>());
+            var problems = string.Join("; ", new[] { ExplainSending(outbox), _host?.Loss, _storeWatch?.Problem, reading.Health.Text }.OfType<string>());
             var caveat = link.Caveat ?? _temporary.RiskOf(link.Host);
             return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox) { Problem = problems.Length > 0 ? problems : null, Caveat = caveat };
         }
@@ -138,7 +146,7 @@ internal sealed class ChannelBackend(
             "chirps.durable.problems",
             "{problem}",
             "Problems that stop durable messages on this node. /readyz names them.",
-            () => (IsOpen && (link.Problem ?? _host?.Loss) is not null ? 1 : 0) + reading.Health.Count);
+            () => (IsOpen && (link.Problem ?? _host?.Loss ?? _storeWatch?.Problem) is not null ? 1 : 0) + reading.Health.Count);
         node.Metrics.ObservedCounter("chirps.durable.dead.letters", "{message}", "Messages that readers on this node gave up as dead letters.", null, [], _ => reading.Health.DeadLetters);
         _hostMetrics = new Lazy<HostMetrics>(() => new HostMetrics(node.Metrics, () => _host?.Connections ?? 0));
         if (MayHost && IggyHost.IsFirstOf(node.Options))
@@ -222,7 +230,7 @@ internal sealed class ChannelBackend(
     }
 
     public ValueTask<SendResult> SendAsync(MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
-        => PublishAsync(DurableChannels.Inbox(target), target, payload, topic, settings, cancellationToken);
+        => _absent.SendAsync(this, target, payload, topic, settings, cancellationToken);
 
     public ValueTask<SendResult> BroadcastAsync(ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
         => PublishAsync(DurableChannels.Broadcast, default, payload, topic, settings, cancellationToken);
@@ -263,7 +271,7 @@ internal sealed class ChannelBackend(
 
         // The order matters: readers and sender store their progress, so the server must still be running. The end of the link fails the messages that wait for
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
-        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, _reader, _outboxWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
+        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, _reader, _outboxWatch, _storeWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
         await Cleanup.RunAsync(loggers.CreateLogger(LogCategory), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
         Deleted.Dispose();
         feeds.Close();
@@ -320,7 +328,8 @@ internal sealed class ChannelBackend(
 
             // A node that has been a member for some time knows that no other member hosts.
             var isVacant = isLate && node.Joined.IsCompleted && time.GetElapsedTime(_startedAt) >= 2 * HostElection.Timeout;
-            _host = _candidacy is null ? null : new IggyHost(node, (IggyStoreLink)link, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
+            _storeWatch = new StoreWatch(link, OutboxDirectory, time, loggers.CreateLogger<IggyLink>());
+            _host = _candidacy is null ? null : new IggyHost(node, (IggyStoreLink)link, _storeWatch, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
             _stop = new DurableStop(node, link, _outbox, _host, hosting.ShutdownTimeout, time, loggers.CreateLogger<Outbox>());
             link.Start(isLate);
             _notifications = new StoreNotifications(node, time);
@@ -328,7 +337,7 @@ internal sealed class ChannelBackend(
             _refused = new RefusedMessages(Path.Combine(OutboxDirectory, "refused"), time);
             _sender = new OutboxSender(_outbox, _refused, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
             _outboxWatch = new OutboxWatch(_outbox, link, reading.Health, time, Log);
-            _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log));
+            _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log) { Broadcasts = new BroadcastStart(node, time, _startedAt) });
             Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);
             // Last, because it accepts messages as soon as it exists.
             _publisher = new DurablePublisher(node, link, _outbox, held, _clock, _metrics!, _notifications.Notify, time, loggers.CreateLogger<DurablePublisher>());

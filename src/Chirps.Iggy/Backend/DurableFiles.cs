@@ -27,6 +27,7 @@ internal static class DurableFiles
         .. RefusedMessages.Check(Path.Combine(directory, "refused")),
         .. KnownServers.Check(Path.Combine(directory, "cluster")),
         .. ProtocolRecord.Check(Path.Combine(directory, "server")),
+        .. StoreMemory.Check(directory),
     ]);
 
     /// <summary>Checks a backup, for which it is unpacked into a temporary directory. The paths of the findings are names in the archive, or empty for all of it.</summary>

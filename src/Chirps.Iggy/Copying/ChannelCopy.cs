@@ -95,6 +95,13 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
             }
         }
 
+        if (channel == DurableChannels.Broadcast)
+        {
+            // Nodes that change from the source to the target then report no loss.
+            var identity = StoreIdentity.Of(await _source.ListReadersAsync(channel, cancellationToken).ConfigureAwait(false));
+            await identity.MergeIntoAsync(_target, cancellationToken).ConfigureAwait(false);
+        }
+
         if (settings.AppendsUnread)
         {
             return report;

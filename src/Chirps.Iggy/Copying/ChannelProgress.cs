@@ -40,13 +40,13 @@ internal sealed class ChannelProgress
         var progress = new ChannelProgress(channel, [.. records.Where(static record => record.Kind != ReaderKind.Unlisted)]);
         HashSet<string> readers = [.. named, .. records.SelectMany(ReadersOf), DurableChannels.Resender, .. nodes.Select(static node => DurableChannels.SiloPrefix + node)];
         var subscribers = nodes.Where(node => channel == DurableChannels.Broadcast || channel == DurableChannels.Inbox(node)).ToArray();
+        var ofTopics = new BroadcastOffsets(source);
         foreach (var node in subscribers)
         {
             readers.Add(DurableChannels.ReaderOf(node));
             for (var partition = 0u; partition < partitions; partition++)
             {
-                var topics = await BroadcastOffsets.FindTopicsAsync(source, channel, partition, node, cancellationToken).ConfigureAwait(false);
-                readers.UnionWith(topics.SelectMany(topic => DurableChannels.TopicReaders(node, topic)));
+                readers.UnionWith(await ofTopics.FindAsync(channel, partition, node, cancellationToken).ConfigureAwait(false));
             }
         }
 

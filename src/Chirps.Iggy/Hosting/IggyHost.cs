@@ -26,6 +26,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
 
     private readonly INodeContext _node;
     private readonly IggyStoreLink _link;
+    private readonly StoreWatch _watch;
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _log;
@@ -46,6 +47,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
     /// <summary>Starts to host.</summary>
     /// <param name="node">The node.</param>
     /// <param name="link">The node's connection, which is told which server to use.</param>
+    /// <param name="watch">Is told if the store has the channels of other clusters only.</param>
     /// <param name="metrics">The metrics of the server.</param>
     /// <param name="candidacy">What this node publishes about itself as a host.</param>
     /// <param name="temporary">Reports the risks of a temporary disk.</param>
@@ -54,7 +56,8 @@ internal sealed partial class IggyHost : IAsyncDisposable
     /// <param name="time">The clock.</param>
     /// <param name="loggers">Creates the loggers.</param>
     public IggyHost(
-        INodeContext node, IggyStoreLink link, Lazy<HostMetrics> metrics, OwnCandidacy candidacy, TemporaryStore temporary, NameResolver resolver, bool isVacant, TimeProvider time, ILoggerFactory loggers)
+        INodeContext node, IggyStoreLink link, StoreWatch watch, Lazy<HostMetrics> metrics, OwnCandidacy candidacy, TemporaryStore temporary,
+        NameResolver resolver, bool isVacant, TimeProvider time, ILoggerFactory loggers)
     {
         (_metrics, _candidacy, _temporary, _resolver, _isVacant) = (metrics, candidacy, temporary, resolver, isVacant);
         _node = node;
@@ -66,6 +69,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         _options = Options();
         node.NodeRevoked += revoked => _server?.CutOff(revoked);
         // Hold messages until it is known whether this node serves its own store. If they went to another server, they would overtake the stored ones.
+        _watch = watch;
         link.Hold();
         _running = Task.Run(() => LoopGuard.RunAsync("Hosting the durable server", _ => RunAsync(), _log, TimeProvider.System, _stopping.Token));
     }
@@ -239,6 +243,12 @@ internal sealed partial class IggyHost : IAsyncDisposable
             (_server, _served) = (server, server.Storage);
             _link.HostingProblem = null;
             var store = server.Storage.State.SinceMicroseconds;
+            var catalog = server.Storage.State;
+            if (catalog.Find(_link.Stream) is null && catalog.Topics.Any())
+            {
+                _watch.ReportOtherClusters(catalog.Streams.Values.Select(static stream => stream.Name));
+            }
+
             if (hosting.Damage is not null)
             {
                 // If the store was moved, the copy at its target has the rank of the store, and must win.

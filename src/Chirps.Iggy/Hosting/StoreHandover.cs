@@ -45,7 +45,18 @@ internal sealed partial class StoreHandover(INodeContext node, StoreLink target,
 
     /// <summary>Copies all remaining messages, except the claims of groups, which apply only to this store. No message may be stored in the meantime.</summary>
     /// <exception cref="StoreException">The other server cannot be reached or refused a request.</exception>
-    public Task MoveAllAsync(Storage store, CancellationToken cancellationToken) => MoveAsync(store, static topic => topic.Name != DurableChannels.GroupLog, cancellationToken);
+    public async Task MoveAllAsync(Storage store, CancellationToken cancellationToken)
+    {
+        // Recorded first, because a member that has lost this server changes to the other one before the end.
+        var broadcast = store.State.Find(target.Stream)?.Topics.Values.FirstOrDefault(static topic => topic.Name == DurableChannels.Broadcast);
+        if (StoreIdentity.Of([.. broadcast?.Groups.Select(static group => ReaderRecords.RecordOf(group.Name)) ?? []]) is { Name: not null } identity)
+        {
+            await target.PartitionsAsync(DurableChannels.Broadcast, cancellationToken).ConfigureAwait(false);
+            await identity.MergeIntoAsync(target.Required(), cancellationToken).ConfigureAwait(false);
+        }
+
+        await MoveAsync(store, static topic => topic.Name != DurableChannels.GroupLog, cancellationToken).ConfigureAwait(false);
+    }
 
     private async Task<long> MoveAsync(Storage store, Func<TopicState, bool> isWanted, CancellationToken cancellationToken)
     {

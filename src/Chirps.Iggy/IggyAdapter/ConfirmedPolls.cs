@@ -28,7 +28,7 @@ internal static class ConfirmedPolls
             var polled = await client.PollAsync(Reader, stream, channel, partition, strategy, count, false, cancellationToken).ConfigureAwait(false);
             try
             {
-                if (await (polled.Count > 0 ? IsCompleteAsync(polled, repeats) : IsConfirmedAsync(polled.CurrentOffset)).ConfigureAwait(false))
+                if (await (polled.Count > 0 ? IsCompleteAsync(polled, repeats) : IsConfirmedAsync(polled.CurrentOffset, repeats)).ConfigureAwait(false))
                 {
                     return polled;
                 }
@@ -42,10 +42,23 @@ internal static class ConfirmedPolls
             polled.Dispose();
             if (repeats == Repeats)
             {
-                throw Doubt(channel, partition);
+                record ??= await RecordAsync().ConfigureAwait(false);
+                throw client.Doubt(stream, channel, partition, strategy.Kind == PollingKind.Offset ? strategy.Value : FirstOf(record), record?.CurrentOffset ?? 0);
+            }
+
+            if (strategy.Kind == PollingKind.Offset && polled.Count == 0 && record is { Messages: > 0 } && strategy.Value < FirstOf(record))
+            {
+                strategy = await SkipRemovedAsync(record).ConfigureAwait(false);
             }
 
             await Task.Delay(_pauses.After(repeats), cancellationToken).ConfigureAwait(false);
+        }
+
+        // Some servers return nothing for an offset that retention has removed.
+        async Task<PollingStrategy> SkipRemovedAsync(PartitionInfo counted)
+        {
+            using var first = await client.PollAsync(Reader, stream, channel, partition, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false);
+            return first.TryGetFirst(out var oldest) && oldest.Offset > strategy.Value && oldest.Offset <= FirstOf(counted) ? PollingStrategy.FromOffset(oldest.Offset) : strategy;
         }
 
         async Task<PartitionInfo?> RecordAsync()
@@ -66,7 +79,7 @@ internal static class ConfirmedPolls
             return await RecordAsync().ConfigureAwait(false) is { } counted && start + skipped + counted.Messages <= ChannelStart.EndOf(counted);
         }
 
-        async Task<bool> IsConfirmedAsync(ulong newest)
+        async Task<bool> IsConfirmedAsync(ulong newest, int repeats)
         {
             // A record from before the poll is enough. A later one would always be ahead in a busy partition.
             if (record is null || newest < record.CurrentOffset || newest == 0)
@@ -74,19 +87,21 @@ internal static class ConfirmedPolls
                 record = await RecordAsync().ConfigureAwait(false);
             }
 
-            return record is not null && newest >= record.CurrentOffset && (record.Messages == 0 || await AsksBeyondAsync(newest).ConfigureAwait(false));
+            return record is not null && newest >= record.CurrentOffset && (record.Messages == 0 || await AsksBeyondAsync(newest, repeats).ConfigureAwait(false));
         }
 
-        // The record has no times, and a partition with one message reports the same newest offset as a failed read.
-        async Task<bool> AsksBeyondAsync(ulong newest)
+        // A failed read of the disk has the right newest offset too, so an empty answer proves nothing while the server counts messages that the poll asks for.
+        async Task<bool> AsksBeyondAsync(ulong newest, int repeats)
         {
-            if (strategy.Kind != PollingKind.Timestamp || (client.IsEmbedded && newest > 0))
+            var isBelieved = newest > 0 && (client.IsEmbedded || (repeats == Repeats && client.Dialect == IggyDialect.Classic));
+            if (isBelieved || strategy.Kind != PollingKind.Timestamp)
             {
-                return newest > 0 || strategy is { Kind: PollingKind.Offset, Value: > 0 };
+                return isBelieved || (strategy.Kind == PollingKind.Offset && strategy.Value > newest);
             }
 
+            // The record has no times.
             using var polled = await client.PollAsync(Reader, stream, channel, partition, PollingStrategy.FromOffset(newest), 1, false, cancellationToken).ConfigureAwait(false);
-            return polled.TryGetFirst(out var last) ? last.BrokerMicroseconds < strategy.Value : newest > 0 && client.Dialect == IggyDialect.Classic;
+            return polled.TryGetFirst(out var last) && last.BrokerMicroseconds < strategy.Value;
         }
     }
 
@@ -109,6 +124,13 @@ internal static class ConfirmedPolls
     }
 
     /// <summary>Returns the error after which a reader keeps its position, and tries again later.</summary>
-    public static IggyException Doubt(string channel, uint partition)
-        => IggyException.NotConnected($"The server counts messages in partition {partition} of channel {channel}, but does not return them. Its reads fail, or it may be behind.");
+    public static IggyException Doubt(this IggyClient client, string stream, string channel, uint partition, ulong first, ulong last)
+    {
+        var server = client.LastPrimaryOf(stream, channel, partition) is { } primary ? $"{primary.Host}:{primary.Port}" : client.Address;
+        var messages = first <= last ? $"messages from offset {first} to {last}" : $"messages up to offset {last}";
+        return IggyException.NotConnected($"The server at {server} counts {messages} in partition {partition} of channel {channel}, but does not return them. Its reads fail, or it may be behind.");
+    }
+
+    /// <summary>Returns the oldest offset that a record counts.</summary>
+    private static ulong FirstOf(PartitionInfo? record) => record is null ? 0 : ChannelStart.EndOf(record) - Math.Min(ChannelStart.EndOf(record), record.Messages);
 }

@@ -27,7 +27,6 @@ internal sealed class IggyAppender(IggyClient original, string stream, Action<st
     /// <summary>Views of the client, kept so that a send need not create one. Each kind of writer has one timeout.</summary>
     private readonly ConcurrentDictionary<(TimeSpan Timeout, bool AwaitsConnection), IggyClient> _limited = new();
 
-    private volatile bool _hasForgotten;
     private volatile bool _cannotFlush;
 
     [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
@@ -36,16 +35,30 @@ internal sealed class IggyAppender(IggyClient original, string stream, Action<st
         try
         {
             var client = wait.Timeout is { } timeout ? Limited(timeout, wait.AwaitsConnection) : unlimited;
-            var place = await client.SendAsync(stream, channel, Partitioning.To(partition), messages, cancellationToken).ConfigureAwait(false);
-
-            // A server before 0.9 now has the messages only in memory. The embedded server has stored them; its answer contains the place.
-            if (place is null && client.Dialect == IggyDialect.Classic)
+            if (!client.IsConnected && (wait.Timeout is null || wait.AwaitsConnection))
             {
-                await FlushAsync(client, channel, partition, cancellationToken).ConfigureAwait(false);
-                await CheckFirstAsync(client, channel, partition, messages, cancellationToken).ConfigureAwait(false);
+                await client.ConnectAsync(cancellationToken).ConfigureAwait(false);
             }
 
-            return new Appended(messages.Length, place, client.ReportsEachOffset);
+            // Read before the send, because both are unknown once the server has gone.
+            var (login, isClassic) = (client.Logins, client.Dialect != IggyDialect.Vsr);
+            var isFirst = isClassic && messages.Span[0].Id != 0 && _written.GetValueOrDefault((channel, partition)) != login;
+            var sent = isFirst ? messages[..1] : messages;
+            var place = await client.SendAsync(stream, channel, Partitioning.To(partition), sent, cancellationToken).ConfigureAwait(false);
+
+            // A server before 0.9 now has the messages only in memory. The embedded server has stored them; its answer contains the place.
+            if (place is null && isClassic)
+            {
+                await FlushAsync(client, channel, partition, login, cancellationToken).ConfigureAwait(false);
+                await (isFirst ? ReadBackAsync(client, channel, partition, sent, login, cancellationToken) : Task.CompletedTask).ConfigureAwait(false);
+            }
+
+            if (isFirst)
+            {
+                RecordWrite(channel, partition, login);
+            }
+
+            return new Appended(sent.Length, place, client.ReportsEachOffset);
         }
         catch (IggyException exception) when (exception is { Failure: IggyFailure.Refused, MayHaveTakenEffect: false, Status: IggyStatus.TooSmallMessage })
         {
@@ -64,34 +77,41 @@ internal sealed class IggyAppender(IggyClient original, string stream, Action<st
         return _limited.GetOrAdd((wanted, awaitsConnection), static (key, client) => key.AwaitsConnection ? client.WithTimeout(key.Timeout) : client.WithTimeout(key.Timeout).FailingAtOnce(), original);
     }
 
-    /// <summary>
-    /// After it was killed, Iggy 0.8 can assign an offset twice, and the second message then cannot be read. So the first message sent to a partition after a reconnect is read back, and the batch
-    /// is sent again if it is missing.
-    /// </summary>
-    private async Task CheckFirstAsync(IggyClient client, string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, CancellationToken cancellationToken)
+    private void RecordWrite(string channel, uint partition, long login)
     {
-        var (login, id) = (client.Logins, messages.Span[0].Id);
         if (_written.Count >= WrittenMax)
         {
-            _hasForgotten = true;
             _written.Clear();
-        }
-
-        var former = _written.GetValueOrDefault((channel, partition), _hasForgotten ? 0 : login);
-        if (former != login && id != 0 && !await IsThereAsync(client, channel, partition, id, messages.Length, cancellationToken).ConfigureAwait(false))
-        {
-            await client.SendAsync(stream, channel, Partitioning.To(partition), messages, cancellationToken).ConfigureAwait(false);
-            await FlushAsync(client, channel, partition, cancellationToken).ConfigureAwait(false);
         }
 
         _written[(channel, partition)] = login;
     }
 
-    private async Task<bool> IsThereAsync(IggyClient client, string channel, uint partition, UInt128 id, int count, CancellationToken cancellationToken)
+    /// <summary>
+    /// After it was killed, Iggy 0.8 can assign an offset twice, and the second message then cannot be read. So the first message to a partition on each connection is sent alone, read back, and
+    /// sent again if it is missing.
+    /// </summary>
+    private async Task ReadBackAsync(IggyClient client, string channel, uint partition, ReadOnlyMemory<IggyMessage> first, long login, CancellationToken cancellationToken)
     {
         try
         {
-            using var polled = await client.PollAsync(ConfirmedPolls.Reader, stream, channel, partition, PollingStrategy.Last, count + OthersMax, false, cancellationToken).ConfigureAwait(false);
+            if (!await IsThereAsync(client, channel, partition, first.Span[0].Id, cancellationToken).ConfigureAwait(false))
+            {
+                await client.SendAsync(stream, channel, Partitioning.To(partition), first, cancellationToken).ConfigureAwait(false);
+                await FlushAsync(client, channel, partition, login, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (IggyException exception)
+        {
+            throw new IggyException(exception.Failure, exception.Status, mayHaveTakenEffect: true, $"It is not known whether the messages are stored: {exception.Message}", exception);
+        }
+    }
+
+    private async Task<bool> IsThereAsync(IggyClient client, string channel, uint partition, UInt128 id, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var polled = await client.PollAsync(ConfirmedPolls.Reader, stream, channel, partition, PollingStrategy.Last, 1 + OthersMax, false, cancellationToken).ConfigureAwait(false);
             foreach (var message in polled)
             {
                 if (message.Id == id)
@@ -107,13 +127,9 @@ internal sealed class IggyAppender(IggyClient original, string stream, Action<st
             // Some accounts can only write. Readers report partitions that cannot be read.
             return true;
         }
-        catch (IggyException exception)
-        {
-            throw new IggyException(exception.Failure, exception.Status, mayHaveTakenEffect: true, $"It is not known whether the messages are stored: {exception.Message}", exception);
-        }
     }
 
-    private async Task FlushAsync(IggyClient client, string channel, uint partition, CancellationToken cancellationToken)
+    private async Task FlushAsync(IggyClient client, string channel, uint partition, long login, CancellationToken cancellationToken)
     {
         if (_cannotFlush)
         {
@@ -123,6 +139,11 @@ internal sealed class IggyAppender(IggyClient original, string stream, Action<st
         try
         {
             await client.FlushAsync(stream, channel, partition, fsync: true, cancellationToken).ConfigureAwait(false);
+            if (client.Logins != login)
+            {
+                // The flush has waited for a new connection. A server that was killed meanwhile confirms it without the messages.
+                throw IggyException.Lost(IggyCommand.FlushUnsavedBuffer, written: true, cause: null);
+            }
         }
         catch (IggyException exception) when (exception.Status is IggyStatus.FeatureUnavailable or IggyStatus.InvalidCommand or IggyStatus.Unauthorized)
         {

@@ -86,7 +86,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
         }
 
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await (Releaser?.DisposeAsync() ?? default).ConfigureAwait(false);
+        await (Releaser?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         await _watching.ConfigureAwait(false);
         await _warning.ConfigureAwait(false);
         UseStore(null);
@@ -183,6 +183,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
             UseServer(new Server(default, $"{options.Host}:{options.Port}", new IggyClient(options with
             {
                 OtherServers = [.. options.OtherServers, .. known.Read()],
+                SearchName = Node.Self.ToString(),
                 ServersListed = known.Write,
                 ConnectionChanged = Changed.Raise,
                 Dialect = options.Dialect == IggyDialect.Auto ? (IggyDialect)Options.Dialect : options.Dialect,

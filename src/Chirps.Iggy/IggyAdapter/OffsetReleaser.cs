@@ -118,8 +118,7 @@ internal sealed partial class OffsetReleaser : IAsyncDisposable
     private static async Task RecordTopicsAsync(IggyStore store, StoredOffset common, MemberId node, CancellationToken cancellationToken)
     {
         var offsets = new StoredOffsets(store.Client, store.Stream, common.Channel);
-        var topics = await BroadcastOffsets.FindTopicsAsync(store, common.Channel, common.Partition, node, cancellationToken).ConfigureAwait(false);
-        foreach (var reader in topics.SelectMany(topic => DurableChannels.TopicReaders(node, topic)))
+        foreach (var reader in await new BroadcastOffsets(store).FindAsync(common.Channel, common.Partition, node, cancellationToken).ConfigureAwait(false))
         {
             if (await offsets.LoadOffsetAsync(IggyConsumer.Of(reader), common.Partition, cancellationToken).ConfigureAwait(false) is not null)
             {

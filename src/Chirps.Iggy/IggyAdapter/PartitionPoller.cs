@@ -8,7 +8,7 @@ namespace Chirps.Iggy.Channels;
 /// </summary>
 internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
 {
-    /// <summary>The number of attempts before messages count as lost that the server counts but does not return.</summary>
+    /// <summary>The number of attempts before messages count as lost that the embedded server counts but does not return. Other servers are asked repeatedly anyway.</summary>
     private const int LostTries = 5;
 
     /// <summary>A larger message is not read again after each poll, only at the interval of checks.</summary>
@@ -79,7 +79,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
 
                 // After a reconnect, check the partition before using the answer.
                 var answer = IsChecked ? await WithoutMessagesAsync(from, polled.CurrentOffset, cancellationToken).ConfigureAwait(false) : new PartitionAnswer(null, from);
-                if (!answer.IsLost || tries >= LostTries)
+                if (!answer.IsLost || !Client.IsEmbedded || tries >= LostTries)
                 {
                     return answer;
                 }
@@ -170,7 +170,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
         if (oldest <= from)
         {
             var first = await CheckAsync(history.Newest, cancellationToken).ConfigureAwait(false);
-            return PartitionAnswer.Restart(first ?? throw ConfirmedPolls.Doubt(channel, partition));
+            return PartitionAnswer.Restart(first ?? throw Client.Doubt(store.Stream, channel, partition, from, end - 1));
         }
 
         var isCounted = oldest >= end && await store.DescribeAsync(channel, partition, cancellationToken).ConfigureAwait(false) is { Messages: > 0 };
@@ -178,7 +178,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
         // Iggy 0.8 never returns such messages again. Later versions are not known to lose them.
         if (isCounted && Client is { Dialect: not IggyDialect.Classic, IsEmbedded: false })
         {
-            throw ConfirmedPolls.Doubt(channel, partition);
+            throw Client.Doubt(store.Stream, channel, partition, from, end - 1);
         }
 
         return new PartitionAnswer(null, oldest) { IsLost = isCounted };

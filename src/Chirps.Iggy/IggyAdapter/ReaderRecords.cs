@@ -15,13 +15,14 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
     private const string NamedPrefix = "chirps.reader/";
 
     /// <summary>The same for <see cref="ReaderKind.Unlisted"/>.</summary>
-    private const string UnlistedPrefix = "chirps.offset/";
+    private const string UnlistedPrefix = SearchOffset.RecordPrefix;
 
     private readonly StoredOffsets _store = new(client, stream, channel);
     private readonly ILookup<ulong, ReleasedOffset> _released = groups.Select(static group => ReleasedOffset.Parse(group.Name)).OfType<ReleasedOffset>().ToLookup(static one => one.Reader);
 
     /// <summary>All groups except released offsets.</summary>
-    public IEnumerable<ReaderRecord> All => groups.Where(static group => ReleasedOffset.Parse(group.Name) is null).Select(RecordOf);
+    public IEnumerable<ReaderRecord> All => groups.Where(static group => ReleasedOffset.Parse(group.Name) is null)
+        .Select(static group => RecordOf(group.Name) with { HasMembers = group.Members > 0 });
 
     /// <summary>The recorded names under which Chirps may have stored an offset. No name of another program is among them.</summary>
     public IEnumerable<string> Consumers => All.Select(static record => record.ProgressName).Where(static name => Encoding.UTF8.GetByteCount(name) is > 0 and <= IggyLimits.NameBytesMax);
@@ -55,6 +56,14 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
             // It is already recorded.
         }
     }
+
+    /// <summary>Returns the record for the name of a group.</summary>
+    public static ReaderRecord RecordOf(string group) => group switch
+    {
+        _ when group.StartsWith(NamedPrefix, StringComparison.Ordinal) => new(ReaderKind.Named, group[NamedPrefix.Length..]),
+        _ when group.StartsWith(UnlistedPrefix, StringComparison.Ordinal) => new(ReaderKind.Unlisted, group[UnlistedPrefix.Length..]),
+        _ => new(ReaderKind.Group, group),
+    };
 
     /// <summary>Returns the name of the group for a record.</summary>
     public static string NameOf(ReaderRecord record) => record.Kind switch
@@ -131,7 +140,7 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
         }
 
         // A group that has members or offsets itself belongs to another program.
-        foreach (var group in groups.Where(group => group.Members == 0 && consumers.Contains(RecordOf(group).ProgressName)))
+        foreach (var group in groups.Where(group => group.Members == 0 && consumers.Contains(RecordOf(group.Name).ProgressName)))
         {
             if (!await _store.HasOffsetAsync(IggyConsumer.Group(group.Name), partitions, cancellationToken).ConfigureAwait(false))
             {
@@ -142,13 +151,6 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
         await DeleteGroupsAsync(records, cancellationToken).ConfigureAwait(false);
         return hadOffset || records.Count > 0;
     }
-
-    private static ReaderRecord RecordOf(GroupInfo group) => group.Name switch
-    {
-        var name when name.StartsWith(NamedPrefix, StringComparison.Ordinal) => new(ReaderKind.Named, name[NamedPrefix.Length..]),
-        var name when name.StartsWith(UnlistedPrefix, StringComparison.Ordinal) => new(ReaderKind.Unlisted, name[UnlistedPrefix.Length..]),
-        var name => new(ReaderKind.Group, name) { HasMembers = group.Members > 0 },
-    };
 
     private IEnumerable<ReleasedOffset> ReleasedOf(string reader, uint partition) => _released[ReleasedOffset.HashOf(reader)].Where(one => one.Partition == partition);
 

@@ -51,23 +51,9 @@ internal readonly struct StoredOffsets(IggyClient client, string stream, string 
         => (await client.GetOffsetAsync(reader, stream, channel, partition, cancellationToken).ConfigureAwait(false))?.StoredOffset + 1;
 
     /// <summary>Stores progress. With 0, deletes it.</summary>
-    public async Task StoreAsync(IggyConsumer reader, uint partition, ulong done, CancellationToken cancellationToken)
-    {
-        if (done > 0)
-        {
-            await client.StoreOffsetAsync(reader, stream, channel, partition, done - 1, cancellationToken).ConfigureAwait(false);
-            return;
-        }
-
-        try
-        {
-            await client.DeleteOffsetAsync(reader, stream, channel, partition, cancellationToken).ConfigureAwait(false);
-        }
-        catch (IggyException exception) when (exception.Status == IggyStatus.ConsumerOffsetNotFound)
-        {
-            // There was none.
-        }
-    }
+    public Task StoreAsync(IggyConsumer reader, uint partition, ulong done, CancellationToken cancellationToken) => done > 0
+        ? client.StoreOffsetAsync(reader, stream, channel, partition, done - 1, cancellationToken).AsTask()
+        : new OffsetDeletion(client, stream, channel, partition, reader).RunAsync(cancellationToken);
 
     private async Task CheckReadableAsync(uint partition, CancellationToken cancellationToken)
     {

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 
@@ -10,18 +9,90 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
 {
     private const int BatchMessages = 512;
 
+    /// <summary>A missing channel is requested this many times less often than a partition is polled.</summary>
+    private const int MissingFactor = 10;
+
     private readonly List<ReplayCursor> _cursors = [];
-    private readonly MemberId _host = backend.Link.Host;
+    private StoreIdentity? _identity; // only for a replay with an end, whose offsets belong to one store
+    private long? _refusedSince;
 
     private IChannelStore Store => backend.Link.Required().WithTimeout(backend.RequestTimeout);
 
     /// <summary>Fixes the start of the replay and, unless it follows, the end.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
+        if (!await TryStartAsync(settings.From, cancellationToken).ConfigureAwait(false) && !settings.Follow)
+        {
+            throw MeshChannels.UnknownChannel(channel);
+        }
+    }
+
+    public async IAsyncEnumerable<ReplayItem> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        try
+        {
+            await WaitForChannelAsync(cancellationToken).ConfigureAwait(false);
+            await foreach (var item in MergeAsync(cancellationToken).ConfigureAwait(false))
+            {
+                yield return item;
+            }
+        }
+        finally
+        {
+            _cursors.ForEach(static cursor => cursor.Dispose());
+        }
+    }
+
+    private async Task WaitForChannelAsync(CancellationToken cancellationToken)
+    {
+        // All messages of a channel that did not exist are new.
+        var from = settings.From.Kind == ReplayStartKind.Now ? ReplayStart.Beginning : settings.From;
+        while (_cursors.Count == 0)
+        {
+            MeshChannels.ThrowIfStopping(backend);
+            try
+            {
+                if (await TryStartAsync(from, cancellationToken).ConfigureAwait(false))
+                {
+                    return;
+                }
+
+                _refusedSince = null;
+            }
+            catch (StoreException exception)
+            {
+                ThrowUnlessPassing(exception);
+            }
+
+            await backend.Reading.PauseAsync(backend.Options.PollInterval * MissingFactor, [], cancellationToken).ConfigureAwait(false);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    /// <summary>A replay that follows waits for a store that is away, and outlasts the refusals of one that is stopping or moving.</summary>
+    private void ThrowUnlessPassing(StoreException exception)
+    {
+        var time = backend.Reading.Time;
+        _refusedSince = exception.IsRefusal ? _refusedSince ?? time.GetTimestamp() : null;
+        var isLasting = _refusedSince is { } since && (exception.Fault != StoreFault.Refused || time.GetElapsedTime(since) >= DurableProblem.RefusalTime);
+        if (!settings.Follow || isLasting)
+        {
+            throw MeshChannels.Explain(exception);
+        }
+    }
+
+    private Task<StoreIdentity> IdentifyAsync(CancellationToken cancellationToken) => backend.Link.IdentifyAsync(backend.Link.Required(), isFresh: false, cancellationToken);
+
+    /// <returns>Whether the channel exists.</returns>
+    private async Task<bool> TryStartAsync(ReplayStart from, CancellationToken cancellationToken)
+    {
         var store = Store;
-        var state = await store.DescribeAsync(channel, ExactEnds.Of((uint?)settings.Partition), cancellationToken).ConfigureAwait(false)
-            ?? throw MeshChannels.UnknownChannel(channel);
-        var from = settings.From;
+        if (await store.DescribeAsync(channel, ExactEnds.Of((uint?)settings.Partition), cancellationToken).ConfigureAwait(false) is not { } state)
+        {
+            return false;
+        }
+
+        _identity = settings.Follow ? null : await IdentifyAsync(cancellationToken).ConfigureAwait(false);
         if (settings.Partition is { } wanted && state.Partitions.All(partition => partition.Id != wanted))
         {
             throw new ChannelException(ChannelFault.UnknownPartition, $"channel '{channel}' has no partition {wanted}; it has {state.Partitions.Count}");
@@ -43,21 +114,8 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
         {
             _cursors.Add(new ReplayCursor(backend.Reading, channel, partition.Id, starts[index], settings.Follow ? ulong.MaxValue : ends[index], partition.MessageBytes));
         }
-    }
 
-    public async IAsyncEnumerable<ReplayItem> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        try
-        {
-            await foreach (var item in MergeAsync(cancellationToken).ConfigureAwait(false))
-            {
-                yield return item;
-            }
-        }
-        finally
-        {
-            _cursors.ForEach(static cursor => cursor.Dispose());
-        }
+        return true;
     }
 
     private async IAsyncEnumerable<ReplayItem> MergeAsync([EnumeratorCancellation] CancellationToken cancellationToken)
@@ -100,10 +158,6 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
         }
 
         MeshChannels.ThrowIfStopping(backend);
-        if (backend.Link.Host != _host)
-        {
-            throw MeshChannels.Replaced();
-        }
 
         // One answer for each partition is in memory, so request fewer messages if there are many partitions or large messages. Never request more than needed.
         var count = (int)Math.Clamp(settings.Limit ?? BatchMessages, 1, Math.Clamp(BatchMessages * 4 / _cursors.Count, 1, BatchMessages));
@@ -112,21 +166,24 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
         var concurrency = (int)Math.Clamp(settings.AheadBytes / empty.Max(static cursor => cursor.MessageBytes), 1, empty.Length);
         try
         {
+            if (_identity is not null && !(await IdentifyAsync(cancellationToken).ConfigureAwait(false)).Is(_identity))
+            {
+                throw MeshChannels.Replaced();
+            }
+
             var store = Store;
             foreach (var cursors in empty.Chunk(concurrency))
             {
                 await Task.WhenAll(cursors.Select(cursor => cursor.PollAsync(store, (int)Math.Clamp(settings.AheadBytes / _cursors.Count / cursor.MessageBytes, 1, count), cancellationToken)))
                     .ConfigureAwait(false);
             }
-        }
-        catch (StoreException exception) when (settings.Follow && !exception.IsRefusal)
-        {
-            // The server is unavailable. Continue when it is back.
-            Array.ForEach(empty, cursor => cursor.IsAtEnd = cursor.Read.Count == 0);
+
+            _refusedSince = null;
         }
         catch (StoreException exception)
         {
-            throw MeshChannels.Explain(exception);
+            ThrowUnlessPassing(exception);
+            Array.ForEach(empty, cursor => cursor.IsAtEnd = cursor.Read.Count == 0);
         }
     }
 }

@@ -172,6 +172,37 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
         return partitions;
     }
 
+    /// <summary>Returns the identity of the current store, and names a store that has none. It is requested once for each connection.</summary>
+    /// <param name="store">The store that the caller is about to use.</param>
+    /// <param name="isFresh">Whether to request it again, because the channels can also be replaced on one connection.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="StoreException">The store failed, or is no longer the current one.</exception>
+    public Task<StoreIdentity> IdentifyAsync(IChannelStore store, bool isFresh, CancellationToken cancellationToken)
+    {
+        if (_known is not { } known || known.Store != store)
+        {
+            return Task.FromException<StoreIdentity>(new StoreException(StoreFault.Replaced, "The durable server was replaced by another one."));
+        }
+
+        lock (known)
+        {
+            if (isFresh || known.Identity is null or { IsFaulted: true } || known.IdentifiedOn != store.Connection)
+            {
+                (known.IdentifiedOn, known.Identity) = (store.Connection, ReadIdentityAsync(store, Host));
+            }
+
+            return known.Identity.WaitAsync(cancellationToken);
+        }
+    }
+
+    /// <summary>Whether the current store is the former one, or has got its messages.</summary>
+    public bool Continues(StoreIdentity former, StoreIdentity current)
+    {
+        // A host of version 0.5 or older hands over its messages without a record.
+        var isHandedOver = former.Host != current.Host && !current.Host.IsDefault && MeshHosting.StatesOf(node).Any(state => state.Owner == former.Host && MemberVersion.IsAtMost05(state));
+        return current.Includes(former) || isHandedOver;
+    }
+
     /// <summary>Whether the partitions of a channel were found in the current store.</summary>
     public bool Knows(string channel) => _known?.Partitions.ContainsKey(channel) == true;
 
@@ -199,6 +230,28 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
         }
     }
 
+    private async Task<StoreIdentity> ReadIdentityAsync(IChannelStore store, MemberId host)
+    {
+        var identity = StoreIdentity.Of(await store.ListReadersAsync(DurableChannels.Broadcast, CancellationToken.None).ConfigureAwait(false), host);
+        if (identity.Name is not null)
+        {
+            return identity;
+        }
+
+        try
+        {
+            Forget(DurableChannels.Broadcast);
+            await PartitionsAsync(DurableChannels.Broadcast).ConfigureAwait(false);
+            await store.RegisterAsync(DurableChannels.Broadcast, new ReaderRecord(ReaderKind.Unlisted, StoreIdentity.NewRecord(time.GetUtcNow())), CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (StoreException exception) when (exception.IsAnswer)
+        {
+            // A store that takes no name can still be read.
+        }
+
+        return StoreIdentity.Of(await store.ListReadersAsync(DurableChannels.Broadcast, CancellationToken.None).ConfigureAwait(false), host);
+    }
+
     /// <summary>A node of version 0.1.0 never sets the retention of its inbox, so the value of the node that creates it would be permanent.</summary>
     private async Task<TimeSpan> RetentionOfOthersInboxAsync(TimeSpan configured, CancellationToken cancellationToken)
         => configured > TimeSpan.Zero && await node.KnowsOlderMemberAsync(cancellationToken).ConfigureAwait(false) ? TimeSpan.Zero : InboxExpiry.UntilOwnerComes(configured);
@@ -217,6 +270,11 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     {
         /// <summary>Why a crash of the store may lose confirmed messages.</summary>
         public string? Caveat;
+
+        /// <summary>The last request for its identity, and its connection. Guarded by the lock of this object.</summary>
+        public Task<StoreIdentity>? Identity { get; set; }
+
+        public StoreConnection IdentifiedOn { get; set; }
 
         public ConcurrentDictionary<string, (int Count, long AskedAt)> Partitions { get; } = new(StringComparer.Ordinal);
     }

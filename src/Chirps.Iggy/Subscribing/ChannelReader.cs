@@ -61,6 +61,11 @@ internal sealed partial class ChannelReader : IAsyncDisposable
         try
         {
             var partitions = await _context.Link.PartitionsAsync(channel, _stopping.Token).ConfigureAwait(false);
+            if (DurableChannels.IsInbox(channel))
+            {
+                _context.Broadcasts.InboxExists();
+            }
+
             var known = _readers.Count(reader => reader.Channel == channel);
             _readers = [.. _readers, .. Enumerable.Range(known, Math.Max(0, partitions - known)).Select(partition => new PartitionReader(_context, channel, partition))];
             problem.Clear();

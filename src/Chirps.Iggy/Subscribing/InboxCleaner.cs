@@ -42,11 +42,12 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
 
         var channels = await store.ListAsync(cancellationToken).ConfigureAwait(false);
         await _link.CleanUpAsync(channels, _ownOffsets(), cancellationToken).ConfigureAwait(false);
+        var offsets = new BroadcastOffsets(store);
         foreach (var channel in channels)
         {
             if (DurableChannels.NodeOf(channel.Name) is { } owner && IsGone(owner, absence))
             {
-                await CleanAsync(store, channel.Name, owner, cancellationToken).ConfigureAwait(false);
+                await CleanAsync(store, offsets, channel.Name, owner, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -83,7 +84,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         return _time.GetElapsedTime(_awaySince[owner]) >= absence;
     }
 
-    private async Task CleanAsync(IChannelStore store, string inbox, MemberId owner, CancellationToken cancellationToken)
+    private async Task CleanAsync(IChannelStore store, BroadcastOffsets offsets, string inbox, MemberId owner, CancellationToken cancellationToken)
     {
         var next = await store.LoadProgressAsync(inbox, 0, DurableChannels.ReaderOf(owner), cancellationToken).ConfigureAwait(false) ?? 0;
         if (await store.DescribeAsync(inbox, 0, cancellationToken).ConfigureAwait(false) is not { } partition)
@@ -95,7 +96,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         var limit = _node.Options.Backends.Iggy.DeleteInboxesAfter;
         if (unread == 0)
         {
-            await RetireOffsetsAsync(store, owner, cancellationToken).ConfigureAwait(false);
+            await RetireOffsetsAsync(store, offsets, owner, cancellationToken).ConfigureAwait(false);
             if (await store.DeleteIfUnchangedAsync(inbox, partition.End, cancellationToken).ConfigureAwait(false))
             {
                 LogRemoved(_log, owner.ToString());
@@ -103,7 +104,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         }
         else if (limit > TimeSpan.Zero && _time.GetUtcNow() - (await store.FindOneAsync(inbox, 0, Seek.Offset(next), cancellationToken).ConfigureAwait(false))?.StoredAt >= limit)
         {
-            await RetireOffsetsAsync(store, owner, cancellationToken).ConfigureAwait(false);
+            await RetireOffsetsAsync(store, offsets, owner, cancellationToken).ConfigureAwait(false);
             await store.DeleteAsync(inbox, cancellationToken).ConfigureAwait(false);
             _node.Losses.Count(LossCause.Gap, (long)unread);
             LogDeleted(_log, unread, owner.ToString(), limit);
@@ -114,9 +115,9 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     }
 
     /// <summary>Deletes a node's offsets in the broadcasts, and records those of its silo in other channels. After its inbox, nothing else has its name.</summary>
-    private static async Task RetireOffsetsAsync(IChannelStore store, MemberId owner, CancellationToken cancellationToken)
+    private static async Task RetireOffsetsAsync(IChannelStore store, BroadcastOffsets offsets, MemberId owner, CancellationToken cancellationToken)
     {
-        await BroadcastOffsets.DeleteAsync(store, owner, cancellationToken).ConfigureAwait(false);
+        await offsets.DeleteAsync(owner, cancellationToken).ConfigureAwait(false);
         var silo = DurableChannels.SiloPrefix + owner;
         var channels = store.Traits.NeedsRegistration ? await store.ListAsync(cancellationToken).ConfigureAwait(false) : [];
         foreach (var channel in channels.Where(static channel => !DurableChannels.IsInbox(channel.Name)))

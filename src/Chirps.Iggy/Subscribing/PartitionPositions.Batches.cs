@@ -106,7 +106,7 @@ internal sealed partial class PartitionPositions
                 if (!hadEnded)
                 {
                     position.Subscription.Tell(new MessageGap(channel, partition, wanted, first));
-                    _positions.Add(new SubscriptionPosition(position.Subscription, first, memory, progress, room));
+                    _positions.Add(new SubscriptionPosition(position.Subscription, first, memory, progress, room) { LastEnd = position.LastEnd });
 
                     // The messages that it received before the loss and has not processed still count.
                     _ = position.Open == 0 && _positions.Remove(position);
@@ -115,7 +115,7 @@ internal sealed partial class PartitionPositions
 
             foreach (var state in _topics.Values)
             {
-                state.Reached = Math.Min(state.Reached, first);
+                (state.Reached, state.LastEnd) = (Math.Min(state.Reached, first), Math.Min(state.LastEnd, first));
                 if (state.Waiting >= first)
                 {
                     (state.Waiting, state.Count) = (null, 0);

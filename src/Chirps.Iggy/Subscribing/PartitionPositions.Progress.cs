@@ -11,6 +11,9 @@ internal sealed partial class PartitionPositions
     /// <summary>The same limit while only messages of other topics arrive. Its offset only saves reading past other messages after a restart.</summary>
     private const ulong PassedMax = 10_000;
 
+    /// <summary>Whether messages expire. A subscriber then needs its offset even if it has had no message, or it would report the removed ones as a gap.</summary>
+    public bool HasRetention { get; init; }
+
     /// <summary>The number of topics that have an offset of their own at the server.</summary>
     public int StoredTopics
     {
@@ -39,20 +42,25 @@ internal sealed partial class PartitionPositions
                 Topic: group.Key,
                 Done: group.Min(static position => position.Done),
                 HasFinished: group.Aggregate(false, static (had, position) => position.TakeFinished() | had),
-                HasEnded: group.Any(static position => position.HasEnded))).ToList();
+                HasEnded: group.Any(static position => position.HasEnded),
+                IsOver: group.All(static position => position is { HasEnded: true, Subscription.ResumesAfterRestart: false }),
+                LastEnd: group.Max(static position => position.LastEnd))).ToList();
 
             // The lowest of all: what subscribers have not processed, what waits for a subscriber, and what was not scanned.
             _mark = topics.Select(static topic => topic.Done).Append(_swept).Append(_topics.Values.Min(static state => state.Waiting) ?? ulong.MaxValue).Min();
             var subscribed = topics.Select(static topic => topic.Topic).ToHashSet(StringComparer.Ordinal);
-            topics.AddRange(_topics.Where(state => state.Value.Stored > 0 && !subscribed.Contains(state.Key)).Select(static state => (state.Key, state.Value.Reached, false, true)));
+            topics.AddRange(_topics.Where(state => state.Value.Stored > 0 && !subscribed.Contains(state.Key))
+                .Select(static state => (state.Key, state.Value.Reached, false, true, true, state.Value.LastEnd)));
 
             var ahead = new List<(string, ulong)>();
-            foreach (var (topic, done, hasFinished, hasEnded) in topics)
+            foreach (var (topic, done, hasFinished, hasEnded, isOver, lastEnd) in topics)
             {
                 var stored = _topics.GetValueOrDefault(topic)?.Stored ?? 0;
                 var whileReading = hasFinished ? AheadMax : PassedMax;
-                var unstoredMax = isLast || hasEnded ? 0 : whileReading;
-                if (done <= _mark)
+                var repeatsNothing = RepeatsNothing(topic, lastEnd);
+                var isFinal = (isLast || hasEnded) && (HasRetention || !repeatsNothing);
+                var unstoredMax = isFinal ? 0 : whileReading;
+                if (done <= _mark || (isOver && repeatsNothing))
                 {
                     ahead.AddRange(stored > 0 ? [(topic, 0)] : []);
                 }
@@ -82,7 +90,8 @@ internal sealed partial class PartitionPositions
             }
 
             foreach (var position in _positions
-                .Where(position => position.HasEnded && position.Done == position.Next && position.Next <= Math.Max(_mark, _topics.GetValueOrDefault(position.Topic)?.Stored ?? 0))
+                .Where(position => position.HasEnded && position.Done == position.Next)
+                .Where(position => RepeatsNothing(position.Topic, position.LastEnd) || position.Next <= Math.Max(_mark, _topics.GetValueOrDefault(position.Topic)?.Stored ?? 0))
                 .Where(position => !HoldsSharedOffset(position)).ToArray())
             {
                 Release(position);
@@ -90,13 +99,25 @@ internal sealed partial class PartitionPositions
 
             foreach (var (topic, state) in _topics)
             {
-                if (state.Waiting is null && state.Stored == 0 && state.Reached <= _mark)
+                if (state.Waiting is null && state.Stored == 0 && (state.Reached <= _mark || RepeatsNothing(topic, state.LastEnd)))
                 {
                     _topics.Remove(topic);
                 }
             }
         }
     }
+
+    /// <summary>Whether no message after the common offset was delivered for a topic.</summary>
+    public bool IsWithoutMessages(string topic)
+    {
+        lock (_gate)
+        {
+            return _positions.TrueForAll(position => position.Topic != topic || RepeatsNothing(topic, position.LastEnd));
+        }
+    }
+
+    /// <summary>Whether a subscriber that starts at the common offset gets no message twice. One with a filter is not given its messages, so they are not known.</summary>
+    private bool RepeatsNothing(string topic, ulong lastEnd) => topic.Length > 0 && lastEnd <= _mark;
 
     /// <summary>Whether another subscriber of the topic could store an offset beyond messages that this one needs after the restart.</summary>
     private bool HoldsSharedOffset(SubscriptionPosition position)

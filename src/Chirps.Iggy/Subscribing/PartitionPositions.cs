@@ -131,10 +131,11 @@ internal sealed partial class PartitionPositions(string channel, int partition, 
             foreach (var topic in readers.Where(one => !known.Contains(one)).GroupBy(SubscriptionPosition.NameOf, StringComparer.Ordinal).ToArray())
             {
                 var (next, missed) = StartOf(topic.Key, stored.GetValueOrDefault(topic.Key));
+                var lastEnd = Math.Min(next, LastEndOf(topic.Key, stored.GetValueOrDefault(topic.Key)));
 
                 // A new subscriber of the topic takes over the messages that the previous one has not processed.
                 _positions.RemoveAll(position => position.HasEnded && position.Topic == topic.Key);
-                _positions.AddRange(topic.Select(one => new SubscriptionPosition(one, next, memory, progress, room) { Missed = missed }));
+                _positions.AddRange(topic.Select(one => new SubscriptionPosition(one, next, memory, progress, room) { Missed = missed, LastEnd = lastEnd }));
             }
 
             Index();
@@ -223,6 +224,18 @@ internal sealed partial class PartitionPositions(string channel, int partition, 
         return (Math.Max(Math.Max(reached, _mark), unfinished), missed);
     }
 
+    /// <summary>Returns an offset from which on no message of a topic was delivered before a new subscription.</summary>
+    private ulong LastEndOf(string topic, ulong stored)
+    {
+        // Subscribers of all topics share messages with the others, and which ones is not recorded.
+        if (topic == MeshSubscription.AllTopics || _topics.ContainsKey(MeshSubscription.AllTopics) || _positions.Exists(static position => position.Topic == MeshSubscription.AllTopics))
+        {
+            return ulong.MaxValue;
+        }
+
+        return _positions.Where(position => position.Topic == topic).Select(static position => position.LastEnd).Append(stored).Append(_topics.GetValueOrDefault(topic)?.LastEnd ?? 0).Max();
+    }
+
     /// <returns>The entry; <see langword="null"/> if there are too many.</returns>
     private TopicProgress? ProgressOf(string topic)
     {
@@ -241,6 +254,7 @@ internal sealed partial class PartitionPositions(string channel, int partition, 
         var done = position.Done;
         if (ProgressOf(position.Topic) is { } state)
         {
+            state.LastEnd = Math.Max(state.LastEnd, position.LastEnd);
             if (done < position.Next)
             {
                 (state.Waiting, state.Count) = (Math.Min(state.Waiting ?? done, done), state.Count + position.Open);

@@ -73,7 +73,7 @@ internal sealed partial class PartitionReader
     private async Task<bool> StoreProgressAsync(DurableProblem problem, bool isLast)
     {
         // Do not wait for a lost server: messages whose progress is not stored are delivered again.
-        if (_store is not { IsConnected: true } known || _link.Store != known || _link.Host != _host || !_cursor.IsChecked(known))
+        if (_store is not { IsConnected: true } known || _link.Store != known || !_cursor.IsChecked(known))
         {
             return true;
         }
@@ -110,10 +110,10 @@ internal sealed partial class PartitionReader
         }
     }
 
-    /// <summary>Records which topics have offsets of their own, if these could hold up retention. Other nodes cannot derive their names.</summary>
+    /// <summary>Records which topics have offsets of their own, if these could hold up retention, or no message shows their names to other nodes.</summary>
     private async Task RecordTopicsAsync(IChannelStore store, IEnumerable<string> topics)
     {
-        if (!store.Traits.NeedsRegistration || _node.Options.Backends.Iggy.Retention == TimeSpan.Zero)
+        if (!store.Traits.NeedsRegistration)
         {
             return;
         }
@@ -123,7 +123,7 @@ internal sealed partial class PartitionReader
             _recordedTopics.Clear();
         }
 
-        foreach (var topic in topics.Where(topic => !_recordedTopics.Contains(topic)))
+        foreach (var topic in topics.Where(topic => !_recordedTopics.Contains(topic) && (_positions.HasRetention || _positions.IsWithoutMessages(topic))))
         {
             await Task.WhenAll(NamesOf(topic).Select(name => store.RegisterIfNeededAsync(Channel, name, CancellationToken.None))).ConfigureAwait(false);
             _recordedTopics.Add(topic);

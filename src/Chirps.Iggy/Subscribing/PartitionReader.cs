@@ -1,4 +1,3 @@
-using Chirps.Engine.Membership;
 using Chirps.Iggy.Channels;
 using Chirps.Node;
 
@@ -34,7 +33,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     private readonly Task _reading;
     private readonly Task _storing;
     private volatile IChannelStore? _store;
-    private MemberId _host;
+    private StoreIdentity? _identity; // of the store to which the positions belong
     private long _heardAt; // when the last message or notification arrived
     private long _endFetchedAt; // when the end was last requested while nothing was read
     private ulong _turn; // the next batch for slower subscribers is for the lowest position from here on
@@ -49,7 +48,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
         (_context, _node, _link, _time, Channel, _partition) = (context, context.Node, context.Link, context.Time, channel, partition);
         _self = DurableChannels.ReaderOf(_node.Membership.Self.Id);
         _cursor = new PartitionCursor(context.Reading, channel, (uint)partition);
-        _positions = new PartitionPositions(channel, partition, _node.Subscribers, context.Memory, _progress, _wake);
+        _positions = new PartitionPositions(channel, partition, _node.Subscribers, context.Memory, _progress, _wake) { HasRetention = _node.Options.Backends.Iggy.Retention > TimeSpan.Zero };
         _node.Subscribers.Changed += OnSubscribersChanged;
         _reading = Task.Run(() => context.Reading.GuardAsync("Reading a partition", ReadAsync, _stopping.Token));
         _storing = Task.Run(StoreProgressAsync);
@@ -150,25 +149,21 @@ internal sealed partial class PartitionReader : IAsyncDisposable
         await changed.WaitAsync(pause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>At the start and after a change of the host, finds where to start. Otherwise, checks that it is still the same partition.</summary>
+    /// <summary>At the start and in another store, finds where to start. Otherwise, checks that it is still the same partition.</summary>
     private async Task FindStartAsync(IChannelStore store)
     {
-        var host = _link.Host;
-        if (_store is not null && _host != host && await _cursor.HasNewestAsync(store, _stopping.Token).ConfigureAwait(false))
+        var identity = await _link.IdentifyAsync(store, isFresh: false, _stopping.Token).ConfigureAwait(false);
+        if (_identity is null || (!identity.Is(_identity) && !await _cursor.HasNewestAsync(store, _stopping.Token).ConfigureAwait(false)))
         {
-            // The store has moved. Its stored progress is older than the positions, and would repeat messages.
-            (_host, _storedMark) = (host, null);
+            await BeginAsync(store, identity).ConfigureAwait(false);
+        }
+        else if (_store != store)
+        {
+            // The store has moved. Its progress may be older than the positions.
+            _storedMark = null;
         }
 
-        if (_store is null || _host != host)
-        {
-            // The offsets of another store do not apply to this one.
-            var stored = await store.LoadProgressAsync(Channel, (uint)_partition, _self, _stopping.Token).ConfigureAwait(false);
-            _cursor.Begin();
-            _positions.Begin(stored);
-            (_subscribersChanged, _host, _storedMark) = (true, host, stored ?? 0);
-        }
-
+        _identity = identity;
         var wasChecked = _store == store && _cursor.IsChecked(store);
         if (await _cursor.CheckAsync(store, 0, _stopping.Token).ConfigureAwait(false) is { } first)
         {
@@ -181,6 +176,23 @@ internal sealed partial class PartitionReader : IAsyncDisposable
             // Store the progress that could not be stored in the meantime.
             _progress.Passed();
         }
+    }
+
+    /// <summary>Starts from the progress in a store. The offsets of a former one do not apply to it.</summary>
+    private async Task BeginAsync(IChannelStore store, StoreIdentity identity)
+    {
+        _store = null; // no progress is stored until the positions belong to this store
+        if (_identity is not null && !_link.Continues(_identity, identity) && await _cursor.CheckAsync(store, 0, _stopping.Token).ConfigureAwait(false) is { } first)
+        {
+            GoBack(first); // the subscribers learn of the gap
+        }
+
+        var stored = await store.LoadProgressAsync(Channel, (uint)_partition, _self, _stopping.Token).ConfigureAwait(false);
+        var isNew = stored is null && _identity is null && Channel == DurableChannels.Broadcast;
+        var start = isNew ? await _context.Broadcasts.FindAsync(store, _partition, _stopping.Token).ConfigureAwait(false) : stored;
+        _cursor.Begin();
+        _positions.Begin(start);
+        (_subscribersChanged, _storedMark) = (true, stored ?? 0);
     }
 
     /// <summary>Adds new subscriptions and removes those that have ended.</summary>

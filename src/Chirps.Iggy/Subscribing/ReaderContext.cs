@@ -16,6 +16,8 @@ internal sealed record ReaderContext(INodeContext Node, StoreLink Link, StoreNot
 {
     private int _hasWarned;
 
+    public required BroadcastStart Broadcasts { get; init; }
+
     /// <summary>The bytes in the queues of all subscribers.</summary>
     public OpenBytes Memory { get; } = new();
 

@@ -36,9 +36,6 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
     /// <summary>The offsets of messages that were processed before an older one.</summary>
     private readonly HashSet<ulong> _early = [];
 
-    /// <summary>The offset after the newest delivered message.</summary>
-    private ulong _given;
-
     /// <summary>Messages from this offset on are counted as waiting in the queue. Earlier ones were taken from it.</summary>
     private ulong _waitsFrom;
 
@@ -60,6 +57,9 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
 
     /// <summary>All earlier messages were delivered, or are not for this subscription. Modified only by <see cref="PartitionPositions"/>.</summary>
     public ulong Next { get; set; } = next;
+
+    /// <summary>No message of the topic from this offset on was delivered, by this process or an earlier one.</summary>
+    public ulong LastEnd { get; set; }
 
     /// <summary>Whether the subscription takes part in the current batch.</summary>
     public bool IsTaking { get; set; }
@@ -150,7 +150,7 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
             }
 
             _open.Enqueue(offset);
-            _given = offset + 1;
+            LastEnd = offset + 1;
             _waiting++;
             _waitingBytes += bytes;
             memory.Add(bytes);
@@ -218,7 +218,7 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
             ForgetWaiting(ulong.MaxValue);
             if (lostFrom < Next)
             {
-                (Next, _lostFrom) = (lostFrom, lostFrom);
+                (Next, LastEnd, _lostFrom) = (lostFrom, Math.Min(LastEnd, lostFrom), lostFrom);
                 var kept = _open.Where(offset => offset < lostFrom && !_early.Contains(offset)).ToArray();
                 _open.Clear();
                 _early.Clear();
@@ -233,7 +233,7 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
     /// <summary>Records that the queue is empty, so the subscriber has taken all messages.</summary>
     private void TakeAll()
     {
-        ForgetWaiting(_given);
+        ForgetWaiting(LastEnd);
         if (!_hasEverFinished && _open.Count >= NeverFinishedMax)
         {
             NeverDisposes = true;

@@ -6,6 +6,9 @@ internal sealed class TopicProgress
     /// <summary>All earlier messages are processed, although the topic has no subscriber now.</summary>
     public ulong Reached { get; set; }
 
+    /// <inheritdoc cref="SubscriptionPosition.LastEnd"/>
+    public ulong LastEnd { get; set; }
+
     /// <summary>The offset that the server has stored for the topic; 0 if there is none.</summary>
     public ulong Stored { get; set; }
 

@@ -92,6 +92,12 @@ public sealed class IggyOptions
     [Between("0ms", "36500d"), Retention]
     public TimeSpan DeleteInboxesAfter { get; set; }
 
+    /// <summary>Whether a new node gets only the durable broadcasts that were sent since it first started.</summary>
+    /// <remarks>Set <c>true</c> if nodes get a new name at each start. Otherwise each of them reads all stored broadcasts, also those of topics that it does not subscribe to.
+    /// A node that returns under its name still gets what it has missed.</remarks>
+    /// <value><c>false</c> by default.</value>
+    public bool SkipEarlierBroadcasts { get; set; }
+
     /// <summary>How long a Durable send waits for the server's answer if the caller sets no deadline.</summary>
     /// <remarks>After that, the outcome is <c>Unknown</c>. A longer time tolerates a slower server, a shorter one reports problems sooner.</remarks>
     /// <value>5 seconds by default; 1 millisecond to 1 day.</value>

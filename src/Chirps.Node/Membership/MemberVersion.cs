@@ -31,6 +31,9 @@ internal static class MemberVersion
         return version == Old || version.StartsWith("0.3.", StringComparison.Ordinal);
     }
 
+    /// <summary>Returns whether a member runs 0.5 or an older version, from its key-values.</summary>
+    public static bool IsAtMost05(NodeStateView? state) => IsAtMost03(state) || Of(state) is ['0', '.', '4' or '5', '.', ..];
+
     /// <summary>Returns the number of present members for each version.</summary>
     public static IEnumerable<(string Version, int Members)> Count(MembershipView view, IReadOnlyList<NodeStateView> states)
     {

@@ -72,6 +72,9 @@ internal sealed class ImitatedCluster : IAsyncDisposable
     public async Task<int> AnswersAsync(int command, int status)
         => (await QueryAsync("stats")).GetProperty("answers").TryGetProperty($"{command}:{status}", out var count) ? count.GetInt32() : 0;
 
+    /// <summary>Returns how often two deletions of one offset have crashed a server.</summary>
+    public async Task<int> CrashesAsync() => (await QueryAsync("stats")).GetProperty("answers").TryGetProperty("122:crash", out var count) ? count.GetInt32() : 0;
+
     /// <summary>Returns the primary of each partition of a topic.</summary>
     public async Task<int[]> PrimariesAsync(string topic)
         => [.. (await QueryAsync("stats")).GetProperty("topics").GetProperty(topic).GetProperty("primaries").EnumerateArray().Select(static primary => primary.GetInt32())];

@@ -72,9 +72,11 @@ internal static class LogEvent
     public const int CatalogRepaired = 3128;
     public const int StoreRequestFailed = 3130;
     public const int StoreFileLost = 3131;
+    public const int ReadMessagesLost = 3132;
     public const int NoDurableServer = 3201;
     public const int ServerStreamMissing = 3204;
     public const int ChannelAcceptsNothing = 3206;
+    public const int StoreReplaced = 3207;
     public const int UnreadInFormerStore = 3208;
     public const int HostingFailed = 3210;
     public const int OtherHostChosen = 3211;

@@ -21,6 +21,8 @@ Commands on standard input, one a line. Each is answered by one line, "ok ..." o
   dump TOPIC                      JSON: [partition, offset, id, payload] of every message
   quit
 
+With 0.9, two deletions of one offset at the same time crash the primary, as on 0.9.0-edge.5; stats counts that as the answer "122:crash".
+
 Unlike a real cluster: nothing confirmed is ever lost; all servers see a change of metadata at once; without a majority requests get 58 at once (really they
 hang for up to 8 s first); a group hands partitions over at once, and all its members get a new owner generation; no permissions; 0.12.0 and 0.12.1 are let in."""
 
@@ -684,6 +686,12 @@ class Connection09(Connection):
         if request.code == 122 and request.target()[2] == 1 and request.target()[3] not in partition.coff:
             raise Err(3021)
         partition.replicas.admit(s.node)
+        if request.code == 122 and request.target()[2] == 1 and ARGS.servers > 1:
+            # Two deletions of one offset are both accepted, and the second one ends the server at its commit.
+            await asyncio.sleep(ARGS.commit)
+            if request.target()[3] not in partition.coff and s.node.is_up:
+                ANSWERS["122:crash"] += 1
+                halt(s.node, is_crash=True)
         answer = apply()
         if request.code == 101 and FAULTS["lose"]:
             raise Err(FAULTS["lose"].pop())
@@ -747,6 +755,19 @@ async def rebalance():
         await asyncio.sleep(1)
 
 
+def halt(node, is_crash):
+    node.running.clear()
+    node.down_since = clock()
+    later(ARGS.election, elect)
+    if is_crash:
+        node.listener.close()
+        node.listener = None
+        for connection in list(node.connections):
+            for task in list(connection.tasks):
+                task.cancel()
+            connection.writer.transport.abort()
+
+
 def running(word):
     if word not in ("0", "1", "2") or not NODES[int(word)].is_up:
         raise ValueError(f"server {word} does not run")
@@ -774,17 +795,7 @@ async def obey(words, background=set()):
         case ["leader", server]:
             METADATA.hand_to(running(server).number)
         case ["stop" | "freeze" as how, server]:
-            node = running(server)
-            node.running.clear()
-            node.down_since = clock()
-            later(ARGS.election, elect)
-            if how == "stop":
-                node.listener.close()
-                node.listener = None
-                for connection in list(node.connections):
-                    for task in list(connection.tasks):
-                        task.cancel()
-                    connection.writer.transport.abort()
+            halt(running(server), is_crash=how == "stop")
         case ["resume", "0" | "1" | "2" as server]:
             node = NODES[int(server)]
             if not node.is_up and (node.listener is None or clock() - node.down_since > 8):

@@ -12,10 +12,11 @@ internal sealed record LogInventory(ulong NextOffset, (string Path, long Bytes)[
         var directory = DiskDirectory.ForReading(path);
         try
         {
+            var files = directory.Files();
+
             // Only the first byte is required, because opening the log cuts an interrupted write.
-            var used = LogSegment.BasesIn(directory).Select(offset => directory.PathOf(LogSegment.NameOf(offset))).Where(static file => new FileInfo(file).Length > 0);
-            var inventory = new LogInventory(CleanShutdownMarker.Read(directory), [.. used.Select(static file => (file, 1L))]);
-            return directory.Files().Count > 0 ? inventory : null;
+            var used = LogSegment.BasesIn(files).Select(offset => directory.PathOf(LogSegment.NameOf(offset))).Where(static file => new FileInfo(file).Length > 0);
+            return files.Count > 0 ? new LogInventory(CleanShutdownMarker.Read(directory), [.. used.Select(static file => (file, 1L))]) : null;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

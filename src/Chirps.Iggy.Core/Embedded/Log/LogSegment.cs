@@ -26,17 +26,20 @@ internal sealed class LogSegment(ulong baseOffset, IDataFile file, SparseIndex i
     public static string IndexNameOf(ulong baseOffset) => baseOffset.ToString("D20", CultureInfo.InvariantCulture) + IndexSuffix;
 
     /// <summary>Returns the base offsets of the segments in a directory, ascending.</summary>
-    public static List<ulong> BasesIn(DiskDirectory directory) => BasesIn(directory, Suffix);
+    public static List<ulong> BasesIn(DiskDirectory directory) => BasesIn(directory.Files());
+
+    /// <summary>Returns the base offsets of the segments among the names of files, ascending.</summary>
+    public static List<ulong> BasesIn(IReadOnlyList<string> files) => BasesIn(files, Suffix);
 
     /// <summary>Returns the base offsets of the indexes in a directory, ascending.</summary>
-    public static List<ulong> IndexesIn(DiskDirectory directory) => BasesIn(directory, IndexSuffix);
+    public static List<ulong> IndexesIn(DiskDirectory directory) => BasesIn(directory.Files(), IndexSuffix);
 
     public void Dispose() => file.Dispose();
 
-    private static List<ulong> BasesIn(DiskDirectory directory, string suffix)
+    private static List<ulong> BasesIn(IReadOnlyList<string> files, string suffix)
     {
         var bases = new List<ulong>();
-        foreach (var name in directory.Files())
+        foreach (var name in files)
         {
             // Another program's file can have a number as its name too, such as a date.
             if (name.Length == Digits + suffix.Length && name.EndsWith(suffix, StringComparison.Ordinal)
