@@ -31,7 +31,8 @@ public interface IDurableChannels
     /// <returns>
     /// The messages. The start position is fixed when the task completes: with <see cref="ReplaySettings.Follow"/>, no message published afterwards is missed. Messages are in order within
     /// each partition. Those of several partitions are merged by the time at which they were stored, as far as they were available. Uses memory for the
-    /// last answer of the server for each partition. The enumeration throws <see cref="ChannelException"/> if the server fails, but waits for the server and the channel with <see cref="ReplaySettings.Follow"/>.
+    /// last answer of the server for each partition. The enumeration throws <see cref="ChannelException"/> if the server fails,
+    /// but waits for the server and the channel with <see cref="ReplaySettings.Follow"/>.
     /// </returns>
     /// <exception cref="ChannelException">The server, the channel or the partition is not available, or the server refused the request.</exception>
     /// <exception cref="ArgumentException">The settings contradict each other.</exception>

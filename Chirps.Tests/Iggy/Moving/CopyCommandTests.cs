@@ -78,7 +78,8 @@ public sealed class CopyCommandTests : IAsyncLifetime
         (string Channel, IggyConsumer Reader, ulong Offset, int Next)[] readers =
         [
             ("orders", _billing, 29, 30), ("orders", IggyConsumer.Of("audit"), 31, 32), ("orders", IggyConsumer.Group("foreign"), 33, 34), ("orders", IggyConsumer.Of("named"), 35, 36),
-            ("orders", IggyConsumer.Of("chirps.stream.a"), 37, 38), ("chirps.inbox.a", DurableChannels.Reader(node), 0, 201), ("chirps.inbox.a", IggyConsumer.Of(DurableChannels.TopicReaders(node, "t")[1]), 2, 203),
+            ("orders", IggyConsumer.Of("chirps.stream.a"), 37, 38), ("chirps.inbox.a", DurableChannels.Reader(node), 0, 201),
+            ("chirps.inbox.a", IggyConsumer.Of(DurableChannels.TopicReaders(node, "t")[1]), 2, 203),
         ];
         foreach (var (channel, reader, offset, _) in readers)
         {
@@ -93,7 +94,8 @@ public sealed class CopyCommandTests : IAsyncLifetime
         Assert.Equal(await ReadAsync(_source, "orders", 1), await ReadAsync(_target.Client, "orders", 1));
         Assert.Equal(48 * Hour, (await _target.Client.GetTopicAsync(Stream, "orders"))!.Topic.Settings.ExpiryMicroseconds);
         Assert.Null(await _target.Client.GetTopicAsync(Stream, "chirps.groups"));
-        Assert.Equal(["billing", "chirps.reader/audit", "foreign"], (await ReaderRecords.LoadAsync(_target.Client, Stream, "orders", default)).All.Where(static record => record.Kind != ReaderKind.Unlisted).Select(ReaderRecords.NameOf).Order());
+        var records = await ReaderRecords.LoadAsync(_target.Client, Stream, "orders", default);
+        Assert.Equal(["billing", "chirps.reader/audit", "foreign"], records.All.Where(static record => record.Kind != ReaderKind.Unlisted).Select(ReaderRecords.NameOf).Order());
         foreach (var (channel, reader, _, next) in readers)
         {
             Assert.Equal(next, await NextAsync(_target.Client, channel, reader));

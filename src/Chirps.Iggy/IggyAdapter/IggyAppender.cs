@@ -74,7 +74,8 @@ internal sealed class IggyAppender(IggyClient original, string stream, Action<st
     private IggyClient Limited(TimeSpan timeout, bool awaitsConnection)
     {
         var wanted = original.IsCluster && timeout < _failoverTimeout ? _failoverTimeout : timeout;
-        return _limited.GetOrAdd((wanted, awaitsConnection), static (key, client) => key.AwaitsConnection ? client.WithTimeout(key.Timeout) : client.WithTimeout(key.Timeout).FailingAtOnce(), original);
+        return _limited.GetOrAdd(
+            (wanted, awaitsConnection), static (key, client) => key.AwaitsConnection ? client.WithTimeout(key.Timeout) : client.WithTimeout(key.Timeout).FailingAtOnce(), original);
     }
 
     private void RecordWrite(string channel, uint partition, long login)

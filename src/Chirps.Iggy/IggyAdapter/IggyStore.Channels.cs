@@ -13,7 +13,8 @@ internal sealed partial class IggyStore
 
     public async Task<int> EnsureAsync(string channel, ChannelLayout layout, CancellationToken cancellationToken)
     {
-        var partitions = await ChannelMaker.PartitionsAsync(Client, Stream, channel, layout.Partitions, ExpiryOf(layout.Retention), _settings, cancellationToken).WithStoreErrors().ConfigureAwait(false);
+        var partitions = await ChannelMaker.PartitionsAsync(Client, Stream, channel, layout.Partitions, ExpiryOf(layout.Retention), _settings, cancellationToken)
+            .WithStoreErrors().ConfigureAwait(false);
         _settings.OnStreamFound?.Invoke();
         return partitions;
     }

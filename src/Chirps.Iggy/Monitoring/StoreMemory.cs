@@ -17,7 +17,7 @@ internal sealed record StoreMemory(StoreIdentity? Store = null, StoreReplacement
         try
         {
             var lines = CheckedFile.Read(Path.Combine(directory, FileName), static _ => false).Text.Split('\n');
-            var store = lines[0].Split(' ') is [[_, ..] name, var host, ..] ? new StoreIdentity([name], [], MemberId.TryParse(host, out var id) ? id : default) : null;
+            var store = lines[0].Split(' ') is [[_, ..] name, var host, ..] ? new StoreIdentity([name], [], HostOf(host)) : null;
             return lines is [_, var second, ..] && second.Split(' ', 3) is [var former, var at, var text] && DateTimeOffset.TryParse(at, CultureInfo.InvariantCulture, out var time)
                 ? new StoreMemory(store, new StoreReplacement(former, time, text))
                 : new StoreMemory(store);
@@ -44,6 +44,8 @@ internal sealed record StoreMemory(StoreIdentity? Store = null, StoreReplacement
         var store = $"{Store?.Name} {(Store is { Host.IsDefault: false } ? Store.Host.ToString() : "")}";
         return Replacement is { } replaced ? string.Create(CultureInfo.InvariantCulture, $"{store}\n{replaced.Former} {replaced.At:O} {replaced.Text}") : store;
     }
+
+    private static MemberId HostOf(string text) => MemberId.TryParse(text, out var id) ? id : default;
 }
 
 /// <summary>A store that has taken the place of another one without its messages.</summary>

@@ -275,7 +275,8 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     {
         lock (_gate)
         {
-            if (_held is not { IsContinuation: true, Answer: { IsCompletedSuccessfully: true, Result: { Count: > 0 } polled } } held || held.From != from || held.Connection != StoreConnection.Of(store))
+            if (_held is not { IsContinuation: true, Answer: { IsCompletedSuccessfully: true, Result: { Count: > 0 } polled } } held
+                || held.From != from || held.Connection != StoreConnection.Of(store))
             {
                 return null;
             }
