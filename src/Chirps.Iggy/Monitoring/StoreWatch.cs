@@ -36,7 +36,7 @@ internal sealed partial class StoreWatch : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
-    /// <summary>Reports that this node hosts a store with the channels of other clusters, and none of its own. No node needs to remember the store for that.</summary>
+    /// <summary>Reports that the store on this node has only the channels of other clusters. This works even if no node remembers an earlier store.</summary>
     public void ReportOtherClusters(IEnumerable<string> streams)
     {
         lock (_gate)

@@ -41,7 +41,7 @@ internal enum StoreFault
 
     InvalidAnswer,
 
-    /// <summary>Any refusal without a fault of its own, such as a missing right or a full disk. It may pass.</summary>
+    /// <summary>A refusal that no other value describes, such as a missing right or a full disk. It may pass.</summary>
     Refused,
 
     NoChannel,

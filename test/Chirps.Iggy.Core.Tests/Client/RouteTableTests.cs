@@ -10,8 +10,9 @@ public sealed class RouteTableTests
     public async Task Partitions_that_are_no_longer_used_are_forgotten()
     {
         var time = new FakeTimeProvider();
-        await using var servers = new ServerSet(new IggyClientOptions());
-        var routes = new RouteTable(servers, time);
+        var client = new ClientCore(new IggyClientOptions());
+        await using var servers = client.Servers;
+        var routes = new RouteTable(servers, new SearchOffset(client), time);
         var (idle, busy) = (routes.Of(Partition(0)), routes.Of(Partition(1)));
 
         for (var added = 2u; added < 4; added++)
