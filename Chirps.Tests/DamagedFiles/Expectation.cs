@@ -33,7 +33,7 @@ internal sealed record Expectation(string Pattern, FileVerdict Verdict, Effects 
 
         // The first half of this mark has the offset with a separate checksum, and is all that 0.2 wrote.
         new($"({Store}|{Outbox})/.+/end.mark", FileVerdict.Intact) { Kinds = [DamageKind.Cut] },
-        new($"({Store}|{Outbox})/.+/end.mark|{Store}/(hosting|topics.ends)|{Outbox}/(position|behind|cluster|server)", FileVerdict.Repairable) { IsOptional = true },
+        new($"({Store}|{Outbox})/.+/end.mark|{Store}/(hosting|topics.ends)|{Outbox}/(position|behind|cluster|server|store)", FileVerdict.Repairable) { IsOptional = true },
         new($@"({Store}|{Outbox})/.+\.index", FileVerdict.Repairable),
         new($@"{Store}/(catalog.json|catalog(-copy)?/\d+\.log)", FileVerdict.Repairable),
         new($@"{Store}/offsets/\d+\.log", FileVerdict.Loss) { Possible = Effects.Repeats },

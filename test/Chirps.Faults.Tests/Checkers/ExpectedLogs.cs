@@ -63,6 +63,7 @@ internal static partial class ExpectedLogs
             LogEvent.VoterWorkFailed, LogEvent.ReplicaFailed, LogEvent.VoterDiskFull,
         ],
         FaultKind.DiskFailed => [.. Listed(FaultKind.DiskFull), LogEvent.StoreWriteFailed, LogEvent.StoreNotWritten], // the kernel reports a full pool as a full disk, or as an I/O error
+        FaultKind.DiskLost => [LogEvent.StoreReplaced], // the host returns with an empty store
         FaultKind.DiskDamaged => [LogEvent.VoterDamaged],
         FaultKind.Clone => [LogEvent.TwoProcessesClaimName, LogEvent.RejectedByMembers],
         _ => [],
