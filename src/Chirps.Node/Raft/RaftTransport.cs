@@ -212,22 +212,24 @@ public sealed partial class RaftTransport : IRaftTransport, IAsyncDisposable
             return;
         }
 
-        if (!_groups.TryGetValue(frame.Group, out var group))
+        // Without a correlation number, the sender does not wait for an answer, whatever the kind.
+        var delivery = new RaftDelivery(from, frame.Message, messageClass, frame.Kind == RaftFrameKind.OneWay ? 0 : frame.Correlation);
+        if (_groups.TryGetValue(frame.Group, out var group) && (frame.Kind == RaftFrameKind.Snapshot ? group.TryPostSnapshot(delivery) : group.TryPost(delivery)))
         {
-            Metrics.Drop(RaftDrop.NoGroup);
-            if (frame.Kind is RaftFrameKind.Request or RaftFrameKind.Snapshot)
-            {
-                Send(from, messageClass, RaftFrameKind.NoGroup, frame.Group, frame.Correlation, []);
-            }
-
             return;
         }
 
-        // Without a correlation number, the sender does not wait for an answer, whatever the kind.
-        var delivery = new RaftDelivery(from, frame.Message, messageClass, frame.Kind == RaftFrameKind.OneWay ? 0 : frame.Correlation);
-        if (!(frame.Kind == RaftFrameKind.Snapshot ? group.TryPostSnapshot(delivery) : group.TryPost(delivery)))
+        // A group that closes at this moment refuses the message too, but is not full.
+        if (group is { IsClosed: false })
         {
             Metrics.Drop(RaftDrop.GroupFull);
+            return;
+        }
+
+        Metrics.Drop(RaftDrop.NoGroup);
+        if (frame.Kind is RaftFrameKind.Request or RaftFrameKind.Snapshot)
+        {
+            Send(from, messageClass, RaftFrameKind.NoGroup, frame.Group, frame.Correlation, []);
         }
     }
 
