@@ -14,7 +14,7 @@ public static class FreePort
     private static readonly Lock _lock = new();
 
     /// <summary>Listeners on the first port of each block. They reserve the block for this process until it exits.</summary>
-    private static readonly List<TcpListener> _blocks = [];
+    private static readonly List<Socket> _blocks = [];
 
     private static int _next = First;
 
@@ -24,18 +24,20 @@ public static class FreePort
         {
             for (; _next < End; _next++)
             {
-                var listener = TryListen(_next);
-                if (_next % BlockSize != 0)
+                // A port is tested without listening. A child process that starts now has a copy of the socket for a moment, and a listening one would keep the port taken.
+                var isFirst = _next % BlockSize == 0;
+                var socket = TryBind(_next, listens: isFirst);
+                if (!isFirst)
                 {
-                    if (listener is not null)
+                    if (socket is not null)
                     {
-                        listener.Dispose();
+                        socket.Dispose();
                         return _next++;
                     }
                 }
-                else if (listener is not null)
+                else if (socket is not null)
                 {
-                    _blocks.Add(listener);
+                    _blocks.Add(socket);
                 }
                 else
                 {
@@ -48,17 +50,22 @@ public static class FreePort
         throw new InvalidOperationException($"No port from {First} to {End - 1} is free.");
     }
 
-    private static TcpListener? TryListen(int port)
+    private static Socket? TryBind(int port, bool listens)
     {
-        var listener = new TcpListener(IPAddress.Loopback, port);
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            listener.Start();
-            return listener;
+            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            if (listens)
+            {
+                socket.Listen();
+            }
+
+            return socket;
         }
         catch (SocketException)
         {
-            listener.Dispose();
+            socket.Dispose();
             return null;
         }
     }
