@@ -25,6 +25,41 @@ public sealed class GroupProtocolTests
     });
 
     [Fact]
+    public void No_partition_has_two_owners_when_the_store_loses_entries_that_members_have_read() => EachSeed(30, world =>
+    {
+        // The leaver's partitions are claimed in entries that only the former primary has, and their new owner does not notice the failover.
+        world.StopReplicating(until: long.MaxValue);
+        world.Processes[0].Member.IsLeaving = true;
+        world.Run(6000);
+        world.Processes[^1].DeafUntil = world.Processes[^1].MuteUntil = world.Now + 6000;
+        Assert.Empty(Grants(world));
+
+        world.FailOver();
+        world.Run(30_000);
+
+        Assert.True(world.IsServed);
+    });
+
+    [Fact]
+    [Trait("Group", "histories")]
+    public void No_partition_has_two_owners_under_failovers_with_other_faults() => EachSeed(60, world =>
+    {
+        for (var round = 0; round < 20; round++)
+        {
+            world.StopReplicating(until: long.MaxValue);
+            world.Disturb();
+            world.Run(round % 4 * 2500);
+            world.Disturb();
+            world.FailOver();
+            world.Run(round % 3 * 4000);
+        }
+
+        world.Run(40_000);
+
+        Assert.True(world.IsServed);
+    });
+
+    [Fact]
     public void The_partitions_of_a_killed_member_are_taken_over_within_five_seconds_and_are_marked_as_unclean() => EachSeed(30, world =>
     {
         var lost = world.Processes[0].Member.Grants.Keys.ToArray();

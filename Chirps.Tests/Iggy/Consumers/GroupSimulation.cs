@@ -12,10 +12,12 @@ internal sealed class GroupSimulation(int seed)
 
     private readonly Random _random = new(seed);
     private readonly List<byte[]> _log = [];
-    private readonly PriorityQueue<byte[], (long At, int Order)> _arriving = new();
+    private readonly PriorityQueue<Append, (long At, int Order)> _arriving = new();
+    private readonly List<Append> _unreplicated = [];
     private readonly ulong[] _newestEpoch = new ulong[Partitions];
     private int _names;
     private int _firstRetained;
+    private long _replicatesAt;
 
     public long Now { get; private set; }
 
@@ -82,6 +84,18 @@ internal sealed class GroupSimulation(int seed)
         }
     }
 
+    /// <summary>For a time, the store shows new entries to readers, but confirms none. A database does that while its standbys are lost.</summary>
+    public void StopReplicating(long until) => _replicatesAt = until;
+
+    /// <summary>Continues on a server without the unconfirmed entries. A reader notices it if it has read one of them.</summary>
+    public void FailOver()
+    {
+        _log.RemoveRange(_log.Count - _unreplicated.Count, _unreplicated.Count);
+        (_replicatesAt, _firstRetained) = (0, Math.Min(_firstRetained, Math.Max(0, _log.Count - 1)));
+        _unreplicated.Clear();
+        Processes.ForEach(process => process.HasReadLost |= process.Next > _log.Count);
+    }
+
     public void CutAll(long until) => Processes.ForEach(process => process.DeafUntil = process.MuteUntil = until);
 
     /// <summary>Runs, and checks after each step that no partition has two owners and that owners follow the order of their epochs.</summary>
@@ -94,7 +108,14 @@ internal sealed class GroupSimulation(int seed)
             Now += Tick;
             while (_arriving.TryPeek(out _, out var due) && due.At <= Now)
             {
-                _log.Add(_arriving.Dequeue());
+                _unreplicated.Add(_arriving.Dequeue());
+                _log.Add(_unreplicated[^1].Entry.ToBytes());
+            }
+
+            if (_replicatesAt <= Now)
+            {
+                _unreplicated.ForEach(static append => append.Sender.Confirmed.Enqueue(append.Entry));
+                _unreplicated.Clear();
             }
 
             foreach (var process in Processes.Where(process => process.FrozenUntil <= Now))
@@ -128,6 +149,14 @@ internal sealed class GroupSimulation(int seed)
             Read(process, now);
         }
 
+        while (process.DeafUntil <= Now && _random.Next(3) > 0 && process.Confirmed.TryDequeue(out var confirmed))
+        {
+            if (!IsLossy || _random.Next(20) > 0)
+            {
+                process.Protocol.Acknowledge(confirmed);
+            }
+        }
+
         foreach (var grant in process.Member.Grants.Values.Where(static grant => !grant.IsReleased))
         {
             if (grant.IsRevoked && _random.Next(5) == 0)
@@ -145,19 +174,25 @@ internal sealed class GroupSimulation(int seed)
             var copies = IsLossy && _random.Next(10) == 0 ? _random.Next(3) : 1;
             for (; copies > 0; copies--)
             {
-                _arriving.Enqueue(entry.ToBytes(), (Now + _random.Next(IsLossy && _random.Next(10) == 0 ? 8000 : 40), ++_names));
+                _arriving.Enqueue(new Append(process, entry), (Now + _random.Next(IsLossy && _random.Next(10) == 0 ? 8000 : 40), ++_names));
             }
         }
     }
 
     private void Read(Process process, long now)
     {
+        if (process.HasReadLost)
+        {
+            process.Protocol.Unload();
+            (process.Next, process.HasReadLost) = (null, false);
+        }
+
         if (process.Next is null)
         {
             var last = _log.Count > 0 ? GroupEntry.Parse(_log[^1]) : null;
             var start = last?.StartOf((ulong)_log.Count - 1);
             var state = start is null ? new GroupState() : null;
-            if ((int?)start >= _firstRetained)
+            if ((int?)start >= _firstRetained && (int?)start < _log.Count) // an entry that arrives after a failover can name a lost one
             {
                 state = GroupState.StartingAt(start!.Value, GroupEntry.Parse(_log[(int)start]));
             }
@@ -180,10 +215,18 @@ internal sealed class GroupSimulation(int seed)
         }
     }
 
+    private sealed record Append(Process Sender, GroupEntry Entry);
+
     /// <summary>A process with one member. Its clock has another origin than those of the others.</summary>
     internal sealed record Process(GroupParticipant Protocol, LocalMember Member, long ClockOffset)
     {
         public int? Next { get; set; }
+
+        /// <summary>Whether it has read entries that the store has lost since.</summary>
+        public bool HasReadLost { get; set; }
+
+        /// <summary>The answers of the store that are on their way.</summary>
+        public Queue<GroupEntry> Confirmed { get; } = new();
 
         public long FrozenUntil { get; set; }
 

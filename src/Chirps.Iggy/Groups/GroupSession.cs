@@ -18,7 +18,6 @@ internal sealed class GroupSession
     private readonly Lock _gate = new();
     private readonly ReadServices _services;
     private readonly GroupParticipant _participant;
-    private readonly ChannelWriter _writer;
     private readonly ChangeSignal _input = new();
     private readonly ChangeSignal _appended = new();
     private StoreConnection? _confirmedOn;
@@ -30,13 +29,12 @@ internal sealed class GroupSession
     {
         _services = services;
         _participant = new GroupParticipant((long)services.ClaimTimeout.TotalMilliseconds, static () => Guid.NewGuid().ToString("N")[16..]);
-        _writer = new ChannelWriter(services.Source, new AppendWait(services.ClaimTimeout));
     }
 
     /// <summary>Raised when members, grants, <see cref="IsFresh"/> or <see cref="HasLapsed"/> change.</summary>
     public ChangeSignal Changed { get; } = new();
 
-    /// <summary>Raised when entries were read, and with them perhaps saved progress.</summary>
+    /// <summary>Raised when entries were read or confirmed, and with them perhaps saved progress.</summary>
     public ChangeSignal Applied { get; } = new();
 
     /// <summary>Whether work may start. After a reconnect, the server may be another one, so an entry must be read back first.</summary>
@@ -196,13 +194,31 @@ internal sealed class GroupSession
     private async Task AppendAsync(GroupEntry entry)
     {
         IggyMessage[] messages = [new(entry.ToBytes()) { Id = DurableCodec.IdOf(Guid.NewGuid()) }];
-        var result = await _writer.WriteAsync(DurableChannels.GroupLog, 0, messages).ConfigureAwait(false);
-        if (result.Error is { } failure)
+        var isOnlyRenewal = entry is { Reset: false, Changes: var changes } && Array.TrueForAll(changes ?? [], static change => change.Kind == GroupChange.Save);
+        var writer = new ChannelWriter(_services.Source, new AppendWait(_services.ClaimTimeout) { IsQuiet = isOnlyRenewal });
+        var connection = _services.Connection;
+        if ((await writer.WriteAsync(DurableChannels.GroupLog, 0, messages).ConfigureAwait(false)).Error is { } failure)
         {
             _failure = failure;
         }
+        else
+        {
+            Change(() => Renew(connection, () => _participant.Acknowledge(entry)));
+            Applied.Raise();
+        }
 
         _appended.Raise();
+    }
+
+    /// <summary>Makes a change that may settle an entry, and records on which connection it did. Call it with the lock held.</summary>
+    private void Renew(StoreConnection? connection, Action change)
+    {
+        var freshUntil = _participant.FreshUntil;
+        change();
+        if (_participant.FreshUntil > freshUntil)
+        {
+            (_confirmedOn, _failure) = (connection, null);
+        }
     }
 
     private async Task ReadAsync(CancellationToken stopping)
@@ -268,20 +284,18 @@ internal sealed class GroupSession
                 return from;
             }
 
-            var freshUntil = _participant.FreshUntil;
+            Renew(connection, ApplyAll);
+            return from;
+        }
+
+        void ApplyAll()
+        {
             foreach (var message in polled)
             {
                 SkipTo(message.Offset);
                 _participant.Apply(_services.Now, message.Offset, GroupEntry.Parse(message.Payload), message.Payload.Length);
                 from = message.Offset + 1;
             }
-
-            if (_participant.FreshUntil > freshUntil)
-            {
-                (_confirmedOn, _failure) = (connection, null);
-            }
-
-            return from;
         }
 
         void SkipTo(ulong offset)

@@ -11,4 +11,8 @@ internal readonly record struct Appended(int Count, SendPlace? Place, bool IsExa
 /// <summary>How long <see cref="IChannelStore.AppendAsync"/> waits.</summary>
 /// <param name="Timeout">The wait for an answer; <see langword="null"/> for the store's own timeout, which includes connecting.</param>
 /// <param name="AwaitsConnection">Whether to wait for a connection within the timeout. If not, the call fails at once while there is none.</param>
-internal readonly record struct AppendWait(TimeSpan? Timeout = null, bool AwaitsConnection = false);
+internal readonly record struct AppendWait(TimeSpan? Timeout = null, bool AwaitsConnection = false)
+{
+    /// <summary>Whether the readers of other processes may get the messages a second later. That saves each of them a request in some stores.</summary>
+    public bool IsQuiet { get; init; }
+}

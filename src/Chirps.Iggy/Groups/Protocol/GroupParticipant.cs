@@ -4,9 +4,11 @@ namespace Chirps.Iggy.Consumers;
 /// Decides what one process writes to the group log, and which partitions its members may work on. Does no I/O. Times are monotonic milliseconds. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// An owner works for three quarters of the timeout after it <em>sent</em> an entry that it has read back. Others end its session a whole timeout after they <em>read</em> that entry, and only if no
+/// An owner works for three quarters of the timeout after it <em>sent</em> a settled entry. Others end its session a whole timeout after they <em>read</em> that entry, and only if no
 /// later one came first. So the owner stops before another one starts, without a common clock. Each entry is derived from the difference between the state and the wishes of the members, so a
 /// lost entry needs no special handling.
+/// An entry is settled when the store has confirmed its append, and it was read back. Reading alone is not enough: a database shows entries that its next primary does not have.
+/// For the same reason, a snapshot is of the state at a settled entry. New readers believe it, and would disagree with the others if it came from lost entries.
 /// </remarks>
 /// <param name="timeout">After how long without an entry others may end the session.</param>
 /// <param name="newSession">Returns an id that was never used.</param>
@@ -22,6 +24,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
 
     private readonly List<LocalMember> _members = [];
     private readonly Queue<SentEntry> _unconfirmed = new();
+    private readonly Queue<(long Sequence, GroupChange Change)> _unsettledClaims = new();
     private readonly Dictionary<string, long> _heardAt = new(StringComparer.Ordinal);
     private string _session = newSession();
     private long _sequence;
@@ -33,6 +36,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     private long _assignedVersion = -1;
     private ulong? _snapshotAt; // where this session last wrote a snapshot
     private long _bytesSinceSnapshot;
+    private GroupSnapshot? _dueSnapshot;
 
     /// <summary>The state; <see langword="null"/> while it is unknown.</summary>
     public GroupState? State { get; private set; }
@@ -100,7 +104,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
             _heardAt[entry!.Session] = now;
             if (entry.Session == _session)
             {
-                Confirm(now, state, entry);
+                ReadBack(now, entry, state);
             }
         }
 
@@ -110,8 +114,18 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         }
     }
 
-    /// <summary>Makes the next entry due at once, because the last one may have been lost with a connection.</summary>
-    public void RenewNow() => _renewAt = long.MinValue;
+    /// <summary>Records that the store has confirmed the append of an entry.</summary>
+    public void Acknowledge(GroupEntry entry)
+    {
+        if (entry.Session == _session && Unconfirmed(entry) is { } sent)
+        {
+            sent.IsAcknowledged = true;
+            Settle(sent);
+        }
+    }
+
+    /// <summary>Makes the next entry due at once, because the last one may have been lost with a connection. It has no snapshot, because the server may be another one.</summary>
+    public void RenewNow() => (_renewAt, _dueSnapshot) = (long.MinValue, null);
 
     /// <summary>Updates the members, and returns the entry to append now, if any. Call it after every change of a member or a grant, and after messages were applied.</summary>
     public GroupEntry? TakeEntry(long now)
@@ -137,23 +151,23 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         List<GroupChange> changes = [.. Expirations(now, state), .. _members.SelectMany(member => ChangesOf(member, state))];
         var unsaved = _members.SelectMany(static member => member.Grants.Values.Where(static grant => grant is { IsLost: false, IsReleased: false } && grant.Version > grant.SavedVersion)).ToArray();
         NextDeadline = unsaved.Select(static grant => grant.SaveAt).Append(NextDeadline).Min();
-        var needsSnapshot = NeedsSnapshot(state);
-        if (changes.Count == 0 && !needsSnapshot && now < NextDeadline)
+        var snapshot = _dueSnapshot;
+        if (changes.Count == 0 && snapshot is null && now < NextDeadline)
         {
             return null;
         }
 
         changes.AddRange(unsaved.Select(static grant => ChangeOf(GroupChange.Save, grant)));
-        if (needsSnapshot)
+        if (snapshot is not null)
         {
-            (_snapshotAt, _bytesSinceSnapshot) = (state.Next, 0);
+            (_snapshotAt, _bytesSinceSnapshot, _dueSnapshot) = (snapshot.Next, 0, null);
         }
 
         return Send(now, unsaved) with
         {
             Timeout = _isOpen ? 0 : timeout,
             Start = state.Start,
-            Snapshot = needsSnapshot ? state.ToSnapshot() : null,
+            Snapshot = snapshot,
             Changes = changes.Count > 0 ? [.. changes] : null,
         };
     }
@@ -180,7 +194,9 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         return new GroupEntry(_session, _sequence);
     }
 
-    private void Confirm(long now, GroupState state, GroupEntry entry)
+    private SentEntry? Unconfirmed(GroupEntry entry) => _unconfirmed.FirstOrDefault(sent => sent.Sequence == entry.Sequence);
+
+    private void ReadBack(long now, GroupEntry entry, GroupState state)
     {
         // While this process could not use the log, others probably could not either. Their silence in that time does not count.
         if (!IsListening(now))
@@ -189,18 +205,41 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         }
 
         (_isOpen, _confirmedAt) = (true, now);
-        while (_unconfirmed.TryPeek(out var sent) && sent.Sequence <= entry.Sequence)
-        {
-            _unconfirmed.Dequeue();
-            if (sent.Sequence == entry.Sequence)
-            {
-                Confirm(sent);
-            }
-        }
-
         foreach (var change in entry.Changes?.Where(static change => change.Kind == GroupChange.Claim) ?? [])
         {
-            var claim = state.ClaimOf(change.Channel!, change.Group!, change.Partition);
+            _unsettledClaims.Enqueue((entry.Sequence, change));
+        }
+
+        if (Unconfirmed(entry) is { } sent)
+        {
+            (sent.IsReadBack, sent.Snapshot) = (true, NeedsSnapshot(state) ? state.ToSnapshot() : null);
+            Settle(sent);
+        }
+    }
+
+    /// <summary>A settled entry also settles the claims before it, because a store loses only the end of a log.</summary>
+    private void Settle(SentEntry sent)
+    {
+        if (!sent.IsAcknowledged || !sent.IsReadBack)
+        {
+            return;
+        }
+
+        while (_unconfirmed.TryPeek(out var oldest) && oldest.Sequence <= sent.Sequence)
+        {
+            _unconfirmed.Dequeue();
+        }
+
+        (FreshUntil, _dueSnapshot) = (sent.At + timeout - RenewInterval, sent.Snapshot);
+        foreach (var (grant, version) in sent.Saved)
+        {
+            grant.SavedVersion = version;
+        }
+
+        while (_unsettledClaims.TryPeek(out var unsettled) && unsettled.Sequence <= sent.Sequence)
+        {
+            var change = _unsettledClaims.Dequeue().Change;
+            var claim = State?.ClaimOf(change.Channel!, change.Group!, change.Partition);
             if (claim?.Session == _session && _members.Find(member => member.Id == claim.Member) is { } owner)
             {
                 owner.Grants.TryAdd(claim.Partition, new Grant(claim));
@@ -209,22 +248,14 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         }
     }
 
-    private void Confirm(SentEntry sent)
-    {
-        FreshUntil = sent.At + timeout - RenewInterval;
-        foreach (var (grant, version) in sent.Saved)
-        {
-            grant.SavedVersion = version;
-        }
-    }
-
     private bool IsListening(long now) => _isOpen && now - _confirmedAt <= timeout / 2;
 
     private void AbandonSession()
     {
-        (_session, _sequence, _isOpen, _snapshotAt) = (newSession(), 0, false, null);
+        (_session, _sequence, _isOpen, _snapshotAt, _dueSnapshot) = (newSession(), 0, false, null, null);
         (FreshUntil, _renewAt) = (long.MinValue, long.MinValue);
         _unconfirmed.Clear();
+        _unsettledClaims.Clear();
         foreach (var grant in _members.SelectMany(static member => member.Grants.Values))
         {
             (grant.IsLost, grant.IsRevoked) = (true, true);
@@ -336,15 +367,23 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     /// <summary>Each session writes one when it is open, because retention may soon remove the last one. Later ones are written by the session with the lowest id.</summary>
     private bool NeedsSnapshot(GroupState state)
     {
-        if (!_isOpen || _snapshotAt is not { } written)
+        if (_snapshotAt is not { } written)
         {
-            return _isOpen;
+            return true;
         }
 
         var isLong = state.Next - Math.Max(written, state.Start ?? 0) >= SnapshotEntries || _bytesSinceSnapshot >= SnapshotBytes;
         return isLong && state.Sessions.Keys.First() == _session;
     }
 
-    /// <summary>An entry that was not read back yet, with the versions of the progress that it saves.</summary>
-    private sealed record SentEntry(long Sequence, long At, (Grant Grant, long Version)[] Saved);
+    /// <summary>An entry that is not settled yet, with the versions of the progress that it saves.</summary>
+    private sealed record SentEntry(long Sequence, long At, (Grant Grant, long Version)[] Saved)
+    {
+        public bool IsAcknowledged { get; set; }
+
+        public bool IsReadBack { get; set; }
+
+        /// <summary>The state after this entry, if a snapshot was needed then.</summary>
+        public GroupSnapshot? Snapshot { get; set; }
+    }
 }
