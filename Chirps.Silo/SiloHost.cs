@@ -4,6 +4,7 @@ using Chirps.Hosting;
 using Chirps.Hosting.Http;
 using Chirps.Hosting.Page;
 using Chirps.Node;
+using Chirps.Postgres;
 using Chirps.Silo.Configuration;
 using Chirps.Silo.Http;
 using Chirps.Silo.Telemetry;
@@ -54,6 +55,11 @@ internal static class SiloHost
             orleans.AddActivityPropagation();
             dashboard = silo.Dashboard ? LazyDashboard.AddTo(orleans) : null;
         });
+
+        if (mesh.Backends.Postgres.ConnectionString.Length > 0)
+        {
+            builder.Services.AddChirpsPostgres();
+        }
 
         builder.Services.AddChirpsConsensus();
         builder.Services.AddOtlp(silo.Otlp);

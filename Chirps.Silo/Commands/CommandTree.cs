@@ -14,6 +14,7 @@ using Chirps.Silo.Commands.Iggy;
 using Chirps.Silo.Commands.Keys;
 using Chirps.Silo.Commands.Leases;
 using Chirps.Silo.Commands.Mesh;
+using Chirps.Silo.Commands.Postgres;
 using Chirps.Silo.Commands.Shell;
 using Chirps.Silo.Configuration;
 
@@ -55,6 +56,7 @@ internal static class CommandTree
         ["certs"] = CertsCommand.Make,
         ["keys"] = KeysCommand.Make,
         ["iggy"] = IggyCommands.Make,
+        ["postgres"] = static _ => PostgresCommands.Make(),
         ["data"] = static _ => DataCommand.Make(),
     };
 

@@ -1,6 +1,7 @@
 using Chirps.Consensus;
 using Chirps.Iggy.Client;
 using Chirps.Node;
+using Chirps.Postgres;
 
 namespace Chirps.Silo.Configuration;
 
@@ -49,6 +50,11 @@ internal sealed record NodeSettings(
         if (problems.All(one => one.Key != IggyUrlKey) && AddressProblem(mesh.Backends.Iggy.Url) is { } problem)
         {
             problems.Add((IggyUrlKey, problem));
+        }
+
+        if (DatabaseProblem(mesh.Backends.Postgres.ConnectionString) is { } databaseProblem)
+        {
+            problems.Add((PostgresServiceCollectionExtensions.Key, databaseProblem));
         }
 
         return new NodeSettings(settings, mesh, silo, http, consensus, problems) { EmptyFiles = [.. layers.EmptyFiles()] };
@@ -118,6 +124,19 @@ internal sealed record NodeSettings(
             return null;
         }
         catch (Exception exception) when (exception is FormatException or IOException or System.Security.Cryptography.CryptographicException)
+        {
+            return exception.Message;
+        }
+    }
+
+    private static string? DatabaseProblem(string connectionString)
+    {
+        try
+        {
+            _ = connectionString.Length == 0 ? null : ConnectionText.Parse(connectionString);
+            return null;
+        }
+        catch (FormatException exception)
         {
             return exception.Message;
         }

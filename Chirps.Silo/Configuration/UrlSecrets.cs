@@ -8,8 +8,24 @@ internal static partial class UrlSecrets
     /// <summary>What is shown instead of a secret.</summary>
     public const string Stars = "***";
 
-    /// <summary>Hides the password and the query of a text with <c>user:password@</c>. Returns any other text unchanged.</summary>
-    public static string Hide(string text)
+    /// <summary>Hides the password and the query of a text with <c>user:password@</c>. The same for all after <c>password=</c>. Returns any other text unchanged.</summary>
+    public static string Hide(string text) => PasswordSetting().Replace(HideUserInfo(text), Stars);
+
+    /// <summary>Hides the value of a secret option. Only the user and the servers of a URL remain.</summary>
+    public static string HideSecret(string value)
+    {
+        var hidden = HideUserInfo(value);
+        if (hidden != value)
+        {
+            return Scheme().IsMatch(value) ? hidden : Stars;
+        }
+
+        // An invitation parses as a URL too, but has no host.
+        var isOnlyServer = Uri.TryCreate(value, UriKind.Absolute, out var url) && url is { Host.Length: > 0, UserInfo: "", PathAndQuery: "" or "/", Fragment: "" };
+        return isOnlyServer || value.Length == 0 ? value : Stars;
+    }
+
+    private static string HideUserInfo(string text)
     {
         var start = Scheme().Match(text).Length;
         var (colon, at, query) = (text.IndexOf(':', start), text.LastIndexOf('@'), text.IndexOf('?', start));
@@ -27,20 +43,9 @@ internal static partial class UrlSecrets
         return query < at ? text[..start] + Stars : $"{text[..colon]}:{Stars}{text[at..query]}?{Stars}";
     }
 
-    /// <summary>Hides the value of a secret option. Only the user and the servers of a URL remain.</summary>
-    public static string HideSecret(string value)
-    {
-        var hidden = Hide(value);
-        if (hidden != value)
-        {
-            return Scheme().IsMatch(value) ? hidden : Stars;
-        }
-
-        // An invitation parses as a URL too, but has no host.
-        var isOnlyServer = Uri.TryCreate(value, UriKind.Absolute, out var url) && url is { Host.Length: > 0, UserInfo: "", PathAndQuery: "" or "/", Fragment: "" };
-        return isOnlyServer || value.Length == 0 ? value : Stars;
-    }
-
     [GeneratedRegex(@"^\s*[A-Za-z][A-Za-z0-9+.-]*://")]
     private static partial Regex Scheme();
+
+    [GeneratedRegex(@"(?<=(^|[;?&\s])(password|pwd|psw)\s*=).*", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
+    private static partial Regex PasswordSetting();
 }

@@ -11,12 +11,14 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Tests.Hosting;
 
 [Trait(TestServer.Trait, "Iggy")]
-public sealed class ChannelConsumerTests : IAsyncLifetime
+public class ChannelConsumerTests : IAsyncLifetime
 {
     private readonly MeshHosts _hosts = new() { Server = TestServer.Configured() };
     private readonly WarningLog _warnings = new();
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    protected MeshHosts Hosts => _hosts;
+
+    public virtual Task InitializeAsync() => Task.CompletedTask;
 
     public Task DisposeAsync() => _hosts.DisposeAsync().AsTask();
 

@@ -1,6 +1,7 @@
 using Chirps.Grains;
 using Chirps.Hosting;
 using Chirps.Node;
+using Chirps.Postgres;
 using Chirps.Tests.Iggy;
 using Chirps.Tests.Node;
 using DemoTools;
@@ -31,6 +32,9 @@ public sealed class MeshHosts : IAsyncDisposable
 
     /// <summary>The durable server of the hosts, which they dispose; <see langword="null"/> for the embedded one.</summary>
     internal TestServer? Server { get; init; }
+
+    /// <summary>If set, the hosts store their channels in PostgreSQL, with these options.</summary>
+    internal Action<PostgresOptions>? Postgres { get; set; }
 
     /// <summary>Starts nodes that know each other when this returns; the first one is the seed of the others.</summary>
     public async Task<IMesh[]> StartAsync(params string[] names)
@@ -68,6 +72,11 @@ public sealed class MeshHosts : IAsyncDisposable
             builder.Services.AddChirps(new ConfigurationManager(), Configure);
         }
 
+        if (Postgres is not null)
+        {
+            builder.Services.AddChirpsPostgres();
+        }
+
         _warnings.Watch(builder.Services);
         services?.Invoke(builder.Services);
         var host = builder is WebApplicationBuilder web ? web.Build() : ((HostApplicationBuilder)builder).Build();
@@ -85,7 +94,8 @@ public sealed class MeshHosts : IAsyncDisposable
             }
 
             MeshFixture.UseLongTimeouts(options);
-            Server?.Configure(options);
+            (Postgres is null ? Server : null)?.Configure(options);
+            Postgres?.Invoke(options.Backends.Postgres);
             configure?.Invoke(options);
         }
     }

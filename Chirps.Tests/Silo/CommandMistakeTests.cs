@@ -54,7 +54,7 @@ public sealed class CommandMistakeTests
     [InlineData("a command is required", "state")]
     [InlineData("the argument <channel> is required", "lag")]
     [InlineData("specify --from and --to", "channels", "copy", "--from", "x")]
-    [InlineData("with iggy:// for a server, or with ./", "channels", "copy", "--from", "x", "--to", "127.0.0.1:8090")]
+    [InlineData("with iggy:// or postgres:// for a server, or with ./", "channels", "copy", "--from", "x", "--to", "127.0.0.1:8090")]
     [InlineData("--to looks like an address", "channels", "copy", "--from", "x", "--to", "iggy:/host")]
     [InlineData("--from looks like an address", "channels", "copy", "--from", "me:secret@host", "--to", "x")]
     [InlineData("nor a directory with a store", "channels", "copy", "--from", "./host:8090", "--to", "iggy/node-1")]

@@ -47,7 +47,7 @@ public sealed class ConfigurationReloadTests : IAsyncLifetime
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(new SingleLoggerProvider(logger)));
         var layers = new ConfigurationLayers(["--config", _file, "--Chirps:Mesh:NodeId=solo"]);
         var settings = new ProgramSettings(layers, new LiveConfiguration(NodeSettings.Read(layers).Settings), TimeProvider.System);
-        using var reloader = new ConfigurationReloader(settings, _silo.Services.GetRequiredService<MeshNodeHost>(), loggers);
+        using var reloader = new ConfigurationReloader(settings, _silo.Services.GetRequiredService<MeshNodeHost>(), loggers, _silo.Services);
         await reloader.StartedAsync(CancellationToken.None);
 
         File.WriteAllText(_file, "[limits]\ncontrol_bytes = \"many\"\n");

@@ -72,6 +72,7 @@ public static class ChirpsServiceCollectionExtensions
         services.AddSingleton(provider => new IggyBackendFactory(provider.GetRequiredService<RepeatedWarnings>(), provider.GetRequiredService<TimeProvider>())
         {
             Hosting = new StoreHostSettings { ShutdownTimeout = provider.GetRequiredService<IOptions<HostOptions>>().Value.ShutdownTimeout },
+            OtherStore = provider.GetService<StoreLinkFactory>(),
         });
         services.AddSingleton<IBackendFactory>(provider => provider.GetRequiredService<IggyBackendFactory>());
         services.AddSingleton(provider => provider.GetRequiredService<IggyBackendFactory>().Channels);

@@ -34,6 +34,9 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     /// <inheritdoc cref="StoreHostSettings" />
     internal StoreHostSettings Hosting { get; init; } = new();
 
+    /// <summary>Set if the application has added the package of another store.</summary>
+    internal StoreLinkFactory? OtherStore { get; init; }
+
     /// <summary>The names of the readers on this node.</summary>
     internal ReaderNames ReaderNames { get; } = new();
 
@@ -47,7 +50,8 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     public IStoringBackend Create(MeshNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        var link = new IggyStoreLink(node, time, loggers.Guarded()) { Layouts = Layouts };
+        var link = CreateLink(node);
+        link.Layouts = Layouts;
         Link = new IggyLink(link);
         var backend = new ChannelBackend(node, link, _feeds, Reading, ReaderNames, Hosting, time, loggers.Guarded());
         _backend = backend;
@@ -68,9 +72,20 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
         {
             { Host: { } host } => host,
             { IsOpen: false } => throw new ChannelException(ChannelFault.NoServer, "no node of this mesh has used durable messages"),
-            _ => throw new ChannelException(ChannelFault.NoServer, "this node cannot host durable messages: it has Backends:Iggy:Url, or Backends:Iggy:Host is false, or it has no route for them"),
+            _ => throw new ChannelException(
+                ChannelFault.NoServer, "this node cannot host durable messages: it uses Backends:Iggy:Url or PostgreSQL, or Backends:Iggy:Host is false, or it has no route"),
         };
     }
+
+    private StoreLink CreateLink(INodeContext node) => node.Options.Backends switch
+    {
+        { Postgres.IsUsed: true, Iggy.Url.Length: > 0 }
+            => throw new MeshConfigurationException("Chirps:Backends:Iggy:Url", "is set, but the application calls AddChirpsPostgres(). A node has one store"),
+        { Postgres.IsUsed: true } => OtherStore!(node, time, loggers.Guarded()),
+        { Postgres.ConnectionString.Length: > 0 }
+            => throw new MeshConfigurationException("Chirps:Backends:Postgres:ConnectionString", "is set, but needs the package Chirps.Postgres, and a call of services.AddChirpsPostgres()"),
+        _ => new IggyStoreLink(node, time, loggers.Guarded()),
+    };
 
     private ReadServices CreateReading()
     {

@@ -5,6 +5,7 @@ using Aspire.Hosting.Testing;
 using Auction;
 using Chirps.Node;
 using Chirps.Testing;
+using Chirps.Tests.Postgres;
 using Microsoft.AspNetCore.Mvc.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -32,6 +33,17 @@ public sealed class AuctionTests : IDisposable
     }
 
     [Fact]
+    [NeedsPostgres]
+    public async Task With_a_connection_string_the_channels_are_in_PostgreSQL()
+    {
+        await using var server = await PostgresServer.StartAsync();
+
+        await RunAsync(silos: 2, prices: 1, $"ConnectionStrings:channels={server.ConnectionString}");
+
+        Assert.True(await server.ScalarAsync<bool>("select sum(next) > 0 from chirps.ends where channel = 'prices'"));
+    }
+
+    [Fact]
     public async Task Two_tests_run_the_program_of_the_silo_side_by_side_and_leave_no_files()
     {
         await using var factory = new WebApplicationFactory<Lot>();
@@ -51,9 +63,9 @@ public sealed class AuctionTests : IDisposable
     }
 
     /// <summary>Starts the application, places one bid, and expects the prices of all runs so far.</summary>
-    private async Task RunAsync(int silos, int prices)
+    private async Task RunAsync(int silos, int prices, params string[] more)
     {
-        await using var app = await StartAsync(silos);
+        await using var app = await StartAsync(silos, more);
         using var client = app.CreateHttpClient("client", "http");
         using var last = app.CreateHttpClient($"silo-{silos}", "http");
 
@@ -67,11 +79,11 @@ public sealed class AuctionTests : IDisposable
         await app.StopAsync(_timeout.Token);
     }
 
-    private async Task<DistributedApplication> StartAsync(int silos)
+    private async Task<DistributedApplication> StartAsync(int silos, string[] more)
     {
         Environment.SetEnvironmentVariable("DOTNET_CLI_TELEMETRY_OPTOUT", "true"); // Aspire starts the projects with dotnet run
         Environment.SetEnvironmentVariable("DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE", "true");
-        string[] settings = [$"Silos={silos}", $"Data={_directory}", "ASPIRE_VERSION_CHECK_DISABLED=true", "ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true"];
+        string[] settings = [$"Silos={silos}", $"Data={_directory}", "ASPIRE_VERSION_CHECK_DISABLED=true", "ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true", .. more];
         var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.AuctionHost>(settings, _timeout.Token);
         try
         {

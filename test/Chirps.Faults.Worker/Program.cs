@@ -51,6 +51,13 @@ switch (settings["Role"])
         break;
 }
 
+#if POSTGRES
+if (settings["Chirps:Backends:Postgres:ConnectionString"] is not null)
+{
+    Chirps.Postgres.PostgresServiceCollectionExtensions.AddChirpsPostgres(builder.Services);
+}
+#endif
+
 builder.Services.AddHostedService<StatusReporter>();
 var app = builder.Build();
 app.Map("/bytes", static bytes => bytes.Run(StreamWorkload.AnswerHttpAsync)); // before routing, whose first request compiles all endpoints for a second or more

@@ -5,8 +5,10 @@ using System.Text.RegularExpressions;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Copying;
 using Chirps.Iggy.Durable;
+using Chirps.Postgres;
 using Chirps.Silo.Commands.Display;
 using Chirps.Silo.Commands.Iggy;
+using Chirps.Silo.Commands.Postgres;
 
 namespace Chirps.Silo.Commands.Durable;
 
@@ -36,17 +38,19 @@ internal static partial class CopyCommand
 
     public static Command Make()
     {
-        var from = new Option<string?>(From) { Description = "The source: an Iggy URL, or the directory of a store that no server uses", HelpName = "url|path" };
-        var to = new Option<string?>(To) { Description = "The target: an Iggy URL or a directory", HelpName = "url|path" };
+        var from = new Option<string?>(From) { Description = "The source: a URL of Iggy or PostgreSQL, or the directory of a store that no server uses", HelpName = "url|path" };
+        var to = new Option<string?>(To) { Description = "The target: a URL or a directory", HelpName = "url|path" };
         var channels = new Option<string[]>("--channel") { Description = "Copy only this channel; may be repeated", DefaultValueFactory = _ => [], HelpName = "name" };
         var readers = new Option<string[]>("--reader") { Description = "Also copy the offsets of this consumer of another program; may be repeated", DefaultValueFactory = _ => [], HelpName = "name" };
         var unread = new Option<bool>("--unread") { Description = "For a target that is in use: append the messages that some reader has not processed" };
         var (stream, json) = (OfflineCommand.StreamOption(), OfflineCommand.JsonOption());
+        var schema = PostgresCommands.SchemaOption();
         from.Validators.Add(CheckLocation);
         to.Validators.Add(CheckLocation);
         channels.Validators.Add(OfflineCommand.CheckNames);
         readers.Validators.Add(OfflineCommand.CheckNames);
-        return new Command(Name, "Copy channels and the progress of their readers to another server") { from, to, stream, channels, readers, unread, json }.Running(async (parsed, cancellationToken) =>
+        var command = new Command(Name, "Copy channels and the progress of their readers to another server") { from, to, stream, schema, channels, readers, unread, json };
+        return command.Running(async (parsed, cancellationToken) =>
         {
             if (parsed.GetValue(from) is not { Length: > 0 } sourceLocation || parsed.GetValue(to) is not { Length: > 0 } targetLocation)
             {
@@ -59,8 +63,8 @@ internal static partial class CopyCommand
                 Readers = parsed.GetRequiredValue(readers),
                 AppendsUnread = parsed.GetValue(unread),
             };
-            await using var source = await OpenAsync(from.Name, sourceLocation, isSource: true, cancellationToken);
-            await using var target = await OpenAsync(to.Name, targetLocation, isSource: false, cancellationToken);
+            await using var source = await OpenAsync(from.Name, sourceLocation, parsed.GetRequiredValue(schema), settings.Stream, isSource: true, cancellationToken);
+            await using var target = await OpenAsync(to.Name, targetLocation, parsed.GetRequiredValue(schema), settings.Stream, isSource: false, cancellationToken);
             try
             {
                 return await CopyAsync(new ChannelCopy(source, target, settings, ProgressPrinter(parsed.InvocationConfiguration.Error)),
@@ -82,12 +86,13 @@ internal static partial class CopyCommand
     {
         if (result.Tokens is [{ Value: var text }] && !text.Contains("://", StringComparison.Ordinal) && !Path.IsPathRooted(text) && Address().IsMatch(text))
         {
-            result.AddError($"{result.Option.Name} looks like an address. Start it with iggy:// for a server, or with ./ for a directory.");
+            result.AddError($"{result.Option.Name} looks like an address. Start it with iggy:// or postgres:// for a server, or with ./ for a directory.");
         }
     }
 
     [GeneratedRegex("""
         ^( iggy(\+tls)?(:|//)                                        # a mistyped scheme
+         | (.*;)?\s*(?i:host|server|password)\s*=                      # a connection string
          | [^/\\]*:.*@                                               # user:password@
          | ([^/\\]*:[0-9]+ | [0-9]+(\.[0-9]+){3} | localhost) /?($|[,?]) # host:port, or a host
          )
@@ -111,6 +116,12 @@ internal static partial class CopyCommand
                 await console.Output.WriteLineAsync(
                     DisplayFormat.Line($"{channel}: copied {DisplayFormat.Count(report.Copied, "message")}, and the progress of {DisplayFormat.Count(report.Readers, "reader")}{damage}"));
             }
+
+            if (report.HasOtherOffsets)
+            {
+                await console.Error.WriteLineAsync(
+                    DisplayFormat.Line($"{channel}: the messages have other offsets in the target, so stream tokens and offsets that applications have stored are invalid"));
+            }
         }
 
         return isComplete ? ExitCode.Ok : ExitCode.Negative;
@@ -129,11 +140,12 @@ internal static partial class CopyCommand
         };
     }
 
-    private static async Task<ICopyEndpoint> OpenAsync(string option, string location, bool isSource, CancellationToken cancellationToken)
+    private static async Task<ICopyEndpoint> OpenAsync(string option, string location, string schema, string stream, bool isSource, CancellationToken cancellationToken)
     {
+        var isPostgres = ConnectionText.IsUrl(location);
         try
         {
-            return await CopyEndpoint.OpenAsync(location, isSource, cancellationToken);
+            return isPostgres ? await PostgresEndpoint.OpenAsync(location, schema, stream, isSource, cancellationToken) : await CopyEndpoint.OpenAsync(location, isSource, cancellationToken);
         }
         catch (Exception exception) when (FileErrors.Is(exception) || exception is FormatException or ArgumentException or InvalidDataException)
         {
@@ -141,7 +153,7 @@ internal static partial class CopyCommand
         }
         catch (StoreException exception)
         {
-            throw new CommandException(ExitCodeOf(exception), $"{option}: {exception.Message.TrimEnd('.')}. See: chirps iggy check");
+            throw new CommandException(ExitCodeOf(exception), $"{option}: {exception.Message.TrimEnd('.')}. See: chirps {(isPostgres ? "postgres" : "iggy")} check");
         }
     }
 

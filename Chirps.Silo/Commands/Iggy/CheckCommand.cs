@@ -38,7 +38,8 @@ internal static class CheckCommand
         }
     }
 
-    private static void Print(TextWriter output, CheckResult result)
+    /// <summary>Prints the result of a step.</summary>
+    public static void Print(TextWriter output, CheckResult result)
     {
         var (word, color) = result.Outcome switch
         {

@@ -188,7 +188,8 @@ public sealed class CopyCommandTests : IAsyncLifetime
 
         var typed = await CopyAsync(SourceUrl, _target.Url);
 
-        Assert.Equal((ExitCode.Negative, ""), (typed.Code, typed.Error));
+        Assert.Equal(ExitCode.Negative, typed.Code);
+        Assert.StartsWith("orders: the messages have other offsets in the target", typed.Error, StringComparison.Ordinal);
         Assert.Contains("Skipped 1 message:", typed.Output, StringComparison.Ordinal);
         Assert.Equal([1000, .. Enumerable.Range(1002, 18)], (await ReadAsync(_target.Client, "orders", 0)).Select(message => message.Number));
         Assert.Equal(1010, await NextAsync(_target.Client, "orders", _billing));

@@ -7,6 +7,7 @@ var data = builder.Configuration.GetValue("Data", "run");
 // Aspire wants a resource for each provider. Chirps runs inside the silos, so this one only gives its name.
 var chirps = builder.AddConnectionString("chirps", ReferenceExpression.Create($"embedded")).WithOrleansProviderType("Chirps");
 var orleans = builder.AddOrleans("auction").WithServiceId("auction").WithClusterId("auction").WithClustering(chirps).WithStreaming("events", chirps);
+var channels = builder.Configuration.GetConnectionString("channels") is null ? null : builder.AddConnectionString("channels");
 var client = builder.AddProject<Projects.AuctionClient>("client").WithReference(orleans.AsClient()).WithHttpEndpoint().WithHttpHealthCheck("/health");
 
 foreach (var number in Enumerable.Range(1, silos))
@@ -19,6 +20,11 @@ foreach (var number in Enumerable.Range(1, silos))
         .WithEnvironment("Chirps__Mesh__ListenAddress", Address(name, "mesh"))
         .WithEnvironment("Chirps__Mesh__Seeds__Nodes", Address("silo-1", "mesh"))
         .WithEnvironment("Chirps__Consensus__Voters", "silo-1");
+    if (channels is not null)
+    {
+        silo.WithReference(channels);
+    }
+
     client.WithEnvironment($"Orleans__Clustering__Gateways__{number}", Address(name, "orleans-gateway")).WaitFor(silo);
 }
 

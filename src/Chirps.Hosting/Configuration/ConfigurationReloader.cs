@@ -10,8 +10,8 @@ namespace Chirps.Hosting.Configuration;
 /// <param name="settings">The settings of the host.</param>
 /// <param name="host">Provides the node, to which routes and limits are applied.</param>
 /// <param name="loggers">Logs what was applied and what was not. Logs keys, never values.</param>
-/// <param name="isolation">What a test changes in the options.</param>
-internal sealed partial class ConfigurationReloader(IReloadableSettings settings, MeshNodeHost host, ILoggerFactory loggers, INodeIsolation? isolation = null) : IHostedLifecycleService, IDisposable
+/// <param name="services">Complete the options.</param>
+internal sealed partial class ConfigurationReloader(IReloadableSettings settings, MeshNodeHost host, ILoggerFactory loggers, IServiceProvider services) : IHostedLifecycleService, IDisposable
 {
     /// <summary>The released category, which configurations name.</summary>
     private const string Category = "Chirps.Silo.Configuration.ConfigurationReloader";
@@ -84,7 +84,7 @@ internal sealed partial class ConfigurationReloader(IReloadableSettings settings
 
     private void Apply(ChangedSettings changed)
     {
-        isolation?.Apply(changed.Mesh);
+        NodeRegistration.Complete(changed.Mesh, services);
         LogReloaded();
         HashSet<string> waiting = [.. host.Node.Apply(changed.Mesh), .. changed.Waiting];
         if (waiting.Count > 0 && !waiting.SetEquals(_waiting))

@@ -1,4 +1,5 @@
 using Chirps.Hosting.Configuration;
+using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -28,6 +29,20 @@ internal sealed class NodeRegistration(IServiceCollection services)
         var node = new NodeRegistration(services);
         services.AddSingleton(node).AddSingleton(node.CreateOptions).AddMeshNode();
         return node;
+    }
+
+    /// <summary>Applies what the services of the host decide: the changes of a test, and the store.</summary>
+    public static void Complete(MeshOptions options, IServiceProvider provider)
+    {
+        var isolation = provider.GetService<INodeIsolation>();
+        isolation?.Apply(options);
+
+        // A test uses a database only if it names one itself.
+        var postgres = options.Backends.Postgres;
+        if (provider.GetService<StoreLinkFactory>() is not null && (isolation is null || postgres.ConnectionString.Length > 0))
+        {
+            postgres.Use(options.Backends.Iggy);
+        }
     }
 
     /// <summary>Sets the options that the application has passed to <c>AddChirps</c>.</summary>
@@ -81,7 +96,7 @@ internal sealed class NodeRegistration(IServiceCollection services)
     private MeshOptions CreateOptions(IServiceProvider provider)
     {
         var options = _options ?? _default!.Value.Settings.Read();
-        provider.GetService<INodeIsolation>()?.Apply(options);
+        Complete(options, provider);
         return options;
     }
 }

@@ -21,15 +21,15 @@ internal sealed partial class Mesh
     /// <summary>The channels of <see cref="_consumers"/>. Replaced and never changed, because each emit reads it.</summary>
     private volatile HashSet<string> _consumedChannels = [];
 
+    /// <summary>The link to the store of the channels; <see langword="null"/> without a route for durable messages.</summary>
+    internal StoreLink? StoreLink => _durable.Backend?.Link;
+
     public async ValueTask<SendReceipt> PublishAsync<T>(string channel, T message, SendOptions? options, CancellationToken cancellationToken)
     {
         using var encoded = _values.Write(channel, message);
-        var id = options?.MessageId ?? Guid.NewGuid();
         try
         {
-            // Without a key, all messages of a channel would go to one partition, and so to a single consumer.
-            var settings = new PublishSettings(options?.OrderingKey ?? DurableChannels.SingleKey(id), MessageId: id, Deadline: options?.Deadline) { Headers = options?.Headers.ToBlock() };
-            var receipt = (await _durable.OwnChannels.SendAsync(channel, encoded.Bytes, settings, cancellationToken).ConfigureAwait(false)).ToReceipt();
+            var receipt = (await _durable.OwnChannels.SendAsync(channel, encoded.Bytes, PublishSettingsOf(options), cancellationToken).ConfigureAwait(false)).ToReceipt();
             if (receipt.Outcome == SendOutcome.Persisted)
             {
                 _usage.Published(channel);
@@ -41,6 +41,15 @@ internal sealed partial class Mesh
         {
             return new SendReceipt(SendOutcome.Rejected, Guid.Empty, SendFailure.NoRoute);
         }
+    }
+
+    /// <summary>Returns the message that <see cref="PublishAsync"/> would store, for a caller that stores it in another way.</summary>
+    internal OutgoingMessage Prepare<T>(string channel, T message, SendOptions? options)
+    {
+        using var encoded = _values.Write(channel, message);
+        var prepared = _durable.OwnChannels.Prepare(channel, encoded.Bytes, PublishSettingsOf(options));
+        _usage.Published(channel);
+        return prepared;
     }
 
     public IMeshSubscription Consume<T>(string channel, string group, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, ConsumeOptions? options)
@@ -80,6 +89,7 @@ internal sealed partial class Mesh
                 throw new UnreadableMessageException(exception);
             }
 
+            StoreLink?.Delivering(read, channel, group);
             try
             {
                 using var timing = _node.Counters.TimeHandler(HandlerCall.Channel);
@@ -180,6 +190,13 @@ internal sealed partial class Mesh
         {
             _consumedChannels = [.. _consumers.Keys.Select(static consumer => consumer.Settings.Channel)];
         }
+    }
+
+    private static PublishSettings PublishSettingsOf(SendOptions? options)
+    {
+        // Without a key, all messages of a channel would go to one partition, and so to a single consumer.
+        var id = options?.MessageId ?? Guid.NewGuid();
+        return new PublishSettings(options?.OrderingKey ?? DurableChannels.SingleKey(id), MessageId: id, Deadline: options?.Deadline) { Headers = options?.Headers.ToBlock() };
     }
 
     private static void CheckNames(string channel, string group)

@@ -147,6 +147,8 @@ internal sealed class ChannelBackend(
             "{problem}",
             "Problems that stop durable messages on this node. /readyz names them.",
             () => (IsOpen && (link.Problem ?? _host?.Loss ?? _storeWatch?.Problem) is not null ? 1 : 0) + reading.Health.Count);
+        node.Metrics.Gauge(
+            "chirps.durable.pending.age", "s", "How long the oldest message that an application has committed in PostgreSQL has waited for its channel.", () => (long)link.PendingAge.TotalSeconds);
         node.Metrics.ObservedCounter("chirps.durable.dead.letters", "{message}", "Messages that readers on this node gave up as dead letters.", null, [], _ => reading.Health.DeadLetters);
         _hostMetrics = new Lazy<HostMetrics>(() => new HostMetrics(node.Metrics, () => _host?.Connections ?? 0));
         if (MayHost && IggyHost.IsFirstOf(node.Options))
@@ -238,6 +240,11 @@ internal sealed class ChannelBackend(
     /// <summary>Passes a message to the <see cref="DurablePublisher"/>. Starts the backend if this is its first use.</summary>
     internal ValueTask<SendResult> PublishAsync(string channel, MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
         => Publisher()?.PublishAsync(channel, target, payload, topic, settings, cancellationToken) ?? Reject(channel, FailureReason.Stopping);
+
+    /// <summary>Returns a new message that its caller stores in another way.</summary>
+    /// <exception cref="ObjectDisposedException">The node has stopped.</exception>
+    internal OutgoingMessage Create(string channel, ReadOnlyMemory<byte> payload, in SendSettings settings)
+        => (Publisher() ?? throw new ObjectDisposedException("the node")).Create(channel, target: default, payload, channel, settings);
 
     /// <summary>Rejects and counts a message that does not reach the <see cref="DurablePublisher"/>.</summary>
     internal ValueTask<SendResult> Reject(string channel, FailureReason reason) => ValueTask.FromResult(DurablePublisher.Count(node, channel, SendResult.Rejected(reason)));

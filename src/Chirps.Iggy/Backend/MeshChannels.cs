@@ -55,14 +55,22 @@ internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds
     /// <summary>Publishes like <see cref="PublishAsync"/>, without allocating the state of an async method.</summary>
     public ValueTask<SendResult> SendAsync(string channel, ReadOnlyMemory<byte> payload, in PublishSettings settings, CancellationToken cancellationToken)
     {
-        CheckName(channel, "channel");
-        CheckName(settings.Key ?? channel, "key");
-        CheckName(settings.Topic ?? channel, "topic");
-        CheckNotOwn(channel);
+        CheckNames(channel, settings);
         cancellationToken.ThrowIfCancellationRequested();
 
         var backend = find() ?? throw NoRoute();
         return MeshTracing.Source.HasListeners() ? SendTracedAsync(backend, channel, payload, settings, cancellationToken) : SendCheckedAsync(backend, channel, payload, settings, cancellationToken);
+    }
+
+    /// <summary>Returns the message that <see cref="SendAsync"/> would store, for a caller that stores it in another way.</summary>
+    /// <exception cref="ArgumentException">A name is not valid, or the message is too large.</exception>
+    public OutgoingMessage Prepare(string channel, ReadOnlyMemory<byte> payload, in PublishSettings settings)
+    {
+        CheckNames(channel, settings);
+        var backend = find() ?? throw NoRoute();
+        return IsTooLarge(backend, payload, settings)
+            ? throw new ArgumentException($"message: has more than {backend.PayloadBytesMax} bytes with its headers; see Chirps:Limits:DurableBytes")
+            : backend.Create(channel, payload, SendingOf(settings));
     }
 
     public async Task<IAsyncEnumerable<ReplayItem>> ReplayAsync(string channel, ReplaySettings settings, CancellationToken cancellationToken)
@@ -185,11 +193,22 @@ internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds
     }
 
     private static ValueTask<SendResult> SendCheckedAsync(ChannelBackend backend, string channel, ReadOnlyMemory<byte> payload, in PublishSettings settings, CancellationToken cancellationToken)
-    {
-        var sending = new SendSettings(settings.Deadline, MessageId: settings.MessageId, OrderingKey: settings.Key) { Trace = MeshTracing.Current, Headers = settings.Headers };
-        return payload.Length + FrameCodec.BytesOfHeaders(settings.Headers) > backend.PayloadBytesMax
+        => IsTooLarge(backend, payload, settings)
             ? backend.Reject(channel, FailureReason.TooLarge)
-            : backend.PublishAsync(channel, target: default, payload, settings.Topic ?? channel, sending, cancellationToken);
+            : backend.PublishAsync(channel, target: default, payload, settings.Topic ?? channel, SendingOf(settings), cancellationToken);
+
+    private static SendSettings SendingOf(in PublishSettings settings)
+        => new(settings.Deadline, MessageId: settings.MessageId, OrderingKey: settings.Key) { Trace = MeshTracing.Current, Headers = settings.Headers };
+
+    private static bool IsTooLarge(ChannelBackend backend, ReadOnlyMemory<byte> payload, in PublishSettings settings)
+        => payload.Length + FrameCodec.BytesOfHeaders(settings.Headers) > backend.PayloadBytesMax;
+
+    private static void CheckNames(string channel, in PublishSettings settings)
+    {
+        CheckName(channel, "channel");
+        CheckName(settings.Key ?? channel, "key");
+        CheckName(settings.Topic ?? channel, "topic");
+        CheckNotOwn(channel);
     }
 
     private static void CheckName(string name, string what)

@@ -3,7 +3,6 @@ using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Checking;
 using Chirps.Iggy.Durable;
-using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Iggy.Copying;
 
@@ -20,6 +19,9 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
     private readonly IChannelStore _source = source.StoreOf(settings.Stream);
     private readonly IChannelStore _target = target.StoreOf(settings.Stream);
     private MemberId[] _nodes = [];
+
+    /// <summary>The target, if the messages keep their offsets and times there.</summary>
+    private IImportingStore? Importer => settings.AppendsUnread ? null : _target as IImportingStore;
 
     /// <summary>Whether a channel is copied. The claims and retries of groups refer to the offsets of their own server.</summary>
     public static bool IsCopied(string channel) => channel != DurableChannels.GroupLog && !_skippedPrefixes.Any(prefix => channel.StartsWith(prefix, StringComparison.Ordinal));
@@ -80,6 +82,12 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
         for (var partition = 0u; partition < ends.Length; partition++)
         {
             var reader = new SourcePartition(_source, channel, partition);
+            if (Importer is { } importer && starts[partition] == ends[partition])
+            {
+                // Retention may have removed all messages. The next one still gets the offset after them.
+                await importer.ImportAsync(channel, partition, ends[partition], [], cancellationToken).ConfigureAwait(false);
+            }
+
             for (var next = starts[partition]; next < ends[partition];)
             {
                 var (after, count, isDamaged) = await CopyBatchAsync(reader, channel, partition, partitions, next, ends[partition], cancellationToken).ConfigureAwait(false);
@@ -109,7 +117,8 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
 
         await progress.StoreAsync(_target, ends, cancellationToken).ConfigureAwait(false);
         await MarkCopiedAsync(channel, mark, ends, cancellationToken).ConfigureAwait(false);
-        return report with { Readers = progress.Readers };
+        var copiedEnds = (await _target.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false))?.Ends() ?? [];
+        return report with { Readers = progress.Readers, HasOtherOffsets = !copiedEnds.SequenceEqual(ends) };
     }
 
     private static ChannelException InUse(string channel, string why)
@@ -187,7 +196,7 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
     private async Task<(ulong Next, ulong Count, bool IsDamaged)> CopyBatchAsync(
         SourcePartition reader, string channel, uint partition, int partitions, ulong from, ulong end, CancellationToken cancellationToken)
     {
-        List<(ulong Offset, IggyMessage Message)> batch;
+        List<StoredMessage> batch;
         try
         {
             batch = await reader.ReadAsync(from, cancellationToken).ConfigureAwait(false);
@@ -203,6 +212,24 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
         }
 
         batch.RemoveAll(one => one.Offset >= end);
+        if (batch.Count == 0)
+        {
+            return (end, 0, false);
+        }
+
+        await StoreAsync(batch, channel, partition, partitions, cancellationToken).ConfigureAwait(false);
+        return (batch[^1].Offset + 1, (ulong)batch.Count, false);
+    }
+
+    private async Task StoreAsync(List<StoredMessage> batch, string channel, uint partition, int partitions, CancellationToken cancellationToken)
+    {
+        if (Importer is { } importer)
+        {
+            var marked = batch.ConvertAll(static one => one with { Message = TargetPartition.WithSourceOffset(one.Message, one.Offset) });
+            await importer.ImportAsync(channel, partition, batch[0].Offset, marked, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         var routed = settings.AppendsUnread
             ? batch.GroupBy(one => CopiedMessages.PartitionOf(channel, one.Message, partition, partitions), static one => one.Message)
             : batch.GroupBy(_ => partition, static one => TargetPartition.WithSourceOffset(one.Message, one.Offset));
@@ -214,7 +241,5 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
                 result.EnsureStored();
             }
         }
-
-        return (batch.Count == 0 ? end : batch[^1].Offset + 1, (ulong)batch.Count, false);
     }
 }

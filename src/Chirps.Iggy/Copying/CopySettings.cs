@@ -29,4 +29,7 @@ internal sealed record CopyReport(string Channel)
 
     /// <summary>The readers and groups whose progress was copied.</summary>
     public int Readers { get; init; }
+
+    /// <summary>Whether the messages have other offsets in the target, so that positions which applications have stored are invalid.</summary>
+    public bool HasOtherOffsets { get; init; }
 }

@@ -13,7 +13,7 @@ internal sealed class SourcePartition(IChannelStore store, string channel, uint 
 
     /// <summary>Returns the next messages; none at the end.</summary>
     /// <exception cref="StoreException">The server failed, or the first message is damaged.</exception>
-    public async Task<List<(ulong Offset, IggyMessage Message)>> ReadAsync(ulong from, CancellationToken cancellationToken)
+    public async Task<List<StoredMessage>> ReadAsync(ulong from, CancellationToken cancellationToken)
     {
         try
         {
@@ -40,16 +40,16 @@ internal sealed class SourcePartition(IChannelStore store, string channel, uint 
         return answer.IsRestart ? throw new StoreException(StoreFault.NoSuchOffset, $"Channel {channel} was emptied during the copy.") : answer.Next;
     }
 
-    private async Task<List<(ulong Offset, IggyMessage Message)>> ReadAsync(ulong from, int count, CancellationToken cancellationToken)
+    private async Task<List<StoredMessage>> ReadAsync(ulong from, int count, CancellationToken cancellationToken)
     {
         using var polled = await store.FindAsync(channel, partition, Seek.Offset(from), count, cancellationToken).ConfigureAwait(false);
-        var messages = new List<(ulong, IggyMessage)>(polled.Count);
+        var messages = new List<StoredMessage>(polled.Count);
         foreach (var message in polled)
         {
             if (message.Offset >= from)
             {
-                messages.Add(
-                    (message.Offset, new IggyMessage(message.Payload.ToArray()) { Id = message.Id, UserHeaders = message.UserHeaders.ToArray(), OriginMicroseconds = message.OriginMicroseconds }));
+                var copy = new IggyMessage(message.Payload.ToArray()) { Id = message.Id, UserHeaders = message.UserHeaders.ToArray(), OriginMicroseconds = message.OriginMicroseconds };
+                messages.Add(new StoredMessage(message.Offset, message.BrokerMicroseconds, copy));
             }
         }
 

@@ -67,6 +67,10 @@ public static class DurableChannels
     internal static string? NodeOfReader(string? name)
         => name?.StartsWith(ConsumerPrefix, StringComparison.Ordinal) == true ? name[ConsumerPrefix.Length..].Split('/')[0] : null;
 
+    /// <summary>Whether progress with a name is that of a reader, of the group of that name, or of one topic of a node's reader.</summary>
+    internal static bool BelongsTo(string name, string reader)
+        => name == reader || name == GroupPrefix + reader || (NodeOfReader(reader) is not null && name.StartsWith(reader + "/", StringComparison.Ordinal));
+
     /// <summary>Returns the number of partitions for a new channel.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="partitions">The configured number for channels other than inboxes.</param>

@@ -81,9 +81,9 @@ internal static partial class UnusedStore
         return (stored, unread);
     }
 
-    [LoggerMessage(3208, LogLevel.Warning, "This node uses Backends:Iggy:Url, but {Count} unread durable messages remain in its former store, {Directory}. Copy them with: chirps channels copy")]
+    [LoggerMessage(3208, LogLevel.Warning, "This node uses a configured store, but {Count} unread durable messages remain in its former store, {Directory}. Copy them with: chirps channels copy")]
     private static partial void LogUnread(ILogger logger, ulong count, string directory);
 
-    [LoggerMessage(3209, LogLevel.Warning, "This node uses Backends:Iggy:Url, and cannot tell whether its former store, {Directory}, has unread durable messages: {Why}")]
+    [LoggerMessage(3209, LogLevel.Warning, "This node uses a configured store, and cannot tell whether its former store, {Directory}, has unread durable messages: {Why}")]
     private static partial void LogUnknown(ILogger logger, string directory, string why);
 }

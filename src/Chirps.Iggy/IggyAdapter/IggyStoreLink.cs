@@ -48,7 +48,10 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
 
     public override bool IsConfigured => Options.Url.Length > 0;
 
-    public override bool IsMoving => _isHeld && _own is not null;
+    public override bool MayRepeatUnknown => IsMoving;
+
+    /// <summary>Whether this node's store moves to another host.</summary>
+    public bool IsMoving => _isHeld && _own is not null;
 
     /// <summary>Why the last start of this node's own server failed.</summary>
     public string? HostingProblem { get; set; }

@@ -119,8 +119,7 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
     /// <returns>Whether there were any.</returns>
     public async Task<bool> RemoveAsync(string reader, int partitions, CancellationToken cancellationToken)
     {
-        var isNode = DurableChannels.NodeOfReader(reader) is not null;
-        var consumers = Consumers.Where(name => name == reader || name == DurableChannels.GroupPrefix + reader || (isNode && name.StartsWith(reader + "/", StringComparison.Ordinal))).ToHashSet();
+        var consumers = Consumers.Where(name => DurableChannels.BelongsTo(name, reader)).ToHashSet();
         if (DurableChannels.IsReserved(reader))
         {
             consumers.Add(reader);

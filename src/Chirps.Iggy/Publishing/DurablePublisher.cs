@@ -62,6 +62,11 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
     /// <param name="cancellationToken">Stops waiting. The message may still be stored.</param>
     /// <exception cref="ArgumentException">The key is empty or too long.</exception>
     public ValueTask<SendResult> PublishAsync(string channel, MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
+        => SendAsync(Create(channel, target, payload, topic, settings), settings.Deadline ?? _node.Options.Backends.Iggy.SendTimeout, cancellationToken);
+
+    /// <summary>Returns a new message of this node, and counts it as sent. The payload is copied.</summary>
+    /// <exception cref="ArgumentException">The key is empty or too long.</exception>
+    public OutgoingMessage Create(string channel, MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings)
     {
         if (settings.OrderingKey is { } key && Encoding.UTF8.GetByteCount(key) is 0 or > IggyLimits.NameBytesMax)
         {
@@ -75,7 +80,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         };
         var message = new OutgoingMessage(channel, header, payload.ToArray()) { HasChosenId = chosen != Guid.Empty };
         _node.CountDurableSent(payload.Length);
-        return SendAsync(message, settings.Deadline ?? _node.Options.Backends.Iggy.SendTimeout, cancellationToken);
+        return message;
     }
 
     /// <summary>Publishes a message with its original sender and id, as a dead letter or after it. The payload is copied.</summary>
@@ -136,13 +141,13 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         // The outcome of messages that were not stored:
         //   rejected for good        Rejected
         //   certainly not stored     added to the outbox: Queued, or Rejected if it is full
-        //   possibly stored          Unknown, so that the sender decides whether to resend. Added to the outbox while this node moves its messages to another host
+        //   possibly stored          Unknown, so that the sender decides whether to resend. Added to the outbox if the store is sure to detect the repeat
         if (failure is StoreException { IsFinal: true } refusal)
         {
             LogRefused(_log, messages.Count, channel, refusal.Message);
             Complete(messages, Outcome.Rejected, FailureReason.Refused);
         }
-        else if ((!isUnknown || _link.IsMoving) && failure is null or StoreException or OperationCanceledException)
+        else if ((!isUnknown || _link.MayRepeatUnknown) && failure is null or StoreException or OperationCanceledException)
         {
             await QueueAsync(messages).ConfigureAwait(false);
         }

@@ -92,7 +92,8 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <returns>Where to continue if the offsets have started again; otherwise <see langword="null"/>.</returns>
     public async ValueTask<ulong?> CheckAsync(IChannelStore store, ulong position, CancellationToken cancellationToken)
     {
-        if (_history.IsCheckDue(store.Connection) && await store.CheckAsync(_history, cancellationToken).ConfigureAwait(false) is { } first)
+        var isDue = store.Traits.ChecksEachRead ? !IsChecked(store) : _history.IsCheckDue(store.Connection);
+        if (isDue && await store.CheckAsync(_history, cancellationToken).ConfigureAwait(false) is { } first)
         {
             DropHeld();
             return first;
@@ -248,7 +249,7 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     {
         try
         {
-            return await store.WaitForMessageAsync(channel, partition, from, ChannelWatch.HoldTime).ConfigureAwait(false);
+            return await store.WaitForMessageAsync(channel, partition, from, store.Traits.WaitTime ?? ChannelWatch.HoldTime).ConfigureAwait(false);
         }
         catch (Exception exception)
         {

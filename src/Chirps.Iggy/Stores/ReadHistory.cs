@@ -29,6 +29,9 @@ internal sealed class ReadHistory(string channel, uint partition)
     /// <summary>The one that was the newest at the last check. A later one may already belong to a partition that was emptied and has grown again.</summary>
     public ReadMark? Earlier => _earlier;
 
+    /// <summary>Used by stores whose times cannot tell where to continue after a loss.</summary>
+    public ReadTrail Trail { get; } = new();
+
     /// <summary>The offset after the newest message, as of the last answer. An empty answer before it is not believed.</summary>
     public ulong End
     {
@@ -67,6 +70,7 @@ internal sealed class ReadHistory(string channel, uint partition)
         lock (_gate)
         {
             (_newest, _earlier, _checkedOn, _isMarked) = (null, null, null, false);
+            Trail.Clear();
         }
     }
 

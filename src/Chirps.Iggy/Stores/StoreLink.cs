@@ -6,6 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Backend;
 
+/// <summary>Creates the link to a store other than Iggy. Its package registers this as a service.</summary>
+/// <exception cref="MeshConfigurationException">The store is not configured correctly.</exception>
+internal delegate StoreLink StoreLinkFactory(INodeContext node, TimeProvider time, ILoggerFactory loggers);
+
 /// <summary>The connection of a node to its store. A derived class finds the store. This one creates channels as configured, and keeps what the status shows. Thread-safe.</summary>
 internal abstract partial class StoreLink(INodeContext node, TimeProvider time, ILogger log) : IStoreSource, IAsyncDisposable
 {
@@ -51,8 +55,11 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
         }
     }
 
-    /// <summary>Whether this node's store moves to another host. Unanswered messages can safely be resent there, because it detects duplicates by their ids.</summary>
-    public virtual bool IsMoving => false;
+    /// <summary>Whether messages that may have been stored can safely be sent again, because the store detects duplicates by their ids.</summary>
+    public abstract bool MayRepeatUnknown { get; }
+
+    /// <summary>How long the oldest message of an application's transaction has waited for its channel.</summary>
+    public virtual TimeSpan PendingAge => TimeSpan.Zero;
 
     /// <summary>Whether this node has only just started to use durable messages. The store may have to start first, so messages wait for it instead of going to the outbox.</summary>
     public bool IsBeginning => _begunAt is { } begun && !_hasConnected && !IsStopped && time.GetElapsedTime(begun) < StartTimeout;
@@ -67,7 +74,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     public ChangeSignal Changed { get; } = new();
 
     /// <inheritdoc cref="IggyBackendFactory.Layouts" />
-    public IReadOnlyDictionary<string, ChannelLayout>? Layouts { get; init; }
+    public IReadOnlyDictionary<string, ChannelLayout>? Layouts { get; set; }
 
     protected INodeContext Node => node;
 
@@ -99,6 +106,14 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     public virtual void MarkUsed()
     {
     }
+
+    /// <summary>Called before the handler of a group gets a message.</summary>
+    public virtual void Delivering(object message, string channel, string group)
+    {
+    }
+
+    /// <summary>Returns how this node creates a channel.</summary>
+    public ChannelLayout LayoutOf(string channel) => Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.Partitions, Options.Retention);
 
     /// <summary>Called after messages were stored in a channel.</summary>
     public void Stored(string channel) => _known?.Refusals.Clear(channel);
@@ -141,7 +156,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
             return cached;
         }
 
-        var layout = Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.Partitions, Options.Retention);
+        var layout = LayoutOf(channel);
         var isOwnInbox = DurableChannels.NodeOf(channel) == node.Membership.Self.Id;
         if (DurableChannels.IsInbox(channel) && !isOwnInbox)
         {

@@ -6,6 +6,12 @@ internal readonly record struct StoreTraits
     /// <summary>How many calls of <see cref="IChannelStore.WaitForMessageAsync"/> should run at once; 0 if readers must poll.</summary>
     public int WaitsMax { get; init; }
 
+    /// <summary>How long such a call may wait, if the store does not need the usual limit.</summary>
+    public TimeSpan? WaitTime { get; init; }
+
+    /// <summary>Whether each read checks the history, so that <see cref="IChannelStore.CheckAsync"/> is needed only on a new connection.</summary>
+    public bool ChecksEachRead { get; init; }
+
     /// <summary>With more readers than this, the idle ones do not ask the store themselves, but share one list of all channels.</summary>
     public int DirectReadersMax { get; init; }
 

@@ -10,6 +10,9 @@ public sealed class BackendOptions
 
     /// <summary>The store of durable messages, called <c>iggy</c> in routes.</summary>
     public IggyOptions Iggy { get; set; } = new();
+
+    /// <summary>PostgreSQL as that store.</summary>
+    public PostgresOptions Postgres { get; set; } = new();
 }
 
 /// <summary>Section <c>Chirps:Backends:Quic</c>.</summary>

@@ -20,6 +20,7 @@ internal static class MeshOptionsValidator
             .. Tls(options),
             .. Quic(options.Backends.Quic),
             .. Iggy(options.Backends.Iggy),
+            .. Postgres(options.Backends),
             .. Routes(options.Routes),
             .. Limits(options.Limits),
             .. Udp(options),
@@ -157,6 +158,19 @@ internal static class MeshOptionsValidator
         if (Encoding.UTF8.GetByteCount(iggy.Stream) > 255)
         {
             yield return ("Chirps:Backends:Iggy:Stream", "has more than 255 bytes");
+        }
+    }
+
+    private static IEnumerable<(string, string)> Postgres(BackendOptions backends)
+    {
+        if (backends is { Postgres.ConnectionString.Length: > 0, Iggy.Url.Length: > 0 })
+        {
+            yield return ("Chirps:Backends:Postgres:ConnectionString", "is set together with Chirps:Backends:Iggy:Url. A node has one store");
+        }
+
+        if (!PostgresOptions.IsSchemaName(backends.Postgres.Schema))
+        {
+            yield return ("Chirps:Backends:Postgres:Schema", "must have 1 to 63 letters, digits, underscores or hyphens of ASCII");
         }
     }
 

@@ -31,11 +31,12 @@ internal static class SharedSettings
 
     /// <summary>Returns the value of the key <see cref="Durable"/>. It omits the URL, which can contain a password, and can name one server in many ways.</summary>
     public static byte[] OfDurable(MeshOptions options) => Encode(
-        options.Backends.Iggy,
-        ("Backends:Iggy:Url", static one => one.Url.Length > 0 ? "set" : ""),
-        ("Backends:Iggy:Stream", one => one.Stream == options.Mesh.Cluster ? "" : one.Stream),
-        ("Backends:Iggy:Retention", static one => one.Retention),
-        ("Backends:Iggy:DeleteInboxesAfter", static one => one.DeleteInboxesAfter));
+        options.Backends,
+        ("Backends:Iggy:Url", static one => one.Iggy.Url.Length > 0 ? "set" : ""),
+        ("Backends:Iggy:Stream", one => one.Iggy.Stream == options.Mesh.Cluster ? "" : one.Iggy.Stream),
+        ("Backends:Iggy:Retention", static one => one.Iggy.Retention),
+        ("Backends:Iggy:DeleteInboxesAfter", static one => one.Iggy.DeleteInboxesAfter),
+        ("Backends:Postgres", static one => one.Postgres.IsUsed ? "used" : ""));
 
     public static byte[] Encode<T>(T options, params (string Name, Func<T, object> Read)[] settings)
         where T : new()

@@ -12,6 +12,9 @@ internal static class Topics
     /// <summary>Tells other nodes that a Durable message was stored for them.</summary>
     public const string Stored = "chirps.stored";
 
+    /// <summary>Tells other nodes which partitions in PostgreSQL have new messages.</summary>
+    public const string Appended = "chirps.channels.appended";
+
     /// <summary>Tells other nodes that a channel was deleted.</summary>
     public const string ChannelDeleted = "chirps.channels.deleted";
 
@@ -41,7 +44,8 @@ internal static class Topics
 
     /// <summary>Returns whether a topic is used between nodes only. Subscriptions to all topics do not include such topics, whose messages would flood them.</summary>
     public static bool IsInternal(string topic)
-        => topic is Stored or ChannelDeleted or Ping or Silent or Missed or Certificates or Revocations or Dial or Calls or CallResults || RequestFrame.IsTopic(topic) || RaftTransport.IsTopic(topic);
+        => topic is Stored or Appended or ChannelDeleted or Ping or Silent or Missed or Certificates or Revocations or Dial or Calls or CallResults
+            || RequestFrame.IsTopic(topic) || RaftTransport.IsTopic(topic);
 
     /// <summary>Returns how much longer than others a Control message of a topic may be: a request may be as long as any message, and has its own header.</summary>
     public static int ExtraBytes(string topic) => RequestFrame.IsTopic(topic) ? RequestFrame.HeaderBytesMax : 0;

@@ -27,6 +27,7 @@ internal sealed class NodeIsolation(Action<MeshOptions>? configure) : INodeIsola
         iggy.Port = 0;
         iggy.Copies = 0;
         iggy.DataDirectory = "";
+        options.Backends.Postgres.ConnectionString = "";
 
         configure?.Invoke(options);
         HostSettings.ThrowIfInvalid(options);

@@ -46,6 +46,7 @@ internal static class NamedCases
         EmitCases.Mixed(_namespaces ?? ReleaseCases.Missing),
         .. LeaseCases.All,
         .. IggyClusterCases.All,
+        .. PostgresCases.All,
         .. StoreCases.All,
         .. VoterCases.All,
         .. DiskCases.All,

@@ -58,8 +58,9 @@ internal static class Selection
     /// <summary>Returns runs without end: the healthy ones, then the other named ones in the seed's order with a random sequence after every four, then only random sequences.</summary>
     public static IEnumerable<Run> Seeded(int seed)
     {
-        var named = NamedCases.All.Where(static one => one != NamedCases.Healthy).SelectMany(RunsOf).ToArray();
+        var named = NamedCases.All.Where(static one => one != NamedCases.Healthy).Except(PostgresCases.All).SelectMany(RunsOf).ToArray();
         new Random(seed).Shuffle(named);
+        named = [.. named, .. PostgresCases.All.SelectMany(RunsOf)]; // last, because each takes several minutes
         var random = Enumerable.Range(0, 1000).Select(index => new Run(index % 2 == 0 ? Setup.Mesh : Setup.Orleans, RandomCases.Of((seed * 1000) + index)));
         var mixed = named.Chunk(4).Zip(random, static (some, one) => some.Append(one)).ToArray();
         return RunsOf(NamedCases.Healthy).Concat(mixed.SelectMany(static runs => runs)).Concat(random.Skip(mixed.Length));

@@ -18,6 +18,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     private readonly List<Node> _all = [];
     private readonly List<WorkerProcess> _processes = [];
     private readonly List<ChildProcess> _helpers = [];
+    private readonly Stack<IAsyncDisposable> _owned = [];
     private int _added;
 
     public Network Network { get; } = new();
@@ -65,6 +66,17 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
 
     /// <summary>Returns a process of <see cref="StartHelper"/>.</summary>
     public ChildProcess Helper(string name) => _helpers.Single(helper => Path.GetFileNameWithoutExtension(helper.LogFile) == name);
+
+    /// <summary>Keeps a server or a disk until the end.</summary>
+    public T Own<T>(T part)
+        where T : IAsyncDisposable
+    {
+        _owned.Push(part);
+        return part;
+    }
+
+    /// <summary>Returns a part that was passed to <see cref="Own"/>.</summary>
+    public T Owned<T>() => _owned.OfType<T>().Single();
 
     public void Start(Node node)
     {
@@ -122,6 +134,11 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     {
         _processes.ForEach(static process => process.Dispose());
         _helpers.ForEach(static helper => helper.Dispose());
+        foreach (var part in _owned)
+        {
+            await part.DisposeAsync();
+        }
+
         Network.Dispose();
         foreach (var node in _all)
         {

@@ -35,5 +35,7 @@ internal sealed class Network : IDisposable
         return machine;
     }
 
+    public Machine At(string address) => _machines.Single(machine => machine.Address == address);
+
     public void Dispose() => _lab?.Dispose();
 }

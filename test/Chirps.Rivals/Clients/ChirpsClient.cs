@@ -1,13 +1,15 @@
 using Chirps.Hosting;
+using Chirps.Postgres;
 using Chirps.Rivals.Workers;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Npgsql;
 
 namespace Chirps.Rivals.Clients;
 
-/// <summary><see cref="IMesh"/> with its defaults, and Control messages. The variant is <c>mesh</c>, or the durability of the store, which the last worker hosts.</summary>
+/// <summary><see cref="IMesh"/> with its defaults, and Control messages. The variant is <c>mesh</c>, <c>postgres-SCHEMA</c>, or the durability of the store, which the last worker hosts.</summary>
 internal sealed class ChirpsClient(WorkerSettings settings, FlowControl flow) : IDurableClient
 {
     private static readonly NodeId _sender = new("n0");
@@ -33,12 +35,17 @@ internal sealed class ChirpsClient(WorkerSettings settings, FlowControl flow) : 
             configuration["Chirps:Mesh:Seeds:Nodes:0"] = $"127.0.0.1:{settings.Ports[Seed]}";
         }
 
-        if (settings.Variant != "mesh")
+        var builder = Host.CreateApplicationBuilder();
+        if (settings.Variant.Split('-') is ["postgres", var schema])
+        {
+            (configuration["Chirps:Backends:Postgres:ConnectionString"], configuration["Chirps:Backends:Postgres:Schema"]) = (settings.Database, schema);
+            builder.Services.AddChirpsPostgres();
+        }
+        else if (settings.Variant != "mesh")
         {
             configuration["Chirps:Backends:Iggy:Durability"] = settings.Variant;
         }
 
-        var builder = Host.CreateApplicationBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
         builder.Configuration.AddInMemoryCollection(configuration);
         builder.Services.AddChirps(builder.Configuration);
@@ -111,6 +118,15 @@ internal sealed class ChirpsClient(WorkerSettings settings, FlowControl flow) : 
         {
             throw new IOException($"The message was not stored: {receipt.Outcome} {receipt.Reason}");
         }
+    }
+
+    public async ValueTask CommitAsync(string channel, byte[] payload)
+    {
+        await using var connection = new NpgsqlConnection(settings.Database);
+        await connection.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+        await _mesh.PublishAsync(transaction, channel, payload);
+        await transaction.CommitAsync();
     }
 
     public Task<Func<Task>> ConsumeAsync(string channel, string group, Action<byte[]> handler)

@@ -9,6 +9,9 @@ internal interface IDurableClient : IClient
     /// <summary>Returns when the store has confirmed the message, and throws otherwise.</summary>
     ValueTask PublishAsync(string channel, byte[] payload);
 
-    /// <summary>Reads a channel from its beginning as a new group, and returns the function that stops it.</summary>
+    /// <summary>Publishes in a transaction of the application, and commits it.</summary>
+    ValueTask CommitAsync(string channel, byte[] payload) => throw new NotSupportedException();
+
+    /// <summary>Reads a channel as a group, and returns the function that stops it.</summary>
     Task<Func<Task>> ConsumeAsync(string channel, string group, Action<byte[]> handler);
 }

@@ -9,21 +9,23 @@ namespace Chirps.Rivals.Comparison;
 /// <summary>The command <c>./chirps bench rivals [quick] [ROW...]</c>.</summary>
 internal static class RivalsBench
 {
-    /// <summary>The rows that run by default. SignalR needs another server, and runs only if it is named.</summary>
+    /// <summary>The rows that need other servers than NATS, and run only if they are named.</summary>
+    private static readonly string[] _optional = [HubComparison.Name, PostgresComparison.Name, PostgresComparison.LargeName];
+
     private static readonly string[] _rows = [.. MessageComparison.Names, .. DurableComparison.Names, StreamComparison.Name];
 
     public static async Task<int> RunAsync(string[] arguments)
     {
         string[] named = [.. arguments.Where(static argument => argument != "quick")];
-        if (named.Except([.. _rows, HubComparison.Name]).Any())
+        if (named.Except([.. _rows, .. _optional]).Any())
         {
-            await Console.Error.WriteLineAsync($"bench rivals [quick] [{string.Join(' ', _rows)} {HubComparison.Name}]");
+            await Console.Error.WriteLineAsync($"bench rivals [quick] [{string.Join(' ', _rows)} {string.Join(' ', _optional)}]");
             return 2;
         }
 
         var names = named.Length == 0 ? _rows : named;
         var natsServer = Environment.GetEnvironmentVariable("CHIRPS_NATS_SERVER") ?? "nats-server";
-        var hasNats = names.All(static name => name == HubComparison.Name) || await IsInstalledAsync(natsServer, new Version(2, 10), "CHIRPS_NATS_SERVER");
+        var hasNats = names.All(_optional.Contains) || await IsInstalledAsync(natsServer, new Version(2, 10), "CHIRPS_NATS_SERVER");
         var hasRedis = !names.Contains(HubComparison.Name) || await IsInstalledAsync(HubComparison.RedisServer, new Version(6, 0), "CHIRPS_REDIS_SERVER");
         if (!hasNats || !hasRedis)
         {
@@ -76,6 +78,11 @@ internal static class RivalsBench
         {
             using var contenders = new Contenders(directory, natsServer);
             await HubComparison.RunAsync(contenders, runner);
+        }
+
+        foreach (var name in names.Intersect([PostgresComparison.Name, PostgresComparison.LargeName]))
+        {
+            await PostgresComparison.RunAsync(directory, runner, isLarge: name == PostgresComparison.LargeName);
         }
     }
 

@@ -7,6 +7,7 @@ namespace Chirps.Rivals.Workers;
 internal sealed class DurableWorkloads(IDurableClient client)
 {
     private static readonly TimeSpan _attemptTimeout = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _drainTimeout = TimeSpan.FromSeconds(80);
 
     private readonly List<double> _delays = [];
     private long _newest;
@@ -27,30 +28,33 @@ internal sealed class DurableWorkloads(IDurableClient client)
         for (var begin = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begin) < time;)
         {
             var start = Stopwatch.GetTimestamp();
-            var first = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
-            var last = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
-            var handled = 0L;
-            var stop = await client.ConsumeAsync(channel, $"g{start}", _ =>
-            {
-                var number = Interlocked.Increment(ref handled);
-                if (number == 1)
-                {
-                    first.SetResult(Stopwatch.GetTimestamp());
-                }
-
-                if (number == stored)
-                {
-                    last.SetResult(Stopwatch.GetTimestamp());
-                }
-            });
-            var (from, to) = (await first.Task.WaitAsync(WorkerProcess.Timeout), await last.Task.WaitAsync(WorkerProcess.Timeout));
-            await stop();
+            var (from, to) = await ConsumeAsync(channel, $"g{start}", stored);
             count += stored;
             reading += Stopwatch.GetElapsedTime(from, to);
             waits.Add(Stopwatch.GetElapsedTime(start, from).TotalMicroseconds);
         }
 
         return Measurement.Of(count, reading, waits, GC.GetTotalAllocatedBytes(precise: true) - allocated);
+    }
+
+    /// <summary>One group reads the messages that were stored since its last time. The rate counts from the first of them to the last.</summary>
+    public async Task<Measurement> DrainAsync(string channel, long stored)
+    {
+        var allocated = GC.GetTotalAllocatedBytes(precise: true);
+        var (from, to) = await ConsumeAsync(channel, "drain", stored);
+        return Measurement.Of(stored, Stopwatch.GetElapsedTime(from, to), [], GC.GetTotalAllocatedBytes(precise: true) - allocated);
+    }
+
+    /// <summary>Waits until <see cref="FollowAsync"/> has recorded so many messages, and returns their times.</summary>
+    public async Task<Measurement> AwaitHandledAsync(int count)
+    {
+        using var timeout = new CancellationTokenSource(_drainTimeout);
+        while (_delays.Count < count)
+        {
+            await Task.Delay(2, timeout.Token);
+        }
+
+        return TakeDelays();
     }
 
     /// <summary>Starts a consumer that records how long each message took from its publisher.</summary>
@@ -76,12 +80,17 @@ internal sealed class DurableWorkloads(IDurableClient client)
     }
 
     /// <summary>Publishes single messages with a pause between them, so that each finds an idle consumer.</summary>
-    public async Task PublishSlowlyAsync(string channel, TimeSpan time)
+    /// <returns>Their number.</returns>
+    public async Task<int> PublishSlowlyAsync(string channel, TimeSpan time, bool inTransaction)
     {
+        var count = 0;
         for (var start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time; await Task.Delay(3))
         {
-            await client.PublishAsync(channel, Bodies.WithTime());
+            await (inTransaction ? client.CommitAsync(channel, Bodies.WithTime()) : client.PublishAsync(channel, Bodies.WithTime()));
+            count++;
         }
+
+        return count;
     }
 
     /// <summary>Publishes until a message is stored, and returns whether that happened in time.</summary>
@@ -98,5 +107,29 @@ internal sealed class DurableWorkloads(IDurableClient client)
         }
 
         return false;
+    }
+
+    /// <returns>When the first and the last message were handled.</returns>
+    private async Task<(long First, long Last)> ConsumeAsync(string channel, string group, long stored)
+    {
+        var first = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var last = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var handled = 0L;
+        var stop = await client.ConsumeAsync(channel, group, _ =>
+        {
+            var number = Interlocked.Increment(ref handled);
+            if (number == 1)
+            {
+                first.SetResult(Stopwatch.GetTimestamp());
+            }
+
+            if (number == stored)
+            {
+                last.SetResult(Stopwatch.GetTimestamp());
+            }
+        });
+        var times = (await first.Task.WaitAsync(WorkerProcess.Timeout), await last.Task.WaitAsync(_drainTimeout));
+        await stop();
+        return times;
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Chirps.Grains;
 using Chirps.Node;
+using Chirps.Postgres;
 using DemoTools;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -12,7 +13,7 @@ using Orleans.Streams.Core;
 
 namespace Chirps.Rivals.Workers;
 
-/// <summary>A silo that publishes to streams, each of which has a grain as its implicit subscriber. The variant is the provider: chirps, memory or nats.</summary>
+/// <summary>A silo that publishes to streams, each of which has a grain as its implicit subscriber. The variant is the provider: chirps, postgres, memory, nats or adonet.</summary>
 internal sealed class StreamSilo
 {
     public const string Name = "events";
@@ -91,8 +92,13 @@ internal sealed class StreamSilo
             (options.StreamName, options.NatsClientOptions) = (Name, NatsOpts.Default with { Url = $"127.0.0.1:{settings.Ports[0]}" });
             options.BatchSize = 4096; // with the default of 100, it did not finish a round
         }),
-        _ => silo.AddChirps(new MeshOptions { Mesh = { ListenAddress = $"127.0.0.1:{settings.Ports[0]}", DataDirectory = Path.Combine(settings.Directory, "silo") } }).AddChirpsStreams(Name),
+        "adonet" => silo.AddAdoNetStreams(Name, options => (options.Invariant, options.ConnectionString) = ("Npgsql", $"{settings.Database};Maximum Pool Size=32")),
+        "postgres" => AddChirps(silo.ConfigureServices(services => services.AddChirpsPostgres(Npgsql.NpgsqlDataSource.Create(settings.Database))), settings),
+        _ => AddChirps(silo, settings),
     };
+
+    private static ISiloBuilder AddChirps(ISiloBuilder silo, WorkerSettings settings)
+        => silo.AddChirps(new MeshOptions { Mesh = { ListenAddress = $"127.0.0.1:{settings.Ports[0]}", DataDirectory = Path.Combine(settings.Directory, settings.Variant) } }).AddChirpsStreams(Name);
 
     private async ValueTask WaitForBacklogAsync(int most)
     {

@@ -40,6 +40,8 @@ internal static class WorkerProcess
             "grpc" => new GrpcClient(settings, flow),
             "proto" => new ProtoClient(settings, flow),
             "akka" => new AkkaClient(settings, flow),
+            "wolverine" => new WolverineClient(settings),
+            "sql" => new SqlClient(settings),
             _ => throw new ArgumentException($"There is no system named {settings.System}.", nameof(settings)),
         };
         await client.StartAsync();
@@ -75,7 +77,10 @@ internal static class WorkerProcess
         (["publish", var channel, var concurrency, var time, var limit], { } store) => await store.PublishAsync(channel, Number(concurrency), Seconds(time), Number(limit)),
         (["consume", var channel, var stored, var time], { } store) => await store.ConsumeBacklogAsync(channel, Number(stored), Seconds(time)),
         (["follow", var channel], { } store) => await DoneAsync(store.FollowAsync(channel)),
-        (["publish-slowly", var channel, var time], { } store) => await DoneAsync(store.PublishSlowlyAsync(channel, Seconds(time))),
+        (["publish-slowly", var channel, var time], { } store) => await store.PublishSlowlyAsync(channel, Seconds(time), inTransaction: false),
+        (["commit-slowly", var channel, var time], { } store) => await store.PublishSlowlyAsync(channel, Seconds(time), inTransaction: true),
+        (["drain", var channel, var stored], { } store) => await store.DrainAsync(channel, Number(stored)),
+        (["await-handled", var count], { } store) => await store.AwaitHandledAsync(Number(count)),
         (["publish-until-stored", var channel, var time], { } store) => await store.PublishUntilStoredAsync(channel, Seconds(time)),
         (["delays"], { } store) => store.TakeDelays(),
         (["newest"], { } store) => store.Newest,

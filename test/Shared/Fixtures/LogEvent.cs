@@ -17,6 +17,7 @@ internal static class LogEvent
     public const int DataDirectoryLost = 2061;
     public const int DataOfOtherNode = 2062;
     public const int DiskHangs = 2063;
+    public const int SettingsDiffer = 2070;
     public const int SubscriptionDropped = 2080;
     public const int WatcherMissed = 2081;
     public const int HttpReaderTooSlow = 2082;
@@ -110,6 +111,8 @@ internal static class LogEvent
     public const int HostSuperseded = 3294;
     public const int HostingRecordDamaged = 3295;
     public const int StoreMayBeLostAtStop = 3296;
+    public const int PostgresUnavailable = 3301;
+    public const int PendingMessagesLate = 3302;
     public const int StreamSubscriberTooSlow = 4010;
     public const int StreamMessageGivenUp = 4011;
     public const int StreamsNotDrained = 4012;

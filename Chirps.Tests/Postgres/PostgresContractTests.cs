@@ -1,0 +1,93 @@
+using Chirps.Iggy.Channels;
+using Chirps.Postgres;
+using Chirps.Tests.Hosting;
+using Chirps.Tests.Iggy.Stores;
+using Npgsql;
+
+namespace Chirps.Tests.Postgres;
+
+/// <summary>The store's contract on a real server.</summary>
+[Collection(SharedServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public class PostgresContractTests(SharedServer shared) : StoreContractTests
+{
+    private StoreKit? _kit;
+
+    private protected override IChannelStore Store => _kit!.Store;
+
+    public override async Task InitializeAsync()
+    {
+        _kit = new StoreKit(await PrepareAsync(await shared.GetAsync()));
+        await base.InitializeAsync();
+    }
+
+    public override Task DisposeAsync() => _kit?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+
+    private protected virtual Task<DatabaseSettings> PrepareAsync(PostgresServer server) => Task.FromResult(StoreKit.SettingsOf(server.ConnectionString));
+}
+
+/// <summary>The same through an application's data source, for a role that may only read and write rows, and whose defaults are all different.</summary>
+[Trait("Group", "postgres")]
+public sealed class RestrictedContractTests(SharedServer shared) : PostgresContractTests(shared)
+{
+    private NpgsqlDataSource? _source;
+
+    public override async Task DisposeAsync()
+    {
+        await base.DisposeAsync();
+        await (_source?.DisposeAsync() ?? default);
+    }
+
+    private protected override async Task<DatabaseSettings> PrepareAsync(PostgresServer server)
+    {
+        var (role, schema) = (SharedServer.NewName(), new PostgresSchema($"Odd-{SharedServer.NewName()}"));
+        await server.ExecuteAsync(
+            $"""
+            create role {role} login password 'secret';
+            alter role {role} set default_transaction_isolation = serializable;
+            alter role {role} set synchronous_commit = off;
+            alter role {role} set search_path = '';
+            {schema.Script}
+            revoke all on all functions in schema "{schema.Name}" from public;
+            {schema.GrantsTo(role)}
+            """);
+        _source = NpgsqlDataSource.Create($"{server.ConnectionString};Username={role};Password=secret;Maximum Pool Size=3");
+        return new DatabaseSettings([PostgresHost.Of(_source)], schema, "shop");
+    }
+}
+
+/// <summary>The same with TLS behind PgBouncer.</summary>
+[Trait("Group", "postgres")]
+[NeedsPgBouncer]
+public sealed class PgBouncerContractTests(SharedServer shared) : PostgresContractTests(shared)
+{
+    private readonly PgBouncer _bouncer = new(ServerPlace.OnLoopback());
+
+    public override async Task DisposeAsync()
+    {
+        await base.DisposeAsync();
+        await _bouncer.DisposeAsync();
+    }
+
+    private protected override async Task<DatabaseSettings> PrepareAsync(PostgresServer server)
+    {
+        await server.ExecuteAsync($"do $$ begin create role {PgBouncer.Role} superuser login password '{PgBouncer.Password}'; exception when duplicate_object then end $$");
+        await _bouncer.LeadToAsync(server);
+        return StoreKit.SettingsOf(_bouncer.ConnectionString, "bounced");
+    }
+
+    private sealed class NeedsPgBouncerAttribute : RequirementAttribute
+    {
+        public override string? Missing => PgBouncer.Missing;
+    }
+}
+
+/// <summary>Groups, retries, dead letters and replays on nodes that use PostgreSQL.</summary>
+[Collection(SharedServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class PostgresConsumerTests(SharedServer shared) : ChannelConsumerTests
+{
+    public override async Task InitializeAsync() => Hosts.Postgres = await shared.NewStoreAsync();
+}

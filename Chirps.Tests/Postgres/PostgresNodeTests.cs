@@ -1,0 +1,170 @@
+using System.Collections.Concurrent;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+using Chirps.Node;
+using Chirps.Silo.Commands;
+using Chirps.Tests.Hosting;
+using Chirps.Tests.Iggy.Embedded;
+using Chirps.Tests.Node;
+using Chirps.Tests.Silo;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Streams;
+
+namespace Chirps.Tests.Postgres;
+
+/// <summary>Nodes and commands with PostgreSQL as their store.</summary>
+[Collection(SharedServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
+{
+    private static readonly CancellationToken _none = CancellationToken.None;
+
+    private readonly MeshHosts _hosts = new();
+    private readonly string _schema = SharedServer.NewName();
+    private readonly ConcurrentQueue<string> _received = new();
+    private PostgresServer _server = null!;
+
+    private string Url => $"postgres://postgres@{_server.Host}/postgres";
+
+    public async Task InitializeAsync()
+    {
+        _server = await shared.GetAsync();
+        _hosts.Postgres = options => (options.ConnectionString, options.Schema) = (Url, _schema);
+    }
+
+    public Task DisposeAsync() => _hosts.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task Durable_sends_and_broadcasts_wait_for_their_subscriber_and_no_node_hosts_a_store()
+    {
+        var meshes = await _hosts.StartAsync("a", "b");
+        Assert.Equal(SendOutcome.Persisted, (await meshes[0].SendToAsync(meshes[1].Self.Id, "to b", MessageProfile.Durable, "t")).Outcome);
+        await meshes[0].BroadcastAsync("to all", MessageProfile.Durable, "t");
+
+        await using var subscription = meshes[1].Subscribe<string>("t", (text, _, _) => Receive(text));
+        await MeshFixture.Eventually("both have arrived", () => _received.Count == 2);
+        await meshes[0].SendToAsync(meshes[1].Self.Id, "later", MessageProfile.Durable, "t");
+
+        await MeshFixture.Eventually("the third has arrived", () => _received.Count == 3);
+        Assert.Equal(["later", "to all", "to b"], _received.Order());
+        Assert.False(Directory.Exists(Path.Combine(_hosts.DataDirectory, "iggy")));
+    }
+
+    [Fact]
+    public async Task A_silo_has_its_durable_streams_in_the_database()
+    {
+        var silo = _hosts.Build("a", HostKind.Silo);
+        await silo.StartAsync();
+        var client = silo.Services.GetRequiredService<IClusterClient>();
+        var stream = client.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
+        await stream.SubscribeAsync((message, _) => Receive(System.Text.Encoding.UTF8.GetString(message.Payload.Span)).AsTask());
+
+        await MeshFixture.Eventually("the subscriber gets a message", async () =>
+            (await silo.Services.GetRequiredService<IMesh>().PublishAsync("orders", "x")).Outcome == SendOutcome.Persisted && !_received.IsEmpty);
+
+        Assert.True(await _server.ScalarAsync<bool>($"select exists (select from {_schema}.ends where channel = 'orders' and next > 0)"));
+        await silo.StopAsync();
+    }
+
+    [Fact]
+    [Expects(LogEvent.SettingsDiffer)]
+    public async Task Members_with_different_stores_are_reported()
+    {
+        var first = await _hosts.StartHostAsync("a");
+
+        await _hosts.StartHostAsync("b", configure: static options => options.Backends.Postgres.Schema = SharedServer.NewName());
+
+        var node = first.Services.GetRequiredService<INodeContext>();
+        await MeshFixture.Eventually("it is noticed", () => node.DifferingSettings.Any(static setting => setting is { Name: "The database of Backends:Postgres", Members: "b" }));
+    }
+
+    [Fact]
+    public async Task The_check_says_what_a_role_lacks_and_passes_after_the_printed_SQL()
+    {
+        var role = SharedServer.NewName();
+        await _server.ExecuteAsync($"create role {role} login password 'hunter2'");
+        string[] check = ["postgres", "check", $"postgres://{role}:hunter2@{_server.Host}/postgres", "--schema", _schema];
+
+        var before = await RunningSilo.TypeAsync(_none, check);
+        await _server.ExecuteAsync((await RunningSilo.TypeAsync(_none, "postgres", "schema", "--schema", _schema, "--role", role)).Output);
+        var after = await RunningSilo.TypeAsync(_none, check);
+        await _server.ExecuteAsync($"revoke delete on {_schema}.pending from {role}");
+        var revoked = await RunningSilo.TypeAsync(_none, check);
+
+        Assert.Equal((ExitCode.Negative, ExitCode.Ok, ExitCode.Negative), (before.Code, after.Code, revoked.Code));
+        Assert.Contains("the role may not create them", before.Output, StringComparison.Ordinal);
+        Assert.Contains("none is synchronous", after.Output, StringComparison.Ordinal);
+        Assert.Contains("the role lacks rights on pending", revoked.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_copy_into_PostgreSQL_keeps_offsets_times_and_progress_after_retention_and_a_copy_out_warns()
+    {
+        var other = SharedServer.NewName();
+        await _server.ExecuteAsync($"create database {other}");
+        var otherUrl = $"postgres://postgres@{_server.Host}/{other}";
+        await using var source = await StoreKit.OpenAsync(StoreKit.SettingsOf(Url, _schema));
+        await source.Store.EnsureAsync("expired", new ChannelLayout(1, TimeSpan.FromMicroseconds(1)), _none);
+        await source.Store.AppendAsync("expired", 0, new[] { ServerKit.Message(0) }, default, _none);
+        await source.Store.ConfigureAsync(StoreKit.Channel, TimeSpan.FromMicroseconds(1), _none);
+        await source.AppendAsync(0, 5);
+        await source.Store.TrimAsync(_none);
+        await source.Store.ConfigureAsync(StoreKit.Channel, TimeSpan.MaxValue, _none);
+        await source.AppendAsync(5, 3);
+        await source.Store.StoreProgressAsync(StoreKit.Channel, 0, DurableChannels.GroupPrefix + "billing", 7, _none);
+        await source.Store.RegisterAsync(StoreKit.Channel, new ReaderRecord(ReaderKind.Group, "billing"), _none);
+
+        var copied = await CopyAsync(Url, otherUrl);
+        await source.AppendAsync(8, 1);
+        await CopyAsync(Url, otherUrl);
+        var back = await CopyAsync(otherUrl, Path.Combine(_hosts.DataDirectory, "store"));
+
+        await using var target = new StoreKit(StoreKit.SettingsOf(otherUrl, _schema));
+        Assert.Equal(["5", "6", "7", "8"], await target.AllAsync());
+        Assert.Equal(await source.Store.MarkAtAsync(StoreKit.Channel, 0, 6, _none), await target.Store.MarkAtAsync(StoreKit.Channel, 0, 6, _none));
+        Assert.Equal(7ul, await target.Store.LoadProgressAsync(StoreKit.Channel, 0, DurableChannels.GroupPrefix + "billing", _none));
+        Assert.Equal(1ul, (await target.Store.DescribeAsync("expired", 0, _none))!.End);
+        Assert.Equal("", copied.Error);
+        Assert.Contains("orders: the messages have other offsets in the target", back.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
+    public async Task A_mesh_continues_in_PostgreSQL_where_it_has_stopped_in_the_embedded_store()
+    {
+        var postgres = _hosts.Postgres;
+        _hosts.Postgres = null;
+        var before = await _hosts.StartHostAsync("a");
+        var mesh = before.Services.GetRequiredService<IMesh>();
+        await using (mesh.Consume<string>("orders", "billing", (text, _, _) => Receive(text)))
+        {
+            await mesh.PublishAsync("orders", "handled", new SendOptions(OrderingKey: "k"));
+            await MeshFixture.Eventually("it is handled", () => _received.Count == 1);
+        }
+
+        await mesh.PublishAsync("orders", "waiting", new SendOptions(OrderingKey: "k"));
+        await _hosts.KillAsync(mesh);
+
+        Assert.Equal(ExitCode.Ok, (await RunningSilo.TypeAsync(_none, "channels", "copy", "--from", Path.Combine(_hosts.DataDirectory, "iggy", "a"), "--to", Url, "--schema", _schema)).Code);
+        _hosts.Postgres = postgres;
+        var after = await _hosts.StartHostAsync("a", configure: static options => options.Mesh.Seeds.Nodes = []);
+
+        await using var consumer = after.Services.GetRequiredService<IMesh>().Consume<string>("orders", "billing", (text, _, _) => Receive(text));
+        await MeshFixture.Eventually("the rest is handled", () => _received.Contains("waiting"));
+        Assert.Equal(["handled", "waiting"], _received);
+    }
+
+    private ValueTask Receive(string text)
+    {
+        _received.Enqueue(text);
+        return default;
+    }
+
+    private async Task<Typed> CopyAsync(string from, string to)
+    {
+        var result = await RunningSilo.TypeAsync(_none, "channels", "copy", "--from", from, "--to", to, "--schema", _schema, "--stream", "shop");
+        Assert.True(result.Code == ExitCode.Ok, result.Error);
+        return result;
+    }
+}

@@ -1,0 +1,117 @@
+using Chirps.Hosting;
+using Chirps.Iggy.Channels;
+using Chirps.Node;
+using Chirps.Postgres;
+using Chirps.Testing;
+using Chirps.Tests.Hosting;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.Tests.Postgres;
+
+/// <summary>What needs no server.</summary>
+public sealed class PostgresSetupTests
+{
+    [Theory]
+    [InlineData("Host=db;Username=app;Database=shop", "db:5432/shop")]
+    [InlineData("Server=a, b:6432,[::1]:7;Port=5433;User Id=app", "a:5433/app b:6432/app [::1]:7/app")]
+    [InlineData(" postgres://app:p%40ss@a:1,b/shop?sslmode=verify-full&target_session_attrs=read-write\n", "a:1/shop b:5432/shop")]
+    [InlineData("postgresql://app:p@ss/word@db/shop?connect_timeout=3&channel_binding=require", "db:5432/shop")]
+    [InlineData("host=db port=5433 dbname=shop user=app password='a; b' sslmode=verify-full", "db:5433/shop")]
+    public void Connection_strings_and_URLs_name_their_hosts(string text, string addresses)
+        => Assert.Equal(addresses, string.Join(' ', PostgresHost.AllOf(text).Select(static host => host.Address)));
+
+    [Theory]
+    [InlineData("Host=db;Password='a;b';Max Pool Size=20;Port=1", 4)]
+    [InlineData("Hots=db;Port=1", 1)]
+    [InlineData("postgres://app@db/shop?sslmode=require&pgbouncer=true", 2)]
+    public void The_error_about_a_wrong_connection_string_says_where_it_is(string text, int number)
+        => Assert.Contains($"in its part number {number}.", Assert.Throws<FormatException>(() => PostgresHost.AllOf(text)).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("Host=db;Password=a;hunter2")]
+    [InlineData("Host=db;Password=a;hunter2=b")]
+    [InlineData("Password=hunter2")]
+    [InlineData("postgres://app:hunter2?x@db/shop")]
+    [InlineData("postgres://app:hunter2/shop")]
+    [InlineData("mysql://app:hunter2@db/shop")]
+    public void The_error_about_a_wrong_connection_string_has_no_password(string text)
+        => Assert.DoesNotContain("hunter2", Assert.Throws<FormatException>(() => PostgresHost.AllOf(text)).ToString(), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("config", "check", "--Chirps:Backends:Postgres:ConnectionString=Hots=db;Password=hunter2")]
+    [InlineData("config", "check", "Host=db;Password=hunter2")]
+    [InlineData("postgres", "check", "Host=db;", "Password=hunter2")]
+    [InlineData("postgres", "Host=db;Pwd=hunter2")]
+    [InlineData("postgres", "postgres://db/shop?password=hunter2")]
+    [InlineData("channels", "copy", "--from", "store", "--to", "Host=db;Password=hunter2")]
+    public async Task A_mistyped_command_prints_no_password(params string[] arguments)
+    {
+        var result = await Silo.RunningSilo.TypeAsync(CancellationToken.None, arguments);
+
+        Assert.Equal(Chirps.Silo.Commands.ExitCode.Usage, result.Code);
+        Assert.DoesNotContain("hunter2", result.Output + result.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Host=db", "", false, "needs the package Chirps.Postgres, and a call of services.AddChirpsPostgres()")]
+    [InlineData("", "", true, "is not set, but the application calls AddChirpsPostgres()")]
+    [InlineData("Host=db", "iggy://a:b@c:1", true, "is set together with Chirps:Backends:Iggy:Url")]
+    [InlineData("", "iggy://a:b@c:1", true, "is set, but the application calls AddChirpsPostgres()")]
+    [InlineData("Hots=db", "", true, "has an unknown keyword")]
+    [Expects("Microsoft.Extensions.Hosting")]
+    public async Task An_incomplete_or_ambiguous_setup_stops_the_start(string connectionString, string url, bool isAdded, string problem)
+    {
+        await using var hosts = new MeshHosts { Postgres = isAdded ? Ignore : null };
+
+        var failure = await Assert.ThrowsAsync<MeshConfigurationException>(
+            () => hosts.StartHostAsync("a", configure: options => (options.Backends.Postgres.ConnectionString, options.Backends.Iggy.Url) = (connectionString, url)));
+
+        Assert.Contains(problem, failure.Message, StringComparison.Ordinal);
+
+        static void Ignore(PostgresOptions options)
+        {
+        }
+    }
+
+    [Fact]
+    public async Task A_test_node_uses_the_embedded_store_unless_it_names_a_database()
+    {
+        var builder = WebApplication.CreateSlimBuilder(["--Chirps:Backends:Postgres:ConnectionString=Host=production.invalid"]);
+        builder.Services.AddChirps(builder.Configuration).AddChirpsPostgres();
+        builder.WebHost.UseChirpsTestNode();
+
+        await using var app = builder.Build();
+
+        Assert.False(app.Services.GetRequiredService<MeshOptions>().Backends.Postgres.IsUsed);
+    }
+
+    [Fact]
+    public async Task The_common_options_of_stores_are_read_from_the_section_of_PostgreSQL()
+    {
+        await using var hosts = new MeshHosts { Postgres = static options => (options.Partitions, options.Retention) = (9, TimeSpan.FromDays(2)) };
+
+        var common = hosts.Build("a", HostKind.Plain).Services.GetRequiredService<MeshOptions>().Backends.Iggy;
+
+        Assert.Equal((9, TimeSpan.FromDays(2), new IggyOptions().OutboxBytes), (common.Partitions, common.Retention, common.OutboxBytes));
+    }
+
+    [Fact]
+    public void A_trail_stays_short_and_has_a_mark_within_twice_each_distance()
+    {
+        const ulong end = 100_000;
+        var trail = new ReadTrail();
+        for (var offset = 0ul; offset < end; offset++)
+        {
+            trail.Add(new ReadMark(offset, offset, 0));
+        }
+
+        var marks = trail.ToArray();
+
+        Assert.InRange(marks.Length, 17, 160);
+        for (var lost = 1ul; lost < end; lost += 1 + (lost / 10))
+        {
+            Assert.InRange(end - 1 - marks.Last(mark => mark.Offset < end - lost).Offset, lost, 2 * lost);
+        }
+    }
+}

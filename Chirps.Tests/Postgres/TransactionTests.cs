@@ -1,0 +1,196 @@
+using System.Collections.Concurrent;
+using Chirps.Postgres;
+using Chirps.Tests.Hosting;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.Tests.Postgres;
+
+/// <summary>Publishing and handling in the application's transaction.</summary>
+[Collection(SharedServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
+{
+    private static readonly SendOptions _key = new(OrderingKey: "k");
+
+    private readonly MeshHosts _hosts = new();
+    private readonly ConcurrentQueue<int> _handled = new();
+    private PostgresServer _server = null!;
+
+    public async Task InitializeAsync() => (_server, _hosts.Postgres) = (await shared.GetAsync(), await shared.NewStoreAsync());
+
+    public Task DisposeAsync() => _hosts.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task Committed_messages_arrive_in_order_and_others_never()
+    {
+        var meshes = await _hosts.StartAsync("a", "b");
+        await using var consumer = Consume(meshes[1]);
+
+        for (var first = 0; first < 30; first += 3)
+        {
+            await PublishAsync(meshes[first % 2], commits: false, -1);
+            await PublishAsync(meshes[first % 2], commits: true, first, first + 1, first + 2);
+        }
+
+        await MeshFixture.Eventually("all are handled", () => _handled.Contains(29));
+        Assert.Equal(Enumerable.Range(0, 30), _handled);
+    }
+
+    [Fact]
+    public async Task A_message_keeps_its_id_and_headers_and_goes_to_the_partition_of_its_key()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var connection = await _server.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+        var ids = new Dictionary<string, Guid>();
+        foreach (var key in new[] { "a", "b", "ü\0", "d", "e", "f" })
+        {
+            ids[key] = await mesh.PublishAsync(transaction, "orders", key, new SendOptions(OrderingKey: key) { Headers = new MessageHeaders([new("tenant", "t")]) });
+        }
+
+        await transaction.CommitAsync();
+
+        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
+        foreach (var message in await mesh.ReplayAsync<string>("orders", new ReplayOptions { Follow = true, Limit = ids.Count }, timeout.Token).ToListAsync(timeout.Token))
+        {
+            var plain = await mesh.PublishAsync("orders", "", new SendOptions(OrderingKey: message.Value));
+            Assert.Equal((ids[message.Value], message.Value, plain.Partition, "t"), (message.MessageId, message.Key, message.Partition, message.Headers["tenant"]));
+        }
+    }
+
+    [Fact]
+    public async Task An_open_transaction_delays_no_other_publisher_and_is_not_skipped()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var consumer = Consume(mesh);
+        await using var connection = await _server.OpenAsync();
+        await using var slow = await connection.BeginTransactionAsync();
+        await mesh.PublishAsync(slow, "orders", 1, _key);
+
+        await PublishAsync(mesh, commits: true, 2);
+        await MeshFixture.Eventually("the later one is handled", () => _handled.Contains(2));
+        await mesh.PublishAsync("orders", 3, _key);
+        await slow.CommitAsync();
+
+        await MeshFixture.Eventually("the slow one is handled", () => _handled.Contains(1));
+        Assert.Equal([2, 3, 1], _handled);
+    }
+
+    [Fact]
+    public async Task A_repeated_id_aborts_no_transaction_and_is_stored_once()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var consumer = Consume(mesh);
+        var same = _key with { MessageId = Guid.NewGuid() };
+        await using var connection = await _server.OpenAsync();
+        for (var round = 0; round < 2; round++)
+        {
+            await using var transaction = await connection.BeginTransactionAsync();
+            await mesh.PublishAsync(transaction, "orders", 1, same);
+            await mesh.PublishAsync(transaction, "orders", 1, same);
+            await transaction.CommitAsync();
+            await MeshFixture.Eventually("it is handled", () => !_handled.IsEmpty);
+        }
+
+        await PublishAsync(mesh, commits: true, 2);
+
+        await MeshFixture.Eventually("the last one is handled", () => _handled.Contains(2));
+        Assert.Equal([1, 2], _handled);
+    }
+
+    [Fact]
+    public async Task Another_node_delivers_the_message_of_one_that_has_died_before_the_commit()
+    {
+        var meshes = await _hosts.StartAsync("a", "b");
+        await using var consumer = Consume(meshes[0]);
+        await using var connection = await _server.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+        await meshes[1].PublishAsync(transaction, "orders", 7);
+
+        await _hosts.KillAsync(meshes[1]);
+        await transaction.CommitAsync();
+
+        await MeshFixture.Eventually("it is handled", () => _handled.Contains(7));
+    }
+
+    [Fact]
+    public async Task Every_refusal_throws()
+    {
+        var mesh = (await _hosts.StartHostAsync("a", configure: static options => options.Limits.DurableBytes = 100)).Services.GetRequiredService<IMesh>();
+        var (empty, copy) = (SharedServer.NewName(), SharedServer.NewName());
+        await _server.ExecuteAsync($"create database {empty}");
+        await _server.ExecuteAsync($"create database {copy}");
+        var options = new Chirps.Node.PostgresOptions();
+        _hosts.Postgres!(options);
+        await (await StoreKit.OpenAsync(StoreKit.SettingsOf($"{_server.ConnectionString};Database={copy}", options.Schema) with { Cluster = "chirps" })).DisposeAsync();
+        await using var connection = await _server.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+
+        await Assert.ThrowsAsync<ArgumentException>(() => mesh.PublishAsync(transaction, "orders", new string('x', 200)));
+        await Assert.ThrowsAsync<ArgumentException>(() => mesh.PublishAsync(transaction, "chirps.groups", 1));
+        await transaction.CommitAsync();
+        await Assert.ThrowsAsync<InvalidOperationException>(() => mesh.PublishAsync(transaction, "orders", 1));
+        foreach (var database in new[] { empty, copy })
+        {
+            await using var other = await _server.OpenAsync(database);
+            await using var foreign = await other.BeginTransactionAsync();
+            var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => mesh.PublishAsync(foreign, "orders", 1));
+            Assert.Contains($"/{database}, which is not the database of this node's channels", refusal.Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_message_is_marked_as_handled_once_for_each_group_and_only_by_a_commit()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        var (billing, audit) = (new TaskCompletionSource<MeshMessage<int>>(), new TaskCompletionSource<MeshMessage<int>>());
+        await using var one = mesh.Consume<int>("orders", "billing", (_, message, _) => Take(billing, message));
+        await using var two = mesh.Consume<int>("orders", "audit", (_, message, _) => Take(audit, message));
+        await mesh.PublishAsync("orders", 1);
+        var message = await billing.Task.WaitAsync(MeshFixture.WaitTimeout);
+        await using var connection = await _server.OpenAsync();
+        await using var second = await _server.OpenAsync();
+        await using (var failed = await connection.BeginTransactionAsync())
+        {
+            Assert.True(await message.TryMarkHandledAsync(failed));
+        }
+
+        await using var transaction = await connection.BeginTransactionAsync();
+        await using var concurrent = await second.BeginTransactionAsync();
+        Assert.True(await message.TryMarkHandledAsync(transaction));
+        var repeat = message.TryMarkHandledAsync(concurrent);
+        await _server.UntilAsync($"select cardinality(pg_blocking_pids({second.ProcessID})) > 0");
+        await transaction.CommitAsync();
+
+        Assert.False(await repeat);
+        Assert.True(await (await audit.Task.WaitAsync(MeshFixture.WaitTimeout)).TryMarkHandledAsync(concurrent));
+        var replayed = await mesh.ReplayAsync<int>("orders").SingleAsync();
+        await Assert.ThrowsAsync<InvalidOperationException>(() => replayed.TryMarkHandledAsync(concurrent));
+
+        static ValueTask Take(TaskCompletionSource<MeshMessage<int>> result, MeshMessage<int> message)
+        {
+            _ = Task.Run(() => result.TrySetResult(message));
+            return default;
+        }
+    }
+
+    private IMeshSubscription Consume(IMesh mesh) => mesh.Consume<int>("orders", "billing", (number, _, _) =>
+    {
+        _handled.Enqueue(number);
+        return default;
+    });
+
+    private async Task PublishAsync(IMesh mesh, bool commits, params int[] numbers)
+    {
+        await using var connection = await _server.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+        foreach (var number in numbers)
+        {
+            await mesh.PublishAsync(transaction, "orders", number, _key);
+        }
+
+        await (commits ? transaction.CommitAsync() : transaction.RollbackAsync());
+    }
+}

@@ -1,0 +1,130 @@
+using Npgsql;
+
+namespace Chirps.Postgres;
+
+/// <summary>
+/// A few open connections to one server. It keeps at least one, so it works while the server or the application's pool has no more, and after a password has changed. Thread-safe.
+/// </summary>
+/// <param name="first">An open connection.</param>
+/// <param name="countMax">The maximum number of connections.</param>
+/// <param name="open">Opens another one.</param>
+internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<Task<NpgsqlConnection>> open)
+{
+    private const int IdleMilliseconds = 30_000;
+    private const int OpenPauseMilliseconds = 5000;
+
+    private readonly Lock _gate = new();
+    private readonly List<(NpgsqlConnection Connection, long Since)> _idle = [(first, 0)];
+    private readonly LinkedList<TaskCompletionSource<NpgsqlConnection?>> _waiting = [];
+    private int _count = 1;
+    private long _mayOpenAt;
+    private bool _isClosed;
+
+    /// <returns>A connection, which the caller returns; <see langword="null"/> if the pool was closed.</returns>
+    public async ValueTask<NpgsqlConnection?> RentAsync(CancellationToken cancellationToken)
+    {
+        LinkedListNode<TaskCompletionSource<NpgsqlConnection?>> place;
+        lock (_gate)
+        {
+            if (_isClosed)
+            {
+                return null;
+            }
+
+            if (_idle is [.., var newest])
+            {
+                _idle.RemoveAt(_idle.Count - 1);
+                return newest.Connection;
+            }
+
+            place = _waiting.AddLast(new TaskCompletionSource<NpgsqlConnection?>(TaskCreationOptions.RunContinuationsAsynchronously));
+            Grow();
+        }
+
+        using var canceling = cancellationToken.Register(() => Leave(place, cancellationToken));
+        return await place.Value.Task.ConfigureAwait(false);
+    }
+
+    public void Return(NpgsqlConnection connection)
+    {
+        lock (_gate)
+        {
+            if (_isClosed)
+            {
+                connection.CloseSoon();
+            }
+            else if (_waiting.First is { } next)
+            {
+                _waiting.RemoveFirst();
+                next.Value.SetResult(connection);
+            }
+            else
+            {
+                var now = Environment.TickCount64;
+                _idle.Add((connection, now));
+                if (now - _idle[0].Since > IdleMilliseconds)
+                {
+                    _idle[0].Connection.CloseSoon();
+                    _idle.RemoveAt(0);
+                    _count--;
+                }
+            }
+        }
+    }
+
+    /// <summary>Closes the idle connections, and the others when they are returned.</summary>
+    public void Close()
+    {
+        lock (_gate)
+        {
+            _isClosed = true;
+            _idle.ForEach(static idle => idle.Connection.CloseSoon());
+            _idle.Clear();
+            _waiting.ToList().ForEach(static waiter => waiter.SetResult(null));
+            _waiting.Clear();
+        }
+    }
+
+    private void Leave(LinkedListNode<TaskCompletionSource<NpgsqlConnection?>> place, CancellationToken cancellationToken)
+    {
+        lock (_gate)
+        {
+            if (place.List is not null)
+            {
+                _waiting.Remove(place);
+                place.Value.SetCanceled(cancellationToken);
+            }
+        }
+    }
+
+    /// <summary>Opens one connection at a time while callers wait. Call it with the lock held.</summary>
+    private void Grow()
+    {
+        if (_waiting.Count > 0 && _count < countMax && Environment.TickCount64 >= _mayOpenAt)
+        {
+            (_count, _mayOpenAt) = (_count + 1, long.MaxValue);
+            _ = Task.Run(GrowAsync);
+        }
+    }
+
+    private async Task GrowAsync()
+    {
+        try
+        {
+            Return(await open().ConfigureAwait(false));
+            lock (_gate)
+            {
+                _mayOpenAt = 0;
+                Grow();
+            }
+        }
+        catch (Exception)
+        {
+            // The callers get the existing connections, which report it if the server is gone.
+            lock (_gate)
+            {
+                (_count, _mayOpenAt) = (_count - 1, Environment.TickCount64 + OpenPauseMilliseconds);
+            }
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Globalization;
+using System.Transactions;
+using Npgsql;
+
+namespace Chirps.Postgres;
+
+/// <summary>A server, or a name that leads to one.</summary>
+/// <param name="Address">For operators: <c>host:port/database</c>.</param>
+/// <param name="Source">Opens connections.</param>
+/// <param name="IsOwned">Whether Chirps has created the source, rather than the application.</param>
+internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, bool IsOwned)
+{
+    /// <summary>Returns each host of a connection string. Npgsql's own choice among them would wait for a frozen one, and return to a former primary.</summary>
+    /// <exception cref="FormatException">The text is not valid.</exception>
+    public static PostgresHost[] AllOf(string text)
+    {
+        var all = ConnectionText.Parse(text);
+        return [.. all.Host!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(host => Create(all, host))];
+    }
+
+    public static PostgresHost Of(NpgsqlDataSource source)
+    {
+        var primary = source is NpgsqlMultiHostDataSource many ? many.WithTargetSession(TargetSessionAttributes.Primary) : source;
+        return new PostgresHost(AddressOf(new NpgsqlConnectionStringBuilder(source.ConnectionString)), primary, IsOwned: false);
+    }
+
+    /// <summary>Opens a connection, and finds out which server has answered.</summary>
+    public async Task<ServerConnection> OpenAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var connection = Source.CreateConnection();
+        try
+        {
+            return await connection.WithinAsync(timeout, OpenAndAskAsync, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            connection.CloseAfter(failure);
+            throw;
+        }
+
+        async Task<ServerConnection> OpenAndAskAsync(CancellationToken limited)
+        {
+            using var outsideOfCaller = new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
+            await connection.OpenAsync(limited).ConfigureAwait(false);
+            return new ServerConnection(this, connection, await ServerFacts.ReadAsync(connection, limited).ConfigureAwait(false));
+        }
+    }
+
+    private static PostgresHost Create(NpgsqlConnectionStringBuilder all, string host)
+    {
+        // Chirps keeps its connections itself.
+        var one = new NpgsqlConnectionStringBuilder(all.ConnectionString) { Host = host, Pooling = false, Multiplexing = false, TargetSessionAttributes = null, MaxAutoPrepare = 0 };
+        one.ApplicationName ??= "chirps";
+
+        // By default, Npgsql tries Kerberos at each login. That blocks a thread for as long as DNS does not answer.
+        one.GssEncryptionMode = one.GssEncryptionMode == GssEncryptionMode.Require ? GssEncryptionMode.Require : GssEncryptionMode.Disable;
+        var colon = host.LastIndexOf(':');
+        var hasPort = colon > 0 && (host[colon - 1] == ']' || colon == host.IndexOf(':', StringComparison.Ordinal));
+        if (hasPort)
+        {
+            one.Port = ushort.TryParse(host.AsSpan(colon + 1), CultureInfo.InvariantCulture, out var port) && port > 0 ? port : throw new FormatException("has a host with an invalid port");
+        }
+
+        one.Host = (hasPort ? host[..colon] : host).Trim('[', ']');
+        return new PostgresHost(AddressOf(one), new NpgsqlSlimDataSourceBuilder(one.ConnectionString).EnableArrays().EnableTransportSecurity().EnableIntegratedSecurity().Build(), true);
+    }
+
+    private static string AddressOf(NpgsqlConnectionStringBuilder settings)
+    {
+        var host = settings.Host ?? "";
+        var place = host switch
+        {
+            _ when Uri.CheckHostName(host) == UriHostNameType.IPv6 => $"[{host.Trim('[', ']')}]:{settings.Port}",
+            _ when host.Contains(':', StringComparison.Ordinal) => host,
+            _ => $"{host}:{settings.Port}",
+        };
+        return $"{place}/{settings.Database ?? settings.Username}";
+    }
+}
+
+/// <summary>An open connection, and what its server has said about itself.</summary>
+internal sealed record ServerConnection(PostgresHost Host, NpgsqlConnection Connection, ServerFacts Facts);

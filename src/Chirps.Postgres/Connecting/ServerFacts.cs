@@ -1,0 +1,73 @@
+using System.Globalization;
+using Npgsql;
+
+namespace Chirps.Postgres;
+
+/// <summary>What a server says about itself.</summary>
+/// <param name="Version">Its major version.</param>
+/// <param name="Database">The database of the connection.</param>
+/// <param name="IsWritable">Whether it is a primary that accepts writes.</param>
+/// <param name="IsReadCommitted">Whether transactions have that isolation by default.</param>
+/// <param name="HasSynchronousStandby">Whether commits wait for a standby.</param>
+/// <param name="SyncsToDisk">Whether <c>fsync</c> is on.</param>
+internal sealed record ServerFacts(int Version, string Database, bool IsWritable, bool IsReadCommitted, bool HasSynchronousStandby, bool SyncsToDisk)
+{
+    public const int OldestVersion = 15;
+
+    /// <summary>Shared by a primary and its standbys; 0 if the server does not tell.</summary>
+    public long System { get; init; }
+
+    /// <summary>Grows with each promotion; 0 if the server does not tell.</summary>
+    public long Timeline { get; init; }
+
+    /// <summary>Why Chirps cannot use the server; <see langword="null"/> if it can.</summary>
+    public string? Problem => this switch
+    {
+        { Version: < OldestVersion } => $"it is PostgreSQL {Version}, and Chirps needs {OldestVersion} or later",
+        { IsWritable: false } => "it is a standby, or read-only",
+        _ => null,
+    };
+
+    /// <summary>How the server can lose confirmed messages; <see langword="null"/> if no way is known.</summary>
+    public string? Weakness => this switch
+    {
+        { SyncsToDisk: false } => "PostgreSQL runs with fsync off",
+        { HasSynchronousStandby: false } => "PostgreSQL has no synchronous standby, so a failover can lose the newest ones, unless the service replicates its disk",
+        _ => null,
+    };
+
+    public static async Task<ServerFacts> ReadAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    {
+        var values = await connection.ScalarAsync<string[]>(
+            """
+            select array[current_setting('server_version_num'), current_database()::text, current_setting('transaction_read_only'), current_setting('default_transaction_isolation'),
+              current_setting('synchronous_standby_names'), current_setting('fsync')]
+            """,
+            cancellationToken).ConfigureAwait(false);
+        var facts = new ServerFacts(int.Parse(values[0], CultureInfo.InvariantCulture) / 10_000, values[1], values[2] == "off", values[3] == "read committed", values[4].Length > 0, values[5] == "on");
+        return !facts.IsWritable ? facts : facts with
+        {
+            System = await TryAsync("select system_identifier from pg_control_system()").ConfigureAwait(false),
+            Timeline = await TryAsync("select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint").ConfigureAwait(false),
+        };
+
+        async Task<long> TryAsync(string sql)
+        {
+            try
+            {
+                return await connection.ScalarAsync<long>(sql, cancellationToken).ConfigureAwait(false);
+            }
+            catch (PostgresException refusal) when (!PostgresErrors.EndsSession(refusal) || refusal.SqlState == PostgresErrorCodes.UndefinedFunction)
+            {
+                // Some hosted databases refuse these functions.
+                return 0;
+            }
+        }
+    }
+
+    /// <summary>Whether this server was promoted in place of another one.</summary>
+    public bool Succeeds(ServerFacts other) => System == other.System && Timeline > other.Timeline;
+
+    /// <summary>Whether a connection with these facts can be used beside one with the others.</summary>
+    public bool Matches(ServerFacts other) => (System, Timeline, IsWritable, IsReadCommitted) == (other.System, other.Timeline, other.IsWritable, other.IsReadCommitted);
+}

@@ -1,0 +1,126 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Chirps.Iggy.Channels;
+using Npgsql;
+
+namespace Chirps.Postgres;
+
+/// <summary>The connections to one primary, from its first confirmed commit until the first failure. Thread-safe.</summary>
+internal sealed class Session
+{
+    private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ConcurrentDictionary<string, string> _qualified = new(ReferenceEqualityComparer.Instance);
+    private readonly DatabaseSettings _settings;
+    private readonly ConnectionPool _claims;
+    private readonly ConnectionPool _others;
+    private readonly CancellationToken _stopping;
+
+    private Session(DatabaseSettings settings, ServerConnection first, NpgsqlConnection second, long created, CancellationToken stopping)
+    {
+        (_settings, Host, Facts, Created, _stopping) = (settings, first.Host, first.Facts, created, stopping);
+        _claims = new ConnectionPool(second, 1, OpenAsync);
+
+        // The remaining connection is for the search for a successor.
+        _others = new ConnectionPool(first.Connection, settings.ConnectionsMax - 2, OpenAsync);
+    }
+
+    public PostgresHost Host { get; }
+
+    public ServerFacts Facts { get; }
+
+    /// <summary>When the cluster first used this schema, in microseconds. It tells the store from others.</summary>
+    public long Created { get; }
+
+    /// <summary>Completes with the reason of the end.</summary>
+    public Task<string> Ended => _ended.Task;
+
+    /// <summary>Prepares the schema, and waits until the server has confirmed a commit. Takes over the connection.</summary>
+    public static async Task<Session> BeginAsync(DatabaseSettings settings, ServerConnection primary, bool createsSchema, CancellationToken stopping)
+    {
+        var connection = primary.Connection;
+        long created;
+        try
+        {
+            created = await connection.WithinAsync(settings.Timeout, EnterAsync, stopping).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            connection.CloseAfter(failure);
+            if (failure is TimeoutException && primary.Facts.HasSynchronousStandby)
+            {
+                throw new StoreException(StoreFault.NotConnected, $"it answers, but confirms no commit ({failure.Message}). Check its synchronous standbys", failure);
+            }
+
+            throw;
+        }
+
+        try
+        {
+            return new Session(settings, primary, await OpenSameAsync(primary.Host, primary.Facts, settings.Timeout, stopping).ConfigureAwait(false), created, stopping);
+        }
+        catch
+        {
+            connection.CloseSoon();
+            throw;
+        }
+
+        async Task<long> EnterAsync(CancellationToken limited)
+        {
+            await settings.Schema.PrepareAsync(connection, createsSchema, limited).ConfigureAwait(false);
+            var enter = new Statement("select chirps.enter($1)", Encoding.UTF8.GetBytes(settings.Cluster)) { IsWrite = true };
+            return await enter.RunAsync(connection, settings.Schema.Qualify(enter.Sql), !primary.Facts.IsReadCommitted, Rows.ValueAsync<long>, limited).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Waits for a connection, and starts a statement. Its caller cannot cancel it, because that would leave the result of a commit unknown.</summary>
+    /// <returns>The running statement, which throws <see cref="StoreException"/>; <see langword="null"/> if the session has ended first.</returns>
+    public async ValueTask<Task<T>?> StartAsync<T>(Statement statement, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
+    {
+        var pool = statement.IsClaim ? _claims : _others;
+        return await pool.RentAsync(cancellationToken).ConfigureAwait(false) is { } connection ? RunAsync(pool, connection, statement, read) : null;
+    }
+
+    public void End(string why)
+    {
+        _ended.TrySetResult(why);
+        _claims.Close();
+        _others.Close();
+    }
+
+    /// <exception cref="InvalidOperationException">Another server has answered, because the name of the host has moved.</exception>
+    private static async Task<NpgsqlConnection> OpenSameAsync(PostgresHost host, ServerFacts facts, TimeSpan timeout, CancellationToken stopping)
+    {
+        var opened = await host.OpenAsync(timeout, stopping).ConfigureAwait(false);
+        if (!opened.Facts.Matches(facts))
+        {
+            opened.Connection.CloseSoon();
+            throw new InvalidOperationException("its name leads to another server now");
+        }
+
+        return opened.Connection;
+    }
+
+    private Task<NpgsqlConnection> OpenAsync() => OpenSameAsync(Host, Facts, _settings.Timeout, _stopping);
+
+    private async Task<T> RunAsync<T>(ConnectionPool pool, NpgsqlConnection connection, Statement statement, Func<NpgsqlDataReader, Task<T>> read)
+    {
+        var sql = _qualified.GetOrAdd(statement.Sql, _settings.Schema.Qualify);
+        try
+        {
+            var result = await connection.WithinAsync(_settings.Timeout, limited => statement.RunAsync(connection, sql, !Facts.IsReadCommitted, read, limited), _stopping).ConfigureAwait(false);
+            pool.Return(connection);
+            return result;
+        }
+        catch (PostgresException refusal) when (!PostgresErrors.EndsSession(refusal))
+        {
+            pool.Return(connection);
+            throw PostgresErrors.Translate(refusal, statement.IsWrite);
+        }
+        catch (Exception failure)
+        {
+            connection.CloseAfter(failure);
+            End(PostgresErrors.Describe(failure));
+            throw PostgresErrors.Translate(failure, statement.IsWrite);
+        }
+    }
+}

@@ -1,0 +1,121 @@
+using System.Collections.Concurrent;
+using Chirps.Iggy.Channels;
+using Microsoft.Extensions.Logging;
+
+namespace Chirps.Postgres;
+
+/// <summary>
+/// Moves the messages that applications have committed into their channels. A transaction has no event for its commit, so this node asks often while its own are open. Every node also moves
+/// what its slow poll finds, which covers a node that has died. Thread-safe.
+/// </summary>
+internal sealed partial class PendingMover : IAsyncDisposable
+{
+    /// <summary>Further transactions are not watched. Their messages move with those of the others, or after the next poll.</summary>
+    private const int WatchedMax = 1024;
+
+    private const int WatchMilliseconds = 60_000;
+
+    private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan _longestPause = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>A message that has waited this long is reported.</summary>
+    private static readonly TimeSpan _ageMax = TimeSpan.FromSeconds(30);
+
+    private readonly PostgresStore _store;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly ConcurrentDictionary<long, long> _watchedSince = new();
+    private readonly ChangeSignal _wanted = new();
+    private readonly GuardedLoop _loop;
+    private volatile Oldest? _oldest;
+    private volatile string? _failure;
+
+    public PendingMover(PostgresStore store, TimeProvider time, ILogger log)
+    {
+        (_store, _time, _log) = (store, time, log);
+        _loop = new GuardedLoop("Moving messages of transactions", MoveAsync, log, TimeProvider.System);
+    }
+
+    /// <summary>For how long this node has seen the oldest committed message that is not in its channel. The database does not record when it was committed.</summary>
+    public TimeSpan Age => _oldest is { } oldest ? _time.GetElapsedTime(oldest.SeenAt) : TimeSpan.Zero;
+
+    /// <summary>Text for operators; <see langword="null"/> unless a message has waited for long.</summary>
+    public string? Problem => Age >= _ageMax ? $"a committed message has waited {Age.TotalSeconds:0} s for its channel: {_failure ?? "there are too many"}" : null;
+
+    /// <summary>Makes the messages of a transaction move soon after its commit.</summary>
+    public void Watch(long transaction)
+    {
+        if (_watchedSince.Count < WatchedMax)
+        {
+            _watchedSince.TryAdd(transaction, Environment.TickCount64);
+            _wanted.Raise();
+        }
+    }
+
+    /// <summary>Takes the result of <see cref="PostgresStore.PollAsync"/>.</summary>
+    public void Found(long pending)
+    {
+        if (_oldest?.Number != pending)
+        {
+            _oldest = pending == 0 ? null : new Oldest(pending, _time.GetTimestamp());
+        }
+
+        if (_oldest is { IsLogged: false } oldest && Problem is { } problem)
+        {
+            _oldest = oldest with { IsLogged = true };
+            LogWaiting(_log, problem);
+        }
+
+        if (pending != 0)
+        {
+            _wanted.Raise();
+        }
+    }
+
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+
+    private async Task MoveAsync(CancellationToken stopping)
+    {
+        for (var (pause, wanted) = (_shortestPause, Task.CompletedTask); ;)
+        {
+            await Waits.ForAnyAsync([wanted], _watchedSince.IsEmpty ? Timeout.InfiniteTimeSpan : pause, TimeProvider.System, stopping).ConfigureAwait(false);
+            var isWanted = wanted.IsCompleted;
+            wanted = _wanted.Next;
+            try
+            {
+                // Gives a transaction that has just published the time to commit.
+                await Task.Delay(isWanted ? _shortestPause : TimeSpan.Zero, stopping).ConfigureAwait(false);
+                var hasEnded = await ForgetEndedAsync(stopping).ConfigureAwait(false);
+                for (var mayHaveMore = hasEnded || _oldest is not null; mayHaveMore;)
+                {
+                    mayHaveMore = await _store.MovePendingAsync(stopping).ConfigureAwait(false);
+                }
+
+                (_failure, pause) = (null, isWanted ? _shortestPause : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, _longestPause.Ticks)));
+            }
+            catch (StoreException failure)
+            {
+                // The next poll finds what is left.
+                _failure = failure.Message;
+                _watchedSince.Clear();
+                await Task.Delay(_longestPause, stopping).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <returns>Whether a watched transaction has ended.</returns>
+    private async Task<bool> ForgetEndedAsync(CancellationToken stopping)
+    {
+        var watched = _watchedSince.ToArray();
+        var open = watched.Length == 0 ? [] : await _store.FindOpenAsync([.. watched.Select(static one => one.Key)], stopping).ConfigureAwait(false);
+        var ended = Array.FindAll(watched, one => !open.Contains(one.Key) || Environment.TickCount64 - one.Value > WatchMilliseconds);
+        Array.ForEach(ended, one => _watchedSince.TryRemove(one));
+        return ended.Length > 0;
+    }
+
+    [LoggerMessage(3302, LogLevel.Warning, "Messages that were published in transactions are late: {Why}")]
+    private static partial void LogWaiting(ILogger logger, string why);
+
+    /// <summary>The oldest pending message, and when this node first saw it as that.</summary>
+    private sealed record Oldest(long Number, long SeenAt, bool IsLogged = false);
+}

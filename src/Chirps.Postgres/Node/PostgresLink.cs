@@ -1,0 +1,199 @@
+using System.Globalization;
+using System.Text;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+using Chirps.Iggy.Protocol;
+using Chirps.Node;
+using Microsoft.Extensions.Logging;
+
+namespace Chirps.Postgres;
+
+/// <summary>The connection of a node to its channels in PostgreSQL, and the work that a node does for them: polling, moving pending messages, and retention.</summary>
+internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<PostgresHost> hosts, TimeProvider time, ILogger log) : StoreLink(node, time, log)
+{
+    /// <summary>The key in which a node names its store. Nodes warn if a member has another value.</summary>
+    public const string StoreKey = SharedSettings.Prefix + "postgres";
+
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _trimInterval = TimeSpan.FromSeconds(10);
+
+    private readonly ChangeSignal _connectionChanged = new();
+    private IAsyncDisposable[] _parts = [];
+    private volatile PostgresStore? _store;
+    private volatile PendingMover? _mover;
+    private volatile bool _isStopped;
+
+    public override string? Address => _store?.Database.Address;
+
+    public override bool IsConfigured => true;
+
+    /// <remarks>The database stores an id once, however late it is repeated.</remarks>
+    public override bool MayRepeatUnknown => true;
+
+    public override TimeSpan PendingAge => _mover?.Age ?? TimeSpan.Zero;
+
+    public PostgresSchema Schema { get; } = new(node.Options.Backends.Postgres.Schema);
+
+    /// <summary>How long a record of a handled message is kept.</summary>
+    public TimeSpan KeepHandled => Node.Options.Backends.Postgres.KeepHandled;
+
+    protected override bool IsReachable => _store?.IsConnected == true;
+
+    protected override bool IsStopped => _isStopped;
+
+    protected override string? ConnectionProblem => IsReachable ? _mover?.Problem : $"PostgreSQL at {Address} cannot be used: {_store?.Database.Failure ?? "connecting"}";
+
+    protected override string? Weakness => _store?.Database.Last?.Facts.Weakness;
+
+    /// <summary>Returns the session that tells which database is the store. Waits for the first one as long as a send would.</summary>
+    /// <exception cref="InvalidOperationException">This node has not reached the database since its start.</exception>
+    public async ValueTask<Session> KnownSessionAsync(CancellationToken cancellationToken)
+    {
+        var start = TimeProvider.System.GetTimestamp();
+        for (var changed = Changed.Next; _store?.Database.Last is null; changed = Changed.Next)
+        {
+            var left = Options.SendTimeout - TimeProvider.System.GetElapsedTime(start);
+            if (left <= TimeSpan.Zero)
+            {
+                throw new InvalidOperationException($"This node has not reached its store yet: {ConnectionProblem}");
+            }
+
+            await changed.WaitAsync(left, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+
+        return _store.Database.Last;
+    }
+
+    /// <inheritdoc cref="PendingMover.Watch"/>
+    public void Watch(long transaction) => _mover?.Watch(transaction);
+
+    public override void Delivering(object message, string channel, string group) => TransactionExtensions.Remember(message, new ConsumedIn(this, channel, group));
+
+    public override async ValueTask DisposeAsync()
+    {
+        if (_isStopped)
+        {
+            return;
+        }
+
+        _isStopped = true;
+        UseStore(null);
+        await Cleanup.RunAsync(Log, [.. _parts.Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
+        _store?.Waits.WakeAll();
+        Changed.Raise();
+    }
+
+    protected override void Start()
+    {
+        var options = Node.Options.Backends.Postgres;
+        var database = new Database(new DatabaseSettings(hosts, Schema, Stream) { ConnectionsMax = options.ConnectionsMax, Timeout = options.ServerTimeout, Changed = OnConnectionChanged }, Log);
+        var store = new PostgresStore(database);
+        var wakeUps = new MeshWakeUps(Node, store.Waits);
+        _store = store = store with { Announce = wakeUps.Announce };
+        _mover = new PendingMover(store, Time, Log);
+        UseStore(store);
+        _parts =
+        [
+            new GuardedLoop("Reporting the connection to PostgreSQL", stopping => ReportAsync(database, stopping), Log, TimeProvider.System),
+            new GuardedLoop("Polling PostgreSQL", stopping => PollAsync(store, stopping), Log, TimeProvider.System),
+            new GuardedLoop("Removing expired messages", stopping => TrimAsync(store, stopping), Log, TimeProvider.System),
+            _mover,
+            wakeUps,
+            database,
+        ];
+        Changed.Raise();
+    }
+
+    private void OnConnectionChanged()
+    {
+        _connectionChanged.Raise();
+        Changed.Raise();
+    }
+
+    /// <summary>Logs each session, and an outage that lasts longer than a restart or a switchover.</summary>
+    private async Task ReportAsync(Database database, CancellationToken stopping)
+    {
+        for (var (lostAt, isLogged) = (Time.GetTimestamp(), false); ;)
+        {
+            var changed = _connectionChanged.Next;
+            if (database.Current is { } session)
+            {
+                LogConnected(Log, session.Facts.Version, session.Host.Address, Schema.Name, session.Facts.Timeline);
+                if (!session.Facts.SyncsToDisk)
+                {
+                    ReportCaveat(session.Facts.Weakness!);
+                }
+
+                var name = string.Create(CultureInfo.InvariantCulture, $"{session.Facts.Database}, first used at {IggyTime.ToInstant((ulong)session.Created).UtcDateTime:O}");
+                await Node.SetReservedAsync(StoreKey, Encoding.UTF8.GetBytes($"The database of Backends:Postgres={name.ReplaceLineEndings(" ")}"), stopping).ConfigureAwait(false);
+                var why = await session.Ended.WaitAsync(stopping).ConfigureAwait(false);
+                LogLost(Log, session.Host.Address, why);
+                (lostAt, isLogged) = (Time.GetTimestamp(), false);
+                continue;
+            }
+
+            if (!isLogged && Time.GetElapsedTime(lostAt) >= StartTimeout)
+            {
+                isLogged = true;
+                LogUnavailable(Log, database.Address, database.Failure ?? "connecting");
+            }
+
+            await changed.WaitAsync(stopping).ConfigureAwait(false);
+        }
+    }
+
+    private async Task PollAsync(PostgresStore store, CancellationToken stopping)
+    {
+        while (true)
+        {
+            try
+            {
+                _mover!.Found(await store.PollAsync(stopping).ConfigureAwait(false));
+            }
+            catch (StoreException)
+            {
+                // The readers then ask the database themselves, and report the error.
+                store.Waits.WakeAll();
+            }
+
+            await Task.Delay(_pollInterval, stopping).ConfigureAwait(false);
+        }
+    }
+
+    private async Task TrimAsync(PostgresStore store, CancellationToken stopping)
+    {
+        for (var isLogged = false; ;)
+        {
+            var start = Time.GetTimestamp();
+            try
+            {
+                await (store.IsConnected && MeshHosting.IsCaretaker(Node) ? store.TrimAsync(stopping) : Task.CompletedTask).ConfigureAwait(false);
+                isLogged = false;
+            }
+            catch (StoreException failure) when (failure.IsRefusal && !isLogged)
+            {
+                isLogged = true;
+                LogNotTrimmed(Log, failure.Message);
+            }
+            catch (StoreException)
+            {
+                // It is reported with the connection.
+            }
+
+            await Task.Delay(TimeSpan.FromTicks(Math.Max(0, (_trimInterval - Time.GetElapsedTime(start)).Ticks)), Time, stopping).ConfigureAwait(false);
+        }
+    }
+
+    [LoggerMessage(3300, LogLevel.Information, "Using PostgreSQL {Version} at {Address}, schema {Schema}, timeline {Timeline}")]
+    private static partial void LogConnected(ILogger logger, int version, string address, string schema, long timeline);
+
+    [LoggerMessage(3301, LogLevel.Warning, "PostgreSQL at {Address} cannot be used, so durable messages wait in the outbox: {Why}")]
+    private static partial void LogUnavailable(ILogger logger, string address, string why);
+
+    [LoggerMessage(3303, LogLevel.Warning, "Expired messages cannot be removed from PostgreSQL: {Why}")]
+    private static partial void LogNotTrimmed(ILogger logger, string why);
+
+    [LoggerMessage(3304, LogLevel.Information, "The connection to PostgreSQL at {Address} has ended: {Why}")]
+    private static partial void LogLost(ILogger logger, string address, string why);
+}

@@ -1,0 +1,76 @@
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+
+namespace Chirps.Postgres;
+
+/// <content>Progress, and the records of readers.</content>
+internal sealed partial record PostgresStore
+{
+    public async Task<ulong?> LoadProgressAsync(string channel, uint partition, string reader, CancellationToken cancellationToken)
+    {
+        var load = Read(
+            """
+            select r.done from chirps.channels c join chirps.partitions p on p.channel = c.id join chirps.progress r on r.partition = p.id
+            where c.cluster = $1 and c.name = $2 and p.number = $3 and r.reader = $4
+            """,
+            channel,
+            (int)partition,
+            Bytes(reader));
+        return await RunAsync(load, Rows.ValueAsync<long>, cancellationToken).ConfigureAwait(false) is > 0 and var done ? (ulong)done : null;
+    }
+
+    public Task StoreProgressAsync(string channel, uint partition, string reader, ulong done, ReadMark? read, CancellationToken cancellationToken)
+    {
+        var store = Write("select chirps.store_progress($1, $2, $3, $4, $5, $6, $7)", channel, (int)partition, Bytes(reader), Signed(done), (long?)read?.Offset ?? -1, (long?)read?.StoredAt ?? 0);
+        return RunAsync(store, Rows.NoneAsync, cancellationToken);
+    }
+
+    public async Task<ulong?[][]> ListProgressAsync(string channel, int partitions, IReadOnlyList<string> readers, CancellationToken cancellationToken)
+    {
+        var list = Read(
+            """
+            select u.i::int - 1, p.number, r.done
+            from chirps.channels c join chirps.partitions p on p.channel = c.id join chirps.progress r on r.partition = p.id join unnest($4) with ordinality u (reader, i) using (reader)
+            where c.cluster = $1 and c.name = $2 and p.number < $3
+            """,
+            channel,
+            partitions,
+            readers.Select(Bytes).ToArray());
+        var rows = await RunAsync(list, Rows.Each(static row => (Reader: row.GetInt32(0), Partition: row.GetInt32(1), Done: Number(row, 2))), cancellationToken).ConfigureAwait(false);
+        var progress = readers.Select(_ => new ulong?[partitions]).ToArray();
+        rows.ForEach(row => progress[row.Reader][row.Partition] = row.Done);
+        return progress;
+    }
+
+    public Task RegisterAsync(string channel, ReaderRecord reader, CancellationToken cancellationToken)
+        => RunAsync(Write("select chirps.register($1, $2, $3, $4)", channel, (int)reader.Kind, Bytes(reader.Name)), Rows.NoneAsync, cancellationToken);
+
+    public async Task<IReadOnlyList<ReaderRecord>> ListReadersAsync(string channel, CancellationToken cancellationToken)
+    {
+        var list = Read(
+            """
+            select r.kind, r.name from chirps.channels c join chirps.readers r on r.channel = c.id where c.cluster = $1 and c.name = $2
+            union all
+            select distinct $3, r.reader from chirps.channels c join chirps.partitions p on p.channel = c.id join chirps.progress r on r.partition = p.id where c.cluster = $1 and c.name = $2
+            order by 1, 2
+            """,
+            channel,
+            (int)ReaderKind.Unlisted);
+        var all = await RunAsync(list, Rows.Each(static row => new ReaderRecord((ReaderKind)row.GetInt32(0), Text(row, 1))), cancellationToken).ConfigureAwait(false);
+        var listed = all.Where(static record => record.Kind != ReaderKind.Unlisted).Select(static record => record.ProgressName).ToHashSet();
+        return [.. all.Where(record => record.Kind != ReaderKind.Unlisted || !listed.Contains(record.Name)).Distinct()];
+    }
+
+    public async Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken)
+    {
+        var removed = (await ListReadersAsync(channel, cancellationToken).ConfigureAwait(false)).Where(record => DurableChannels.BelongsTo(record.ProgressName, reader)).ToArray();
+        if (removed.Length > 0)
+        {
+            var (kinds, names) = (Array.ConvertAll(removed, static record => (int)record.Kind), Array.ConvertAll(removed, static record => Bytes(record.Name)));
+            var remove = Write("select chirps.remove_readers($1, $2, $3, $4, $5)", channel, kinds, names, Array.ConvertAll(removed, static record => Bytes(record.ProgressName)));
+            await RunAsync(remove, Rows.NoneAsync, cancellationToken).ConfigureAwait(false);
+        }
+
+        return removed.Length > 0;
+    }
+}

@@ -1,0 +1,221 @@
+using System.Diagnostics;
+using System.Text;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+using Chirps.Iggy.Client;
+using Chirps.Iggy.Protocol.Messages;
+using Chirps.Iggy.Protocol.Records;
+using Npgsql;
+
+namespace Chirps.Postgres;
+
+/// <summary>The channels of one cluster in PostgreSQL. This part has the messages. The functions that it calls are in <c>Schema/1.sql</c>.</summary>
+/// <param name="Database">The database, which the caller owns.</param>
+internal sealed partial record PostgresStore(Database Database) : IChannelStore, IImportingStore
+{
+    /// <summary>Waits need not end, because <see cref="PollAsync"/> covers lost announcements.</summary>
+    private static readonly TimeSpan _waitTime = TimeSpan.FromMinutes(30);
+
+    private readonly byte[] _cluster = Bytes(Database.Settings.Cluster);
+
+    public PartitionWaits Waits { get; } = new();
+
+    /// <summary>Tells other processes that a partition has changed.</summary>
+    public Action<PartitionName>? Announce { get; init; }
+
+    public bool IsConnected => Database.Current is not null;
+
+    public StoreConnection Connection => new(Database, Database.Sessions);
+
+    public StoreTraits Traits => new() { WaitsMax = int.MaxValue, DirectReadersMax = int.MaxValue, WaitTime = _waitTime, ChecksEachRead = true };
+
+    private TimeSpan? Timeout { get; init; }
+
+    public IChannelStore WithTimeout(TimeSpan timeout) => this with { Timeout = timeout };
+
+    public async ValueTask<Appended> AppendAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, AppendWait wait, CancellationToken cancellationToken)
+    {
+        var (ids, origins, headers, payloads) = MessageColumns.OfFirst(messages.Span);
+        var append = Write("select chirps.append($1, $2, $3, $4, $5, $6, $7)", channel, (int)partition, ids, origins, headers, payloads);
+        var offsets = await (wait switch
+        {
+            { Timeout: null } => RunAsync(append, Rows.ValueAsync<long[]>, cancellationToken),
+            { Timeout: { } timeout, AwaitsConnection: true } => AppendAcrossSessionsAsync(append, timeout, cancellationToken),
+            _ => Database.RunAsync(append, Rows.ValueAsync<long[]>, wait, cancellationToken),
+        }).ConfigureAwait(false);
+        Changed(new PartitionName(channel, partition), wait.IsQuiet);
+        return new Appended(ids.Length, new SendPlace(partition, (ulong)offsets[0]) { Offsets = offsets.Length > 1 ? Array.ConvertAll(offsets, static offset => (ulong)offset) : null });
+    }
+
+    public Task ImportAsync(string channel, uint partition, ulong start, IReadOnlyList<StoredMessage> messages, CancellationToken cancellationToken)
+    {
+        var (ids, origins, headers, payloads) = MessageColumns.Of([.. messages.Select(static one => one.Message)]);
+        var (offsets, times) = (messages.Select(static one => (long)one.Offset).ToArray(), messages.Select(static one => (long)one.StoredAt).ToArray());
+        var import = Write("select chirps.import($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)", channel, (int)partition, (long)start, offsets, times, ids, origins, headers, payloads);
+        return RunAsync(import, Rows.NoneAsync, cancellationToken);
+    }
+
+    public async Task<ulong?> CheckAsync(ReadHistory history, CancellationToken cancellationToken)
+    {
+        var (connection, newest) = (Connection, history.Newest);
+        var resumeAt = history.Trail.Newest is null && IsConnected ? null : await FindChangeAsync().ConfigureAwait(false);
+        history.Checked(connection, newest, isRestart: resumeAt is not null);
+        return resumeAt;
+
+        async Task<ulong?> FindChangeAsync()
+        {
+            var rows = await ReadAsync(history.Channel, history.Partition, 0, 0, history.Trail.Newest, withTrail: false, cancellationToken).ConfigureAwait(false);
+            rows.Messages.Dispose();
+            return rows.HasMark ? null : await ResumeAsync(history, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <remarks>Each read names the newest message that the reader has seen. Behind a proxy, the server can change without a new connection.</remarks>
+    public async Task<PartitionAnswer> ReadAsync(ReadHistory history, ulong from, int count, PolledMessages? awaited, CancellationToken cancellationToken)
+    {
+        awaited?.Dispose();
+        var (partition, connection, mark) = (new PartitionName(history.Channel, history.Partition), Connection, history.Trail.Newest);
+        if (!history.IsCheckedOn(connection))
+        {
+            return new PartitionAnswer(null, from);
+        }
+
+        Waits.BeginRead(partition);
+        var isBeyondTrail = from > (mark?.Offset + 1 ?? 0);
+        var rows = await ReadAsync(history.Channel, history.Partition, Signed(from), count, mark, isBeyondTrail, cancellationToken).ConfigureAwait(false);
+        Waits.EndRead(partition, rows.End);
+        history.End = (ulong)rows.End.Next;
+        if (!rows.HasMark || from > history.End)
+        {
+            rows.Messages.Dispose();
+            var resumeAt = await ResumeAsync(history, cancellationToken).ConfigureAwait(false);
+            history.Checked(connection, null, isRestart: true);
+            return PartitionAnswer.Restart(resumeAt);
+        }
+
+        rows.Trail.ForEach(history.Trail.Add);
+        if (rows.Messages.Count == 0)
+        {
+            rows.Messages.Dispose();
+            return new PartitionAnswer(null, (ulong)rows.End.Next);
+        }
+
+        history.Remember(rows.Messages);
+        history.Trail.Add(ReadMark.OfLast(rows.Messages)!);
+        return new PartitionAnswer(rows.Messages, from);
+    }
+
+    public async Task<PolledMessages> FindAsync(string channel, uint partition, Seek seek, int count, CancellationToken cancellationToken)
+    {
+        var sql = seek.Kind == SeekKind.Time
+            ? "select * from chirps.read($1, $2, $3, chirps.find_time($1, $2, $3, $4), $5, -1, 0, false)"
+            : "select * from chirps.read($1, $2, $3, $4, $5, -1, 0, false)";
+        var find = Read(sql, channel, (int)partition, seek.Kind == SeekKind.Newest ? -1 : Signed(seek.Value), count);
+        return (await RunAsync(find, rows => ReadRows.ReadAsync(rows, partition), cancellationToken).ConfigureAwait(false)).Messages;
+    }
+
+    public async Task<PolledMessages?> WaitForMessageAsync(string channel, uint partition, ulong from, TimeSpan time)
+    {
+        await Waits.WaitAsync(new PartitionName(channel, partition), from, time).ConfigureAwait(false);
+        return null;
+    }
+
+    public Task<ulong> WaitForChangeAsync(ulong seen, TimeSpan time) => throw new NotSupportedException($"The store has no {nameof(StoreTraits.ReportsChanges)}.");
+
+    /// <summary>Wakes the readers of all changed partitions, with one statement.</summary>
+    /// <returns>The number of the oldest pending message; 0 if there is none.</returns>
+    public async Task<long> PollAsync(CancellationToken cancellationToken)
+    {
+        var awaited = Waits.ListAwaited();
+        var poll = new Statement(
+            "select * from chirps.poll($1, $2, $3, $4, $5)",
+            _cluster,
+            awaited.Select(static one => Bytes(one.Partition.Channel)).ToArray(),
+            awaited.Select(static one => (int)one.Partition.Number).ToArray(),
+            awaited.Select(static one => one.End.Next).ToArray(),
+            awaited.Select(static one => one.End.StoredAt).ToArray());
+        var (changed, pending) = (await RunAsync(poll, Rows.Each(static row => (row.GetFieldValue<int[]>(0), row.GetInt64(1))), cancellationToken).ConfigureAwait(false))[0];
+        Array.ForEach(changed, place => Waits.Wake(awaited[place - 1].Partition));
+        return pending;
+    }
+
+    /// <summary>Moves the oldest committed messages of transactions into their channels.</summary>
+    /// <returns>Whether there were any.</returns>
+    public async Task<bool> MovePendingAsync(CancellationToken cancellationToken)
+    {
+        var move = new Statement("select * from chirps.move_pending($1)", _cluster) { IsWrite = true };
+        var partitions = await RunAsync(move, Rows.Each(static row => new PartitionName(Text(row, 0), (uint)row.GetInt32(1))), cancellationToken).ConfigureAwait(false);
+        partitions.ForEach(partition => Changed(partition));
+        return partitions.Count > 0;
+    }
+
+    /// <summary>Returns those of some transactions that have not ended.</summary>
+    public Task<long[]> FindOpenAsync(long[] transactions, CancellationToken cancellationToken) => RunAsync(
+        new Statement("select array(select id from unnest($1) id where not pg_visible_in_snapshot(id::text::xid8, pg_current_snapshot()))", transactions),
+        Rows.ValueAsync<long[]>,
+        cancellationToken);
+
+    private static byte[] Bytes(string name) => Encoding.UTF8.GetBytes(name);
+
+    private static string Text(NpgsqlDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
+
+    private static long Signed(ulong value) => (long)Math.Min(value, long.MaxValue);
+
+    /// <summary>Returns a statement whose first arguments are the cluster and a channel.</summary>
+    private Statement Read(string sql, string channel, params object[] arguments) => new(sql, [_cluster, Bytes(channel), .. arguments]) { IsClaim = channel == DurableChannels.GroupLog };
+
+    /// <inheritdoc cref="Read"/>
+    private Statement Write(string sql, string channel, params object[] arguments) => Read(sql, channel, arguments) with { IsWrite = true };
+
+    private Task<T> RunAsync<T>(Statement statement, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
+        => Database.RunAsync(statement, read, new AppendWait(Timeout, AwaitsConnection: true), cancellationToken);
+
+    /// <summary>Repeats an append whose session has ended, for callers without an outbox. The database stores each id once.</summary>
+    private async Task<long[]> AppendAcrossSessionsAsync(Statement append, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var (start, isUnknown) = (Stopwatch.GetTimestamp(), false);
+        for (var left = timeout; ;)
+        {
+            try
+            {
+                return await Database.RunAsync(append, Rows.ValueAsync<long[]>, new AppendWait(left, AwaitsConnection: true), cancellationToken).ConfigureAwait(false);
+            }
+            catch (StoreException failure)
+            {
+                (left, isUnknown) = (timeout - Stopwatch.GetElapsedTime(start), isUnknown || failure.MayHaveTakenEffect);
+                if (failure.IsAnswer || failure.Fault == StoreFault.Replaced || left <= TimeSpan.Zero)
+                {
+                    throw new StoreException(failure.Fault, failure.Message, failure.InnerException) { MayHaveTakenEffect = isUnknown };
+                }
+            }
+        }
+    }
+
+    private void Changed(PartitionName partition, bool isQuiet = false)
+    {
+        Waits.Wake(partition);
+        if (!isQuiet)
+        {
+            Announce?.Invoke(partition);
+        }
+    }
+
+    private Task<ReadRows> ReadAsync(string channel, uint partition, long from, int count, ReadMark? mark, bool withTrail, CancellationToken cancellationToken)
+    {
+        var read = Read("select * from chirps.read($1, $2, $3, $4, $5, $6, $7, $8)", channel, (int)partition, from, count, (long?)mark?.Offset ?? -1, (long?)mark?.StoredAt ?? 0, withTrail);
+        return RunAsync(read, rows => ReadRows.ReadAsync(rows, partition), cancellationToken);
+    }
+
+    /// <summary>Finds where a partition stops being the one that was read. Times cannot tell, because the clock of a new primary can be behind.</summary>
+    private async Task<ulong> ResumeAsync(ReadHistory history, CancellationToken cancellationToken)
+    {
+        var marks = history.Trail.ToArray();
+        var (offsets, times) = (Array.ConvertAll(marks, static mark => (long)mark.Offset), Array.ConvertAll(marks, static mark => (long)mark.StoredAt));
+        var find = Read("select chirps.resume_at($1, $2, $3, $4, $5)", history.Channel, (int)history.Partition, offsets, times);
+        var resumeAt = (ulong)await RunAsync(find, Rows.ValueAsync<long>, cancellationToken).ConfigureAwait(false);
+
+        // The next read finds new marks.
+        history.Trail.Clear();
+        return resumeAt;
+    }
+}

@@ -1,0 +1,61 @@
+using System.Buffers;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+using Chirps.Iggy.Client;
+using Chirps.Iggy.Protocol.Messages;
+using Npgsql;
+
+namespace Chirps.Postgres;
+
+/// <summary>The result of the function <c>read</c> of the schema.</summary>
+/// <param name="End">The end of the partition.</param>
+/// <param name="HasMark">Whether the partition has the message that the request has named.</param>
+/// <param name="Trail">Marks before the requested offset, if they were requested.</param>
+/// <param name="Messages">The messages, which the caller disposes.</param>
+internal sealed record ReadRows(PartitionEnd End, bool HasMark, List<ReadMark> Trail, PolledMessages Messages)
+{
+    private const int Offset = 0;
+    private const int StoredAt = 1;
+    private const int Origin = 2;
+    private const int Id = 3;
+    private const int Headers = 4;
+    private const int Payload = 5;
+
+    public static async Task<ReadRows> ReadAsync(NpgsqlDataReader rows, uint partition)
+    {
+        await rows.ReadAsync().ConfigureAwait(false);
+        var (end, hasMark, trail) = (new PartitionEnd(rows.GetInt64(Offset), rows.GetInt64(StoredAt)), rows.GetInt64(Origin) == 1, new List<ReadMark>());
+        using var messages = new PolledMessagesBuilder(partition, (ulong)end.Next);
+        while (await rows.ReadAsync().ConfigureAwait(false))
+        {
+            Add(rows, messages, trail);
+        }
+
+        return new ReadRows(end, hasMark, trail, messages.Build());
+    }
+
+    private static void Add(NpgsqlDataReader row, PolledMessagesBuilder messages, List<ReadMark> trail)
+    {
+        var (offset, storedAt) = ((ulong)row.GetInt64(Offset), (ulong)row.GetInt64(StoredAt));
+        if (row.IsDBNull(Id))
+        {
+            trail.Add(new ReadMark(offset, storedAt, 0));
+            return;
+        }
+
+        var (headerBytes, payloadBytes) = ((int)row.GetBytes(Headers, 0, null, 0, 0), (int)row.GetBytes(Payload, 0, null, 0, 0));
+        var bytes = ArrayPool<byte>.Shared.Rent(headerBytes + payloadBytes + 1);
+        row.GetBytes(Headers, 0, bytes, 0, headerBytes);
+        row.GetBytes(Payload, 0, bytes, headerBytes, payloadBytes);
+        messages.Add(new MessageView
+        {
+            Id = DurableCodec.IdOf(row.GetGuid(Id)),
+            Offset = offset,
+            BrokerMicroseconds = storedAt,
+            OriginMicroseconds = (ulong)row.GetInt64(Origin),
+            UserHeaders = bytes.AsSpan(0, headerBytes),
+            Payload = bytes.AsSpan(headerBytes, payloadBytes),
+        });
+        ArrayPool<byte>.Shared.Return(bytes);
+    }
+}

@@ -1,0 +1,126 @@
+using System.Data.Common;
+using System.IO.Hashing;
+using System.Runtime.CompilerServices;
+using System.Text;
+using Chirps.Hosting;
+using Npgsql;
+
+namespace Chirps.Postgres;
+
+/// <summary>Publishes and handles messages in the application's own transaction. With EF Core, pass <c>transaction.GetDbTransaction()</c>.</summary>
+public static class TransactionExtensions
+{
+    /// <summary>Each statement has an effect only in the database that the node uses.</summary>
+    private const string IfOwnStore = "from chirps.clusters where name = $1 and created = $2 and current_database()::text = $3";
+
+    private static readonly ConditionalWeakTable<object, ConsumedIn> _consumed = [];
+
+    /// <summary>
+    /// Publishes a message if the transaction commits, and otherwise never. Messages with one key keep their order within a transaction, and between transactions that follow each other.
+    /// </summary>
+    /// <param name="mesh">A mesh whose channels are in PostgreSQL.</param>
+    /// <param name="transaction">An open transaction of Npgsql in the same database.</param>
+    /// <param name="channel">The channel. It is created if it does not exist.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="options">Its key, id and headers. A repeated id is stored once. The deadline has no effect.</param>
+    /// <param name="cancellationToken">Cancels the statement, which aborts the transaction.</param>
+    /// <returns>The id of the message.</returns>
+    /// <exception cref="ArgumentException">A name is not valid, the message is too large, or the transaction is not one of Npgsql.</exception>
+    /// <exception cref="InvalidOperationException">The channels of the mesh are not in this database, or the transaction has ended.</exception>
+    /// <exception cref="NpgsqlException">The statement has failed.</exception>
+    public static async Task<Guid> PublishAsync<T>(this IMesh mesh, DbTransaction transaction, string channel, T message, SendOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(mesh);
+        if (mesh is not Mesh { StoreLink: PostgresLink link } own)
+        {
+            throw new InvalidOperationException("Publishing in a transaction needs channels in PostgreSQL. Call AddChirpsPostgres(), and use the IMesh of that host.");
+        }
+
+        var outgoing = own.Prepare(channel, message, options);
+        var (layout, columns) = (link.LayoutOf(channel), MessageColumns.Of([outgoing.Encoded]));
+        var hash = (long)XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(outgoing.OrderingKey));
+        var id = await RunAsync<long>(
+            link,
+            transaction,
+            $"""
+            insert into chirps.pending (cluster, channel, partitions, retention, key_hash, origin, id, headers, payload)
+            select name, $4, $5, $6, $7, $8, $9, $10, $11 {IfOwnStore} returning pg_current_xact_id()::text::bigint
+            """,
+            [Encoding.UTF8.GetBytes(channel), layout.Partitions, PostgresStore.Microseconds(layout.Retention), hash, columns.Origins[0], outgoing.Id, columns.Headers[0], columns.Payloads[0]],
+            cancellationToken).ConfigureAwait(false);
+        link.Watch(id);
+        return outgoing.Id;
+    }
+
+    /// <summary>
+    /// Records in the handler's transaction that its group has handled a message. If another transaction is recording the same message, waits for its end.
+    /// The record is kept for <c>Backends:Postgres:KeepHandled</c>.
+    /// </summary>
+    /// <param name="message">The object that the handler of a consumer has got.</param>
+    /// <param name="transaction">An open transaction of Npgsql in the database of the channels.</param>
+    /// <param name="cancellationToken">Cancels the statement, which aborts the transaction.</param>
+    /// <returns><see langword="false"/> if the message was already handled. The handler then returns without doing its work.</returns>
+    /// <exception cref="InvalidOperationException">The message is not from a consumer of a channel in this database, or the transaction has ended.</exception>
+    /// <exception cref="NpgsqlException">The statement has failed.</exception>
+    public static async Task<bool> TryMarkHandledAsync<T>(this MeshMessage<T> message, DbTransaction transaction, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        if (!_consumed.TryGetValue(message, out var consumed))
+        {
+            throw new InvalidOperationException("Only a message that a consumer group has read from PostgreSQL can be marked as handled. Pass the object that the handler has got, and no copy.");
+        }
+
+        if (message.MessageId == Guid.Empty)
+        {
+            throw new InvalidOperationException("The message has no id, because it was not published by Chirps.");
+        }
+
+        var added = await RunAsync<long[]>(
+            consumed.Link,
+            transaction,
+            $"""
+            with added as (insert into chirps.handled select $4, name, $5, $6, now() + $7 * interval '1 second' {IfOwnStore} on conflict do nothing returning 1)
+            select array[(select count(*) from added)] {IfOwnStore}
+            """,
+            [message.MessageId, Encoding.UTF8.GetBytes(consumed.Channel), Encoding.UTF8.GetBytes(consumed.Group), consumed.Link.KeepHandled.TotalSeconds],
+            cancellationToken).ConfigureAwait(false);
+        return added[0] > 0;
+    }
+
+    internal static void Remember(object message, ConsumedIn consumed) => _consumed.Add(message, consumed);
+
+    private static async Task<T> RunAsync<T>(PostgresLink link, DbTransaction transaction, string sql, object[] arguments, CancellationToken cancellationToken)
+    {
+        var connection = ConnectionOf(transaction);
+        var store = await link.KnownSessionAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            object[] all = [Encoding.UTF8.GetBytes(link.Stream), store.Created, store.Facts.Database, .. arguments];
+            var result = await connection.ScalarAsync<T>(link.Schema.Qualify(sql), cancellationToken, all).ConfigureAwait(false);
+            return EqualityComparer<T>.Default.Equals(result, default) ? throw OtherDatabase(null) : result;
+        }
+        catch (PostgresException missing) when (missing.SqlState == PostgresErrorCodes.UndefinedTable)
+        {
+            throw OtherDatabase(missing);
+        }
+
+        InvalidOperationException OtherDatabase(Exception? cause)
+            => new($"The transaction is in {connection.Host}:{connection.Port}/{connection.Database}, which is not the database of this node's channels, {store.Host.Address}.", cause);
+    }
+
+    private static NpgsqlConnection ConnectionOf(DbTransaction transaction)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        if (transaction is not NpgsqlTransaction own)
+        {
+            throw new ArgumentException($"The transaction must be one of Npgsql, and is a {transaction.GetType().Name}.", nameof(transaction));
+        }
+
+        // This throws after a commit or a rollback. The connection would then commit the statement by itself.
+        _ = own.IsolationLevel;
+        return own.Connection!;
+    }
+}
+
+/// <summary>Where a message was consumed.</summary>
+internal sealed record ConsumedIn(PostgresLink Link, string Channel, string Group);
