@@ -45,6 +45,41 @@ public sealed class FailoverTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Expects(LogEvent.PostgresUnavailable, LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp)]
+    public async Task A_message_is_handled_again_if_a_failover_has_lost_the_commit_of_its_handler()
+    {
+        await using var cluster = await PostgresCluster.StartAsync(standbys: 1);
+        await using var hosts = new MeshHosts { Postgres = options => options.ConnectionString = cluster.ConnectionString };
+        var mesh = (await hosts.StartAsync("a"))[0];
+        var (began, detached, committed) = (new TaskCompletionSource(), new TaskCompletionSource(), new TaskCompletionSource());
+        await using var consumer = mesh.Consume<int>("orders", "billing", async (_, message, _) =>
+        {
+            began.TrySetResult();
+            await detached.Task;
+            await using var connection = await cluster.Primary.OpenAsync();
+
+            // A commit whose wait for the standby is canceled succeeds in the same way.
+            await connection.ScalarAsync<string>("select set_config('synchronous_commit', 'local', false)", _none);
+            await using var transaction = await connection.BeginTransactionAsync(_none);
+            await message.TryMarkHandledAsync(transaction, _none);
+            await transaction.CommitAsync(_none);
+            committed.TrySetResult();
+        });
+        await mesh.PublishAsync("orders", 1);
+        await began.Task.WaitAsync(MeshFixture.WaitTimeout);
+        await cluster.DetachAsync();
+        detached.SetResult();
+        await committed.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        await cluster.Primary.CrashAsync();
+        await cluster.FailOverAsync();
+        await cluster.Primary.SetAsync("synchronous_standby_names", "");
+
+        await cluster.Primary.UntilAsync("select exists (select from chirps.progress where done = 1)");
+        Assert.Equal(1, await cluster.Primary.ScalarAsync<long>("select count(*) from chirps.handled"));
+    }
+
+    [Fact]
     public async Task A_commit_that_no_standby_has_confirmed_is_unknown_and_so_is_its_repeat()
     {
         await using var cluster = await PostgresCluster.StartAsync(standbys: 1);

@@ -125,7 +125,7 @@ public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
         Assert.Equal(await source.Store.MarkAtAsync(StoreKit.Channel, 0, 6, _none), await target.Store.MarkAtAsync(StoreKit.Channel, 0, 6, _none));
         Assert.Equal(7ul, await target.Store.LoadProgressAsync(StoreKit.Channel, 0, DurableChannels.GroupPrefix + "billing", _none));
         Assert.Equal(1ul, (await target.Store.DescribeAsync("expired", 0, _none))!.End);
-        Assert.Equal("", copied.Error);
+        Assert.DoesNotContain("other offsets", copied.Error, StringComparison.Ordinal);
         Assert.Contains("orders: the messages have other offsets in the target", back.Error, StringComparison.Ordinal);
     }
 

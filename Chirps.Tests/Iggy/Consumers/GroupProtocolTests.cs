@@ -41,6 +41,19 @@ public sealed class GroupProtocolTests
     });
 
     [Fact]
+    public void After_a_failover_partitions_continue_with_the_progress_that_the_new_server_has_and_wait_for_no_timeout() => EachSeed(30, world =>
+    {
+        var before = Grants(world);
+        world.CutAll(world.Now + 1000);
+        Array.ForEach(before, static grant => grant.Save("unwritten", 0));
+
+        world.FailOver();
+
+        Assert.InRange(world.Run(10_000, () => world.IsServed && !Grants(world).Intersect(before).Any()), 1, GroupSimulation.Timeout - 1);
+        Assert.DoesNotContain(Grants(world), static grant => grant.Claim.Progress == "unwritten" || grant.Claim.Unclean);
+    });
+
+    [Fact]
     [Trait("Group", "histories")]
     public void No_partition_has_two_owners_under_failovers_with_other_faults() => EachSeed(60, world =>
     {

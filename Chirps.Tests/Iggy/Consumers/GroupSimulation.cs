@@ -93,7 +93,7 @@ internal sealed class GroupSimulation(int seed)
         _log.RemoveRange(_log.Count - _unreplicated.Count, _unreplicated.Count);
         (_replicatesAt, _firstRetained) = (0, Math.Min(_firstRetained, Math.Max(0, _log.Count - 1)));
         _unreplicated.Clear();
-        Processes.ForEach(process => process.HasReadLost |= process.Next > _log.Count);
+        Processes.ForEach(process => (process.HasReadLost, process.HasFailedOver) = (process.HasReadLost || process.Next > _log.Count, true));
     }
 
     public void CutAll(long until) => Processes.ForEach(process => process.DeafUntil = process.MuteUntil = until);
@@ -169,6 +169,12 @@ internal sealed class GroupSimulation(int seed)
             }
         }
 
+        if (process.HasFailedOver && process.MuteUntil <= Now)
+        {
+            process.HasFailedOver = false;
+            process.Protocol.FailOver();
+        }
+
         if (process.Protocol.TakeEntry(now) is { } entry && process.MuteUntil <= Now)
         {
             var copies = IsLossy && _random.Next(10) == 0 ? _random.Next(3) : 1;
@@ -224,6 +230,9 @@ internal sealed class GroupSimulation(int seed)
 
         /// <summary>Whether it has read entries that the store has lost since.</summary>
         public bool HasReadLost { get; set; }
+
+        /// <summary>Whether its next connection leads to another server.</summary>
+        public bool HasFailedOver { get; set; }
 
         /// <summary>The answers of the store that are on their way.</summary>
         public Queue<GroupEntry> Confirmed { get; } = new();

@@ -21,6 +21,7 @@ internal sealed class GroupSession
     private readonly ChangeSignal _input = new();
     private readonly ChangeSignal _appended = new();
     private StoreConnection? _confirmedOn;
+    private long _failovers;
     private volatile Exception? _failure; // the last error since an entry was read back
     private bool _isStarted;
     private bool _hasEnded;
@@ -142,7 +143,7 @@ internal sealed class GroupSession
         {
             var (input, reconnected) = (_input.Next, _services.ServerChanged);
             var (now, connection) = (_services.Now, _services.Connection);
-            var (entry, deadline) = TakeEntry(now, isReconnected: connection != used);
+            var (entry, deadline) = TakeEntry(now, connection, isReconnected: connection != used);
             used = connection;
             if (entry is not null)
             {
@@ -172,13 +173,19 @@ internal sealed class GroupSession
         }
     }
 
-    private (GroupEntry? Entry, long Deadline) TakeEntry(long now, bool isReconnected)
+    private (GroupEntry? Entry, long Deadline) TakeEntry(long now, StoreConnection? connection, bool isReconnected)
     {
         lock (_gate)
         {
             if (isReconnected)
             {
                 _participant.RenewNow();
+            }
+
+            if (connection is { Failovers: var failovers } && failovers != _failovers)
+            {
+                _failovers = failovers;
+                _participant.FailOver();
             }
 
             var entry = _participant.TakeEntry(now);

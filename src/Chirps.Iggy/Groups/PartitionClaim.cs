@@ -21,8 +21,8 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
 
     public int Partition => grant.Claim.Partition;
 
-    /// <summary>Whether no other member can own the partition now, so that progress may be stored.</summary>
-    public bool IsFresh => session.IsFresh && !IsLost;
+    /// <summary>Whether progress may be stored: no other member can own the partition now, and the store has not failed over since the work began.</summary>
+    public bool IsFresh => session.IsFresh && session.Read(_ => grant is { IsLost: false, IsDoubted: false });
 
     /// <summary>Whether a handler may start now.</summary>
     public bool IsActive => session.IsActive(member, grant);

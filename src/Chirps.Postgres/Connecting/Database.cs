@@ -16,6 +16,7 @@ internal sealed class Database : IAsyncDisposable
     private volatile string? _failure;
     private volatile bool _isDisposed;
     private long _sessions;
+    private long _failovers;
 
     /// <summary>Starts to connect.</summary>
     public Database(DatabaseSettings settings, ILogger log)
@@ -34,6 +35,9 @@ internal sealed class Database : IAsyncDisposable
 
     /// <summary>Counts the sessions.</summary>
     public long Sessions => Interlocked.Read(ref _sessions);
+
+    /// <summary>Counts the sessions that are not known to be on the timeline of the one before.</summary>
+    public long Failovers => Interlocked.Read(ref _failovers);
 
     /// <summary>Why the last session has ended, or the last attempt has failed; <see langword="null"/> before the first result, and during a session.</summary>
     public string? Failure => _failure;
@@ -122,6 +126,11 @@ internal sealed class Database : IAsyncDisposable
 
                 // A schema that disappears later is probably being restored, and new tables would make that fail.
                 var session = await Session.BeginAsync(Settings, primary, Settings.CreatesSchema && _last is null, stopping).ConfigureAwait(false);
+                if (_last is { Facts: var former } && !session.Facts.Continues(former))
+                {
+                    Interlocked.Increment(ref _failovers);
+                }
+
                 Interlocked.Increment(ref _sessions);
                 _last = session;
                 Report(null);

@@ -68,6 +68,9 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
     /// <summary>Whether this server was promoted in place of another one.</summary>
     public bool Succeeds(ServerFacts other) => System == other.System && Timeline > other.Timeline;
 
+    /// <summary>Whether this server is known to have all that another one has committed.</summary>
+    public bool Continues(ServerFacts other) => Timeline != 0 && (System, Timeline) == (other.System, other.Timeline);
+
     /// <summary>Whether a connection with these facts can be used beside one with the others.</summary>
     public bool Matches(ServerFacts other) => (System, Timeline, IsWritable, IsReadCommitted) == (other.System, other.Timeline, other.IsWritable, other.IsReadCommitted);
 }

@@ -22,7 +22,9 @@ internal sealed partial record PostgresStore
     public Task StoreProgressAsync(string channel, uint partition, string reader, ulong done, ReadMark? read, CancellationToken cancellationToken)
     {
         var store = Write("select chirps.store_progress($1, $2, $3, $4, $5, $6, $7)", channel, (int)partition, Bytes(reader), Signed(done), (long?)read?.Offset ?? -1, (long?)read?.StoredAt ?? 0);
-        return RunAsync(store, Rows.NoneAsync, cancellationToken);
+
+        // A reader's progress must not wait for the next session, whose server may not have the work of its handlers.
+        return Database.RunAsync(store, Rows.NoneAsync, read is null ? new AppendWait(Timeout, AwaitsConnection: true) : new AppendWait(Timeout ?? Database.Settings.Timeout), cancellationToken);
     }
 
     public async Task<ulong?[][]> ListProgressAsync(string channel, int partitions, IReadOnlyList<string> readers, CancellationToken cancellationToken)

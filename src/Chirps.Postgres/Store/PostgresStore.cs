@@ -25,7 +25,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
     public bool IsConnected => Database.Current is not null;
 
-    public StoreConnection Connection => new(Database, Database.Sessions);
+    public StoreConnection Connection => new(Database, Database.Sessions) { Failovers = Database.Failovers };
 
     public StoreTraits Traits => new() { WaitsMax = int.MaxValue, DirectReadersMax = int.MaxValue, WaitTime = _waitTime, ChecksEachRead = true };
 

@@ -28,6 +28,8 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     private readonly Dictionary<string, long> _heardAt = new(StringComparer.Ordinal);
     private string _session = newSession();
     private long _sequence;
+    private long _settledSequence;
+    private long _failoverSequence; // of the last entry that was sent before the last failover
     private bool _isLoaded;
     private bool _isOpen;
     private long _renewAt = long.MinValue;
@@ -127,6 +129,21 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     /// <summary>Makes the next entry due at once, because the last one may have been lost with a connection. It has no snapshot, because the server may be another one.</summary>
     public void RenewNow() => (_renewAt, _dueSnapshot) = (long.MinValue, null);
 
+    /// <summary>
+    /// Reports that another server has taken over. Handlers may have committed their work on the former one only. So each partition is released with the progress that the new server has,
+    /// which was written after the work that it covers.
+    /// </summary>
+    public void FailOver()
+    {
+        _failoverSequence = _sequence;
+        foreach (var grant in _members.SelectMany(static member => member.Grants.Values))
+        {
+            (grant.IsDoubted, grant.IsRevoked) = (true, true);
+        }
+
+        Version++;
+    }
+
     /// <summary>Updates the members, and returns the entry to append now, if any. Call it after every change of a member or a grant, and after messages were applied.</summary>
     public GroupEntry? TakeEntry(long now)
     {
@@ -149,7 +166,8 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         }
 
         List<GroupChange> changes = [.. Expirations(now, state), .. _members.SelectMany(member => ChangesOf(member, state))];
-        var unsaved = _members.SelectMany(static member => member.Grants.Values.Where(static grant => grant is { IsLost: false, IsReleased: false } && grant.Version > grant.SavedVersion)).ToArray();
+        var unsaved = _members.SelectMany(static member => member.Grants.Values)
+            .Where(static grant => grant is { IsLost: false, IsDoubted: false, IsReleased: false } && grant.Version > grant.SavedVersion).ToArray();
         NextDeadline = unsaved.Select(static grant => grant.SaveAt).Append(NextDeadline).Min();
         var snapshot = _dueSnapshot;
         if (changes.Count == 0 && snapshot is null && now < NextDeadline)
@@ -230,7 +248,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
             _unconfirmed.Dequeue();
         }
 
-        (FreshUntil, _dueSnapshot) = (sent.At + timeout - RenewInterval, sent.Snapshot);
+        (FreshUntil, _settledSequence, _dueSnapshot) = (sent.At + timeout - RenewInterval, sent.Sequence, sent.Snapshot);
         foreach (var (grant, version) in sent.Saved)
         {
             grant.SavedVersion = version;
@@ -252,7 +270,8 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
 
     private void AbandonSession()
     {
-        (_session, _sequence, _isOpen, _snapshotAt, _dueSnapshot) = (newSession(), 0, false, null, null);
+        (_session, _isOpen, _snapshotAt, _dueSnapshot) = (newSession(), false, null, null);
+        _sequence = _settledSequence = _failoverSequence = 0;
         (FreshUntil, _renewAt) = (long.MinValue, long.MinValue);
         _unconfirmed.Clear();
         _unsettledClaims.Clear();
@@ -327,7 +346,15 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
 
         foreach (var grant in member.Grants.Values.Where(static grant => grant.IsReleased))
         {
-            yield return ChangeOf(GroupChange.Release, grant);
+            if (!grant.IsDoubted)
+            {
+                yield return ChangeOf(GroupChange.Release, grant);
+            }
+            else if (_settledSequence > _failoverSequence)
+            {
+                // The state is now known to be that of the new server.
+                yield return ChangeOf(GroupChange.Release, grant) with { Progress = state.ClaimOf(member.Channel, member.Group, grant.Claim.Partition)?.Progress };
+            }
         }
 
         for (var partition = 0; isCurrent && state.GrantsClaims && partition < member.Assignment.Length; partition++)

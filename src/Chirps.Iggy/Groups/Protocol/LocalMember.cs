@@ -45,6 +45,9 @@ internal sealed class Grant(ClaimRecord claim)
     /// <summary>Whether the session has ended. Another member may own the partition.</summary>
     public bool IsLost { get; set; }
 
+    /// <summary>Whether the store may have lost what the handlers have done, so that <see cref="Progress"/> must not be kept.</summary>
+    public bool IsDoubted { get; set; }
+
     /// <summary>Whether the work has ended.</summary>
     public bool IsReleased { get; private set; }
 
