@@ -71,7 +71,8 @@ internal sealed class DurableWriter : IPublishRules
     private OutgoingMessage ToOutgoing(string channel, DurableEntry entry)
     {
         var isChosen = entry.MessageId != default;
-        var header = new DurableHeader(isChosen ? entry.MessageId : Guid.NewGuid(), _options.Node(), entry.Topic ?? channel, _clock.Next(), default, entry.Key) { Headers = entry.Headers.ToBlock() };
+        var id = isChosen ? entry.MessageId : _options.Source.NewMessageId();
+        var header = new DurableHeader(id, _options.Node(), entry.Topic ?? channel, _clock.Next(), default, entry.Key) { Headers = entry.Headers.ToBlock() };
         return new OutgoingMessage(channel, header, entry.Payload) { HasChosenId = isChosen };
     }
 }

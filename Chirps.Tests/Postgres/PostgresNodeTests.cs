@@ -52,6 +52,18 @@ public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Generated_ids_begin_with_the_time_and_still_spread_messages_over_all_partitions()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await mesh.PublishAsync("orders", 0);
+
+        var receipts = await Task.WhenAll(Enumerable.Range(1, 200).Select(async number => await mesh.PublishAsync("orders", number)));
+
+        Assert.All(receipts, static receipt => Assert.Equal(7, receipt.MessageId.Version));
+        Assert.Equal(4, await _server.ScalarAsync<long>($"select count(*) from {_schema}.ends where channel = 'orders' and next > 1"));
+    }
+
+    [Fact]
     public async Task A_silo_has_its_durable_streams_in_the_database()
     {
         var silo = _hosts.Build("a", HostKind.Silo);

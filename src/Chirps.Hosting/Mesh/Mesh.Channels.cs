@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
@@ -192,10 +193,10 @@ internal sealed partial class Mesh
         }
     }
 
-    private static PublishSettings PublishSettingsOf(SendOptions? options)
+    private PublishSettings PublishSettingsOf(SendOptions? options)
     {
         // Without a key, all messages of a channel would go to one partition, and so to a single consumer.
-        var id = options?.MessageId ?? Guid.NewGuid();
+        var id = options?.MessageId ?? StoreLink?.NewMessageId() ?? Guid.NewGuid();
         return new PublishSettings(options?.OrderingKey ?? DurableChannels.SingleKey(id), MessageId: id, Deadline: options?.Deadline) { Headers = options?.Headers.ToBlock() };
     }
 

@@ -200,7 +200,7 @@ internal sealed class GroupSession
 
     private async Task AppendAsync(GroupEntry entry)
     {
-        IggyMessage[] messages = [new(entry.ToBytes()) { Id = DurableCodec.IdOf(Guid.NewGuid()) }];
+        IggyMessage[] messages = [new(entry.ToBytes()) { Id = DurableCodec.IdOf(_services.Source.NewMessageId()) }];
         var isOnlyRenewal = entry is { Reset: false, Changes: var changes } && Array.TrueForAll(changes ?? [], static change => change.Kind == GroupChange.Save);
         var writer = new ChannelWriter(_services.Source, new AppendWait(_services.ClaimTimeout) { IsQuiet = isOnlyRenewal });
         var connection = _services.Connection;

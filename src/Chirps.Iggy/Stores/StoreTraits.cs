@@ -24,5 +24,8 @@ internal readonly record struct StoreTraits
     /// <summary>Whether progress keeps expired messages from being deleted, unless its reader is registered.</summary>
     public bool NeedsRegistration { get; init; }
 
+    /// <summary>Whether it keeps the ids of all messages in a sorted index. With random ids, each append then writes another page of it.</summary>
+    public bool SortsIds { get; init; }
+
     public bool CanWait => WaitsMax > 0;
 }

@@ -27,7 +27,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
     public StoreConnection Connection => new(Database, Database.Sessions) { Failovers = Database.Failovers };
 
-    public StoreTraits Traits => new() { WaitsMax = int.MaxValue, DirectReadersMax = int.MaxValue, WaitTime = _waitTime, ChecksEachRead = true };
+    public StoreTraits Traits => new() { WaitsMax = int.MaxValue, DirectReadersMax = int.MaxValue, WaitTime = _waitTime, ChecksEachRead = true, SortsIds = true };
 
     private TimeSpan? Timeout { get; init; }
 
