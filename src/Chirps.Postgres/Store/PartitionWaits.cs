@@ -3,7 +3,7 @@ namespace Chirps.Postgres;
 /// <summary>The readers of this process that wait at the end of a partition, and how each partition ended when it was last read. A wait costs the database nothing. Thread-safe.</summary>
 internal sealed class PartitionWaits
 {
-    /// <summary>A partition that nobody reads or waits for is forgotten after this time.</summary>
+    /// <summary>A partition without readers is forgotten after this time.</summary>
     private const int UnusedMilliseconds = 60_000;
 
     private readonly Lock _gate = new();
