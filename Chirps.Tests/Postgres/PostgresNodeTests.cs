@@ -55,7 +55,7 @@ public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
     public async Task Generated_ids_begin_with_the_time_and_still_spread_messages_over_all_partitions()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];
-        await mesh.PublishAsync("orders", 0);
+        Assert.Equal(SendOutcome.Persisted, (await mesh.PublishAsync("orders", 0)).Outcome);
 
         var receipts = await Task.WhenAll(Enumerable.Range(1, 200).Select(async number => await mesh.PublishAsync("orders", number)));
 

@@ -25,6 +25,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     private volatile KnownStore? _known;
     private volatile bool _hasConnected;
     private long? _begunAt;
+    private bool _isLate;
 
     /// <inheritdoc/>
     public IChannelStore? Store => _known?.Store;
@@ -62,7 +63,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     public virtual TimeSpan PendingAge => TimeSpan.Zero;
 
     /// <summary>Whether this node has only just started to use durable messages. The store may have to start first, so messages wait for it instead of going to the outbox.</summary>
-    public bool IsBeginning => _begunAt is { } begun && !_hasConnected && !IsStopped && time.GetElapsedTime(begun) < StartTimeout;
+    public bool IsBeginning => (_isLate || IsOnFirstAttempt) && _begunAt is { } begun && !_hasConnected && !IsStopped && time.GetElapsedTime(begun) < StartTimeout;
 
     /// <summary>Why the store cannot be used, as text for operators; <see langword="null"/> while it can.</summary>
     public string? Problem => ConnectionProblem ?? _known?.Refusals.Explain(Address);
@@ -88,6 +89,9 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
 
     protected abstract bool IsStopped { get; }
 
+    /// <summary>Whether the first attempt to connect has no result yet.</summary>
+    protected virtual bool IsOnFirstAttempt => false;
+
     /// <summary>Why the store cannot be reached; <see langword="null"/> while it can.</summary>
     protected abstract string? ConnectionProblem { get; }
 
@@ -98,7 +102,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     /// <param name="isLate">Whether the node has been running without durable messages until now, so that messages may be sent immediately.</param>
     public void Start(bool isLate)
     {
-        _begunAt = isLate ? time.GetTimestamp() : null;
+        (_isLate, _begunAt) = (isLate, time.GetTimestamp());
         Start();
     }
 

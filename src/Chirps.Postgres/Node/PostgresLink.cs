@@ -41,6 +41,8 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
 
     protected override bool IsStopped => _isStopped;
 
+    protected override bool IsOnFirstAttempt => _store?.Database is { Last: null, Failure: null };
+
     protected override string? ConnectionProblem => IsReachable ? _mover?.Problem : $"PostgreSQL at {Address} cannot be used: {_store?.Database.Failure ?? "connecting"}";
 
     protected override string? Weakness => _store?.Database.Last?.Facts.Weakness;
