@@ -27,7 +27,7 @@ internal sealed class WarningLog : ILoggerFactory, ILogger
     {
         if (IsEnabled(logLevel))
         {
-            _entries.Enqueue((eventId.Id, formatter(state, exception)));
+            _entries.Enqueue((eventId.Id, formatter(state, exception) + (logLevel >= LogLevel.Error && exception is not null ? $"\n{exception}" : "")));
         }
     }
 
