@@ -9,6 +9,11 @@ internal static class ListenAddress
     /// <summary>How many ports after the default one are tried: more than the number of nodes on one machine.</summary>
     private const int PortsTried = 100;
 
+    /// <summary>How often a configured port is tried. After a restart within the process, a child process that is just starting can still have the former socket.</summary>
+    private const int Attempts = 10;
+
+    private static readonly TimeSpan _attemptPause = TimeSpan.FromMilliseconds(20);
+
     /// <summary>Returns the configured address.</summary>
     public static IPEndPoint Of(MeshOptions options) => Endpoints.TryParse(options.Mesh.ListenAddress, out var listen)
         ? listen
@@ -18,7 +23,7 @@ internal static class ListenAddress
     public static T Bind<T>(MeshOptions options, Func<IPEndPoint, T> open)
     {
         var usual = Of(options);
-        for (var port = usual.Port; ; port++)
+        for (var (port, attempt) = (usual.Port, 1); ; attempt++)
         {
             try
             {
@@ -28,6 +33,11 @@ internal static class ListenAddress
                 && !options.Mesh.HasListenAddress && port < usual.Port + PortsTried)
             {
                 // System.Net.Quic reports a port in use as "address not available".
+                port++;
+            }
+            catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AddressAlreadyInUse && attempt < Attempts)
+            {
+                Thread.Sleep(_attemptPause);
             }
         }
     }

@@ -309,6 +309,21 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
         }
     }
 
+    /// <summary>Frees the port at once. Closing alone does not while a child process that is just starting has a copy of the socket.</summary>
+    private static void StopListening(Socket listener)
+    {
+        try
+        {
+            listener.Shutdown(SocketShutdown.Both);
+        }
+        catch (SocketException)
+        {
+            // Only Linux can shut a listener down.
+        }
+
+        listener.Dispose();
+    }
+
     /// <summary>Registers an incoming connection, or drops it before it uses resources.</summary>
     /// <param name="socket">The connection.</param>
     /// <param name="preamble">Its first bytes, if they were read already.</param>
@@ -377,7 +392,7 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
         if (_listener != null)
         {
             Loop.Forget(_listener);
-            _listener.Dispose();
+            StopListening(_listener);
         }
 
         var connections = Connections();

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Security.Authentication;
 using Chirps.Quic;
 using Chirps.Quic.Dual;
@@ -28,6 +29,20 @@ public sealed class DualTests : IDisposable
     }
 
     public void Dispose() => _provider.Dispose();
+
+    /// <summary>A child process has such copies between its fork and its exec.</summary>
+    [Fact]
+    [NeedsLinux]
+    public void The_TCP_port_is_free_after_a_stop_although_a_copy_of_its_socket_is_open()
+    {
+        var first = OpenWithoutUdp(FreePort.Take());
+        using var copy = new SafeSocketHandle(Duplicate((int)PrivateField.Get<Socket>(first, "_listener").Handle), ownsHandle: true);
+
+        first.Dispose();
+        using var second = OpenWithoutUdp(first.LocalEndPoint.Port);
+
+        Assert.Equal(first.LocalEndPoint, second.LocalEndPoint);
+    }
 
     [Fact]
     [NeedsQuic]
@@ -316,6 +331,9 @@ public sealed class DualTests : IDisposable
             recorder,
             NullLogger.Instance,
             static (options, side, _) => QuicTransport.Open(options with { Provider = TransportProvider.Ngtcp2 }, side));
+
+    [DllImport("libc", EntryPoint = "dup")]
+    private static extern int Duplicate(int descriptor);
 
     /// <summary>Opens the TCP half of a server that names a provider for UDP, which does not answer.</summary>
     private ITransportEndpoint OpenWithoutUdp(int port, TransportProvider named = TransportProvider.Ngtcp2)
