@@ -5,18 +5,20 @@ namespace Chirps.Base;
 /// <summary>
 /// Loggers that never throw. A logging provider is the user's code, and can fail, for example with a full disk. The loops of a node log while they handle errors, and would end.
 /// </summary>
-/// <remarks>They also replace control characters: see <see cref="PrintableLog"/>.</remarks>
+/// <remarks>They also replace control characters, see <see cref="PrintableLog"/>, and never block a thread of Chirps, see <see cref="LogQueue"/>.</remarks>
 internal static class GuardedLogging
 {
     /// <summary>Returns a logger that ignores the failures of this one.</summary>
-    public static ILogger Guarded(this ILogger logger) => logger as GuardedLogger ?? new GuardedLogger(logger);
+    /// <param name="logger">The logger.</param>
+    /// <param name="factory">Its factory, whose loggers share one queue.</param>
+    public static ILogger Guarded(this ILogger logger, ILoggerFactory? factory = null) => logger as GuardedLogger ?? new GuardedLogger(logger, (object?)factory ?? logger);
 
     /// <summary>Returns a factory whose loggers ignore the failures of providers. It does not own this factory.</summary>
     public static ILoggerFactory Guarded(this ILoggerFactory loggers) => loggers as GuardedFactory ?? new GuardedFactory(loggers);
 
     private sealed class GuardedFactory(ILoggerFactory inner) : ILoggerFactory
     {
-        public ILogger CreateLogger(string categoryName) => inner.CreateLogger(categoryName).Guarded();
+        public ILogger CreateLogger(string categoryName) => inner.CreateLogger(categoryName).Guarded(inner);
 
         public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
 
@@ -25,7 +27,7 @@ internal static class GuardedLogging
         }
     }
 
-    private sealed class GuardedLogger(ILogger inner) : ILogger
+    private sealed class GuardedLogger(ILogger inner, object owner) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => inner.BeginScope(state);
@@ -47,13 +49,22 @@ internal static class GuardedLogging
         {
             try
             {
-                var readable = exception?.Readable();
-                inner.LogPrintable(logLevel, eventId, state, readable, formatter);
+                if (LogQueue.IsNeeded)
+                {
+                    Queue(logLevel, eventId, state, exception, formatter);
+                }
+                else
+                {
+                    inner.LogPrintable(logLevel, eventId, state, exception?.Readable(), formatter);
+                }
             }
             catch (Exception)
             {
                 // The other providers have the event, and there is no other place to report the failure.
             }
         }
+
+        private void Queue<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+            => LogQueue.Of(owner).Add(() => Log(logLevel, eventId, state, exception, formatter), this);
     }
 }

@@ -93,7 +93,7 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
             }
 
             _peers = transport.WatchPeers();
-            _thread = new Thread(RunThread) { IsBackground = true, Name = "raft" };
+            _thread = new Thread(RunThread) { IsBackground = true, Name = "chirps-raft" };
             _thread.Start();
         }
         catch

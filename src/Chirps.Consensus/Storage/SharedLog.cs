@@ -62,7 +62,7 @@ internal sealed class SharedLog : IDisposable
             _mark = FileSystem.Open(LogMark.PathIn(directory), FileMode.OpenOrCreate);
             Continue();
             Count();
-            _thread = new Thread(Run) { IsBackground = true, Name = "raft log" };
+            _thread = new Thread(Run) { IsBackground = true, Name = "chirps-raft-log" };
             _thread.Start();
         }
         catch

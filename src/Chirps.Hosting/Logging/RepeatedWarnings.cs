@@ -27,7 +27,7 @@ internal sealed partial class RepeatedWarnings(ILoggerFactory loggers, TimeProvi
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Category, string Warning), Repetition> _repetitions = [];
 
-    public ILogger CreateLogger(string categoryName) => new Counting(this, categoryName, loggers.CreateLogger(categoryName).Guarded()).Guarded();
+    public ILogger CreateLogger(string categoryName) => new Counting(this, categoryName, loggers.CreateLogger(categoryName).Guarded()).Guarded(loggers);
 
     public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
 

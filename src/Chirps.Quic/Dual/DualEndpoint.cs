@@ -136,7 +136,7 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
         if (_handlerLock.IsHeldByCurrentThread)
         {
             // In a callback: the other endpoint's thread may be waiting for it to return.
-            new Thread(DisposeBoth) { IsBackground = true, Name = "transport-stop" }.Start();
+            new Thread(DisposeBoth) { IsBackground = true, Name = "chirps-transport-stop" }.Start();
         }
         else
         {

@@ -52,7 +52,7 @@ internal sealed unsafe partial class QuicEndpoint : ITransportEndpoint
             (_other, first._other) = (first, this);
         }
 
-        _thread = new Thread(RunThread) { IsBackground = true, Name = $"quic-{Socket.LocalEndPoint.Port}" };
+        _thread = new Thread(RunThread) { IsBackground = true, Name = $"chirps-quic-{Socket.LocalEndPoint.Port}" };
         try
         {
             _thread.Start();

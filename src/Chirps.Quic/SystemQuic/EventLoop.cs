@@ -29,7 +29,7 @@ internal sealed class EventLoop : SynchronizationContext
 
     public void Start(string name)
     {
-        _thread = new Thread(Run) { IsBackground = true, Name = name };
+        _thread = new Thread(Run) { IsBackground = true, Name = $"chirps-{name}" };
         _thread.Start();
     }
 

@@ -77,7 +77,7 @@ internal sealed class SocketLoop : IDisposable
             throw new IOException($"The system has no free ephemeral UDP port on {loopback}, which a node needs besides its listen port.", e);
         }
 
-        _thread = new Thread(RunThread) { IsBackground = true, Name = name };
+        _thread = new Thread(RunThread) { IsBackground = true, Name = $"chirps-{name}" };
     }
 
     /// <summary>Whether the caller is on the loop's thread.</summary>

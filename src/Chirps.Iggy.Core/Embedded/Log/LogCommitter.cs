@@ -21,7 +21,7 @@ internal sealed class LogCommitter : IDisposable
     public LogCommitter(int threads = 4, LogCounters? counters = null)
     {
         Counters = counters ?? new LogCounters();
-        _threads = [.. Enumerable.Range(1, threads).Select(number => new Thread(Run) { IsBackground = true, Name = $"log-{number}" })];
+        _threads = [.. Enumerable.Range(1, threads).Select(number => new Thread(Run) { IsBackground = true, Name = $"chirps-store-{number}" })];
         foreach (var thread in _threads)
         {
             thread.Start();
