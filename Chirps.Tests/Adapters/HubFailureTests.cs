@@ -53,7 +53,7 @@ public sealed class HubFailureTests
     }
 
     [Fact]
-    public async Task A_sender_waits_beyond_the_limit_of_unconfirmed_messages_and_so_does_a_stopping_host()
+    public async Task A_sender_waits_beyond_the_limit_of_unconfirmed_messages()
     {
         await using var mesh = await WebMesh.StartAsync();
         await using var client = await PipeClient.ConnectAsync(mesh.Get<HubLifetimeManager<RoomHub>>(2));
@@ -64,7 +64,6 @@ public sealed class HubFailureTests
         var haveReturned = Enumerable.Range(0, 3).Select(_ => mesh.Hub(0).Clients.Group("room").SendAsync(Method, new string('x', 3 << 19)).IsCompleted);
 
         Assert.Equal([true, true, false], haveReturned.ToList());
-        Assert.False(mesh.Get<SignalR.Remote.UnconfirmedFrames>(0).StopAsync(default).IsCompleted);
     }
 
     [Fact]

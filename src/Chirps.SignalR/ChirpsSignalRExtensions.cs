@@ -16,7 +16,7 @@ public static class ChirpsSignalRExtensions
             .Configure(options => configure?.Invoke(options))
             .Validate(static options => options.ClientBacklogBytes > 0, $"{nameof(ChirpsSignalROptions.ClientBacklogBytes)} must be positive.");
         signalR.Services.AddSingleton(typeof(HubLifetimeManager<>), typeof(MeshHubLifetimeManager<>));
-        signalR.Services.AddSingleton<UnconfirmedFrames>().AddHostedService(static services => services.GetRequiredService<UnconfirmedFrames>());
+        signalR.Services.AddSingleton<UnconfirmedFrames>();
         return signalR;
     }
 }

@@ -5,7 +5,8 @@ namespace Chirps.SignalR;
 /// <summary>The log events of the backplane.</summary>
 internal sealed partial class BackplaneLog(ILogger logger)
 {
-    [LoggerMessage(7001, LogLevel.Warning, "Closed the SignalR connection {ConnectionId}, because more than {Bytes} bytes waited for its client")]
+    [LoggerMessage(7001, LogLevel.Warning,
+        "Closed the SignalR connection {ConnectionId}, because more than {Bytes} bytes waited for its client. With WaitForSlowClients, awaited sends of this instance wait for it")]
     public partial void LogSlowClient(string connectionId, int bytes);
 
     [LoggerMessage(7002, LogLevel.Warning, "The SignalR connection {ConnectionId} misses messages, because their sender does not have its hub protocol {Protocol}")]
@@ -13,4 +14,10 @@ internal sealed partial class BackplaneLog(ILogger logger)
 
     [LoggerMessage(7003, LogLevel.Warning, "Ignored a message of {Sender} on {Topic} that the SignalR backplane cannot read. Further ones are not logged")]
     public partial void LogUnreadable(NodeId sender, string topic);
+
+    [LoggerMessage(7004, LogLevel.Warning, "The {Count} clients of {Hub} on this instance may have missed messages of {Sender}. With CloseConnectionsAfterGap, they would reconnect")]
+    public partial void LogGap(int count, string hub, NodeId sender);
+
+    [LoggerMessage(7005, LogLevel.Warning, "Closed the {Count} connections of {Hub} on this instance, because they may have missed messages of {Sender}")]
+    public partial void LogClosedAfterGap(int count, string hub, NodeId sender);
 }

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Chirps.SignalR.Local;
 using Chirps.SignalR.Remote;
 using Microsoft.AspNetCore.SignalR.Protocol;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -19,6 +20,7 @@ internal sealed class MeshHubLifetimeManager<THub> : HubLifetimeManager<THub>, I
     private readonly LocalClients _clients;
     private readonly FrameSender _sender;
     private readonly RemoteCalls _calls;
+    private readonly CancellationToken _stopping;
 
     public MeshHubLifetimeManager(
         IHubProtocolResolver resolver,
@@ -27,6 +29,7 @@ internal sealed class MeshHubLifetimeManager<THub> : HubLifetimeManager<THub>, I
         IOptions<ChirpsSignalROptions> options,
         UnconfirmedFrames unconfirmed,
         ILoggerFactory loggers,
+        IHostApplicationLifetime? lifetime = null,
         IMesh? mesh = null)
     {
         if (mesh is null)
@@ -38,13 +41,24 @@ internal sealed class MeshHubLifetimeManager<THub> : HubLifetimeManager<THub>, I
         var topics = new HubTopics(options.Value.Application, typeof(THub));
         _protocols = new HubProtocols(resolver, thisHub.Value.SupportedProtocols ?? allHubs.Value.SupportedProtocols);
         _subscription = new HubSubscription(mesh, topics);
-        _clients = new LocalClients(_subscription, options.Value.ClientBacklogBytes, log);
+        _clients = new LocalClients(_subscription, options.Value, log);
         _sender = new FrameSender(mesh, topics, unconfirmed);
         _calls = new RemoteCalls(mesh, _sender);
-        _subscription.Start(new FrameReceiver(mesh.Self.Id, _clients, _results, _sender, _calls, log).Receive);
+        _stopping = lifetime?.ApplicationStopping ?? default;
+        _subscription.Start(new FrameReceiver(mesh.Self.Id, _clients, _results, _sender, _calls, log).Receive, sender => _clients.ReportGap(typeof(THub).Name, sender));
     }
 
-    public override Task OnConnectedAsync(HubConnectionContext connection) => _clients.AddAsync(connection);
+    public override Task OnConnectedAsync(HubConnectionContext connection)
+    {
+        // ASP.NET Core closes only the connections that exist when the stop begins. A later one would hold up the web server for all of the shutdown time.
+        if (_stopping.IsCancellationRequested)
+        {
+            LocalClient.Abort(connection);
+            return Task.CompletedTask;
+        }
+
+        return _clients.AddAsync(connection);
+    }
 
     public override Task OnDisconnectedAsync(HubConnectionContext connection)
     {
@@ -132,8 +146,8 @@ internal sealed class MeshHubLifetimeManager<THub> : HubLifetimeManager<THub>, I
 
     private SerializedMessage[] Serialize(string methodName, object?[] args) => _protocols.Serialize(new InvocationMessage(methodName, args));
 
-    private Task SendToEachAsync(FrameKind kind, IEnumerable<string> names, SerializedMessage[] message, CancellationToken cancellationToken)
-        => Task.WhenAll(names.Select(name => SendAsync(kind, name, message, [], cancellationToken)));
+    private Task SendToEachAsync(FrameKind kind, IEnumerable<string?> names, SerializedMessage[] message, CancellationToken cancellationToken)
+        => Task.WhenAll(names.OfType<string>().Select(name => SendAsync(kind, name, message, [], cancellationToken)));
 
     /// <summary>Passes the message on before the first wait, so that sends keep their order even if the caller does not await them.</summary>
     private async Task SendAsync(FrameKind kind, string name, SerializedMessage[] message, IReadOnlyList<string> excluded, CancellationToken cancellationToken)
@@ -145,6 +159,7 @@ internal sealed class MeshHubLifetimeManager<THub> : HubLifetimeManager<THub>, I
         var room = isLocal ? Task.CompletedTask : _sender.Send(frame);
         _clients.Deliver(frame);
         await room.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _clients.WaitForRoomAsync(frame).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     private Task ChangeGroupAsync(FrameKind kind, string connectionId, string groupName, CancellationToken cancellationToken)

@@ -9,6 +9,10 @@ internal sealed class LocalClient(HubConnectionContext connection, int backlogBy
     /// <summary>About the memory of the tasks of a waiting write.</summary>
     private const int WriteOverheadBytes = 512;
 
+    /// <summary>The backlog from which a sender that waits for slow clients does so.</summary>
+    private const int RoomBytes = 1024 * 1024;
+
+    private volatile Task _lastWrite = Task.CompletedTask;
     private long _backlogBytes;
     private bool _isClosed;
     private bool _hasLackedProtocol;
@@ -17,6 +21,25 @@ internal sealed class LocalClient(HubConnectionContext connection, int backlogBy
 
     /// <summary>Its groups and its user. Guarded by the lock of <see cref="LocalClients"/>.</summary>
     public HashSet<Audience> Audiences { get; } = [];
+
+    /// <summary>Completes when the client has caught up; at once if it is not far behind.</summary>
+    public Task Room => Volatile.Read(ref _backlogBytes) > Math.Min(RoomBytes, backlogBytesMax / 2) ? _lastWrite : Task.CompletedTask;
+
+    /// <summary>Closes a connection so that its client reconnects.</summary>
+    public static void Abort(HubConnectionContext connection)
+    {
+        // The transport first: the hub's own close message would tell the client not to reconnect.
+        try
+        {
+            connection.Features.Get<IConnectionLifetimeFeature>()?.Abort();
+        }
+        catch (ObjectDisposedException)
+        {
+            // Its HTTP request has just ended.
+        }
+
+        connection.Abort();
+    }
 
     /// <returns><see langword="false"/> if the message was not serialized for the protocol of this client.</returns>
     public bool TryWrite(ClientMessage message)
@@ -37,7 +60,7 @@ internal sealed class LocalClient(HubConnectionContext connection, int backlogBy
         }
         else if (!Volatile.Read(ref _isClosed))
         {
-            _ = WriteAsync(message.ForSignalR, bytes + WriteOverheadBytes);
+            _lastWrite = WriteAsync(message.ForSignalR, bytes + WriteOverheadBytes);
         }
 
         return true;
@@ -54,22 +77,10 @@ internal sealed class LocalClient(HubConnectionContext connection, int backlogBy
 
     private void Close()
     {
-        if (Interlocked.Exchange(ref _isClosed, true))
+        if (!Interlocked.Exchange(ref _isClosed, true))
         {
-            return;
+            Abort(connection);
+            log.LogSlowClient(connection.ConnectionId, backlogBytesMax);
         }
-
-        // The transport first: the hub's own close message would tell the client not to reconnect.
-        try
-        {
-            connection.Features.Get<IConnectionLifetimeFeature>()?.Abort();
-        }
-        catch (ObjectDisposedException)
-        {
-            // Its HTTP request has just ended.
-        }
-
-        connection.Abort();
-        log.LogSlowClient(connection.ConnectionId, backlogBytesMax);
     }
 }

@@ -4,7 +4,7 @@ using Chirps.SignalR.Remote;
 namespace Chirps.SignalR.Local;
 
 /// <summary>The connections of a hub on this instance, by id, group and user. Thread-safe; only changes take the lock.</summary>
-internal sealed class LocalClients(HubSubscription subscription, int backlogBytesMax, BackplaneLog log)
+internal sealed class LocalClients(HubSubscription subscription, ChirpsSignalROptions options, BackplaneLog log)
 {
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, LocalClient> _byId = new(StringComparer.Ordinal);
@@ -16,7 +16,7 @@ internal sealed class LocalClients(HubSubscription subscription, int backlogByte
     /// <summary>Adds a connection. Completes when the other instances send its messages here.</summary>
     public Task AddAsync(HubConnectionContext connection)
     {
-        var client = new LocalClient(connection, backlogBytesMax, log);
+        var client = new LocalClient(connection, options.ClientBacklogBytes, log);
         lock (_gate)
         {
             _byId[connection.ConnectionId] = client;
@@ -64,31 +64,49 @@ internal sealed class LocalClients(HubSubscription subscription, int backlogByte
     /// <summary>Writes a message to the clients that it is for. Never waits.</summary>
     public void Deliver(Frame frame)
     {
-        if (frame.Kind == FrameKind.ToConnection)
+        ClientMessage? message = null;
+        foreach (var client in ClientsOf(frame))
         {
-            Find(frame.Target)?.TryWrite(new ClientMessage(frame.Message));
-        }
-        else if (frame.Kind == FrameKind.ToAll)
-        {
-            Deliver(frame, _byId.Select(static pair => pair.Value));
-        }
-        else if (_audiences.TryGetValue((frame.Kind, frame.Target), out var audience))
-        {
-            Deliver(frame, audience.Clients);
+            client.TryWrite(message ??= new ClientMessage(frame.Message));
         }
     }
 
-    private static void Deliver(Frame frame, IEnumerable<LocalClient> clients)
+    /// <summary>Waits until the clients that a message was for have caught up, if the options say so.</summary>
+    public Task WaitForRoomAsync(Frame frame)
+        => options.WaitForSlowClients ? Task.WhenAll(ClientsOf(frame).Select(static client => client.Room).Where(static room => !room.IsCompleted)) : Task.CompletedTask;
+
+    /// <summary>Reacts to messages of another instance that may not have arrived.</summary>
+    public void ReportGap(string hub, NodeId sender)
     {
-        var message = new ClientMessage(frame.Message);
-        var excluded = frame.Excluded.Count > 0 ? frame.Excluded.ToHashSet() : null;
+        var clients = _byId.Values;
+        if (clients.Count == 0)
+        {
+            return;
+        }
+
+        if (!options.CloseConnectionsAfterGap)
+        {
+            log.LogGap(clients.Count, hub, sender);
+            return;
+        }
+
         foreach (var client in clients)
         {
-            if (excluded?.Contains(client.Connection.ConnectionId) != true)
-            {
-                client.TryWrite(message);
-            }
+            LocalClient.Abort(client.Connection);
         }
+
+        log.LogClosedAfterGap(clients.Count, hub, sender);
+    }
+
+    private IEnumerable<LocalClient> ClientsOf(Frame frame)
+    {
+        IEnumerable<LocalClient> clients = frame.Kind switch
+        {
+            FrameKind.ToConnection => Find(frame.Target) is { } client ? [client] : [],
+            FrameKind.ToAll => _byId.Select(static pair => pair.Value),
+            _ => _audiences.GetValueOrDefault((frame.Kind, frame.Target))?.Clients ?? [],
+        };
+        return frame.Excluded.Count > 0 ? clients.ExceptBy(frame.Excluded, static client => client.Connection.ConnectionId) : clients;
     }
 
     private Task<bool> JoinAsync(LocalClient client, (FrameKind Kind, string Name) key)

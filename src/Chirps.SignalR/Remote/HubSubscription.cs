@@ -9,14 +9,14 @@ internal sealed class HubSubscription(IMesh mesh, HubTopics topics) : IDisposabl
     private IMeshSubscription? _subscription;
 
     /// <summary>Subscribes with a pattern, which unlike a topic keeps no position at the durable server.</summary>
-    public void Start(Action<MeshMessage<byte[]>> receive) => _subscription = mesh.SubscribeMatching<byte[]>(
+    public void Start(Action<MeshMessage<byte[]>> receive, Action<NodeId> missed) => _subscription = mesh.SubscribeMatching<byte[]>(
         topics.Hub,
         (_, message, _) =>
         {
             receive(message);
             return ValueTask.CompletedTask;
         },
-        new SubscribeOptions { Capacity = QueuedFramesMax });
+        new SubscribeOptions { Capacity = QueuedFramesMax, OnMissed = missed });
 
     public IDisposable AddTopic(FrameKind kind, string name) => _subscription!.AddTopic(topics.Of(kind, name));
 
