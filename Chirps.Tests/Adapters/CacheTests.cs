@@ -1,3 +1,4 @@
+using Chirps.Tests.Quic;
 using ZiggyCreatures.Caching.Fusion;
 
 namespace Chirps.Tests.Adapters;
@@ -7,6 +8,12 @@ public sealed class CacheTests(WebMesh mesh) : IClassFixture<WebMesh>
     private static readonly Dictionary<string, Func<TestCache, ValueTask>> _changes = new()
     {
         ["set"] = static one => one.Cache.SetAsync("tea", "new"),
+        ["quiet set"] = static one => one.Cache.SetAsync("tea", "new", new FusionCacheEntryOptions
+        {
+            AllowBackgroundBackplaneOperations = false,
+            ReThrowBackplaneExceptions = false,
+            ReThrowSerializationExceptions = false,
+        }),
         ["remove"] = static one => one.Cache.RemoveAsync("tea"),
         ["expire"] = static one => one.Cache.ExpireAsync("tea"),
         ["tag"] = static one => one.Cache.RemoveByTagAsync("tag"),
@@ -50,6 +57,28 @@ public sealed class CacheTests(WebMesh mesh) : IClassFixture<WebMesh>
         await _changes[change](writer);
 
         await reader.HasAsync("tea", change.EndsWith("set", StringComparison.Ordinal) ? "new" : null);
+    }
+
+    [Fact]
+    [Expects("ZiggyCreatures")]
+    public async Task Without_a_second_level_a_load_that_ends_after_its_soft_timeout_evicts_nothing()
+    {
+        using TestCache first = Create(0), second = Create(1);
+        await Task.WhenAll(first.LoadAsync("tea", "first"), first.LoadAsync("last", "first"));
+        var (query, loaded) = (new TaskCompletionSource<string>(), new TaskCompletionSource<bool>());
+        second.Cache.Events.BackgroundFactorySuccess += (_, _) => loaded.SetResult(true);
+        var options = new FusionCacheEntryOptions(TimeSpan.FromHours(1)).SetFailSafe(true).SetFactoryTimeouts(softTimeout: TimeSpan.FromMilliseconds(1));
+        var local = options.Duplicate().SetSkipDistributedCache(true, skipBackplaneNotifications: true);
+        await second.Cache.SetAsync("tea", "stale", local);
+        await second.Cache.ExpireAsync("tea", local);
+
+        await second.Cache.GetOrSetAsync("tea", _ => query.Task, options).AsTask().WaitAsync(Expect.WaitTimeout);
+        query.SetResult("second");
+        await Expect.Event(loaded, "the load ends");
+        await second.Cache.RemoveAsync("last");
+
+        await first.HasAsync("last", null);
+        Assert.Equal("first", await first.Cache.GetOrDefaultAsync<string>("tea"));
     }
 
     [Fact]

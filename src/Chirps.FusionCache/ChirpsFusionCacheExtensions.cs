@@ -10,7 +10,7 @@ namespace Chirps.FusionCache;
 public static class ChirpsFusionCacheExtensions
 {
     /// <summary>
-    /// Tells the caches of the same name on all instances about each change, and clears this one's memory when it may have missed a change.
+    /// Tells the caches of the same name on all instances about each change, and expires this one's entries when it may have missed a change.
     /// Works with and without a distributed cache. The host needs a mesh node, from <c>AddChirps</c>.
     /// </summary>
     /// <remarks>

@@ -8,7 +8,6 @@ internal sealed class CacheSubscription : IDisposable
 {
     private static readonly TimeSpan _announcePause = TimeSpan.FromSeconds(1);
 
-    private readonly IMesh _mesh;
     private readonly IMeshSubscription _subscription;
     private readonly CancellationTokenSource _ended = new();
 
@@ -17,7 +16,6 @@ internal sealed class CacheSubscription : IDisposable
 
     public CacheSubscription(IMesh mesh, string topic, FirstLevel firstLevel, Func<BackplaneMessage, ValueTask> notify)
     {
-        _mesh = mesh;
         var options = new SubscribeOptions
         {
             OnMissed = sender => ReportGap($"{sender} could not deliver messages"),
@@ -26,18 +24,14 @@ internal sealed class CacheSubscription : IDisposable
 
         // Unlike a topic, a pattern keeps no position at the durable server.
         _subscription = mesh.SubscribeMatching<byte[]>(topic, (bytes, _, _) => notify(BackplaneMessage.FromByteArray(bytes)), options);
-        _ = MemberLosses.WatchAsync(mesh, ReportGap, _ended.Token);
+        _ = MemberLosses.WatchAsync(mesh, topic, ReportGap, _ended.Token);
         _ = ClearAfterGapsAsync(firstLevel, notify);
+        Announced = mesh.Joined.IsCompleted ? _subscription.Announced : Task.FromResult(false);
+        _ = AnnounceLaterAsync();
     }
 
-    /// <summary>Waits until the other instances notify this one. A node that cannot reach them works alone, and clears what it has cached once it can.</summary>
-    public async Task AnnounceAsync()
-    {
-        if (!_mesh.Joined.IsCompleted || !await _subscription.Announced.ConfigureAwait(false))
-        {
-            _ = AnnounceLaterAsync();
-        }
-    }
+    /// <summary>Completes when the other instances notify this one. A node that cannot reach them works alone, and clears what it has cached once it can.</summary>
+    public Task<bool> Announced { get; }
 
     public void Dispose()
     {
@@ -49,6 +43,11 @@ internal sealed class CacheSubscription : IDisposable
 
     private async Task AnnounceLaterAsync()
     {
+        if (await Announced.ConfigureAwait(false))
+        {
+            return;
+        }
+
         while (!await _subscription.Announced.ConfigureAwait(false))
         {
             await Task.Delay(_announcePause, _ended.Token).ConfigureAwait(false);

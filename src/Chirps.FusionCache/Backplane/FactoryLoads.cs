@@ -6,10 +6,17 @@ namespace Chirps.FusionCache.Backplane;
 /// <summary>Recognizes the notifications about values that a factory has loaded. Without a second level, they would make the instances evict each other's entries in turn.</summary>
 /// <remarks>
 /// FusionCache publishes the same notification for <c>Set</c>, and its option to skip them also skips <c>Remove</c>. But it raises an event after a factory, in the asynchronous flow that
-/// then publishes. A load that is not recognized is published, which is safe.
+/// then publishes. After a factory that ends in the background, it publishes first, and raises the event on the same thread. A load that is not recognized is published, which is safe.
 /// </remarks>
 internal sealed class FactoryLoads
 {
+    /// <summary>How long a notification is held if no event follows it.</summary>
+    private static readonly TimeSpan _holdTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>The notification that this thread has just held back.</summary>
+    [ThreadStatic]
+    private static Held? _held;
+
     private readonly AsyncLocal<Load?> _last = new();
     private readonly IFusionCache _cache;
 
@@ -19,10 +26,42 @@ internal sealed class FactoryLoads
         if (!cache.HasDistributedCache)
         {
             cache.Events.FactorySuccess += (_, entry) => _last.Value = new Load(entry.Key, DateTimeOffset.UtcNow.UtcTicks);
+            cache.Events.BackgroundFactorySuccess += static (_, entry) => _held?.Decide(entry.Key, isChange: false);
+            cache.Events.Set += static (_, entry) => _held?.Decide(entry.Key, isChange: true);
         }
     }
 
     public bool IsAboutLoad(BackplaneMessage message) => message.Action == BackplaneMessageAction.EntrySet && !_cache.HasDistributedCache && _last.Value?.TryMatch(message) == true;
+
+    /// <summary>Holds back a notification that has the options of a factory in the background, until the next event tells whether it is about a load.</summary>
+    /// <param name="message">The notification.</param>
+    /// <param name="options">The options of its entry.</param>
+    /// <param name="publish">Called if it is about a change.</param>
+    public bool TryHold(BackplaneMessage message, FusionCacheEntryOptions options, Action publish)
+    {
+        var mayBeLoad = message.Action == BackplaneMessageAction.EntrySet && !_cache.HasDistributedCache
+            && options is { AllowBackgroundBackplaneOperations: false, ReThrowBackplaneExceptions: false, ReThrowSerializationExceptions: false };
+        if (mayBeLoad)
+        {
+            var held = _held = new Held(message.CacheKey!, publish);
+            _ = Task.Delay(_holdTime).ContinueWith(_ => held.Decide(message.CacheKey!, isChange: true), TaskScheduler.Default);
+        }
+
+        return mayBeLoad;
+    }
+
+    private sealed class Held(string key, Action publish)
+    {
+        private Action? _publish = publish;
+
+        public void Decide(string eventKey, bool isChange)
+        {
+            if (eventKey == key && Interlocked.Exchange(ref _publish, null) is { } undecided && isChange)
+            {
+                undecided();
+            }
+        }
+    }
 
     private sealed class Load(string key, long endedAt)
     {

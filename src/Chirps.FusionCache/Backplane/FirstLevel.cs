@@ -5,19 +5,36 @@ using ZiggyCreatures.Caching.Fusion.Backplane;
 
 namespace Chirps.FusionCache.Backplane;
 
-/// <summary>Clears what a cache keeps in this process. <see cref="IFusionCache.Clear"/> would also invalidate the second level, which has missed nothing.</summary>
+/// <summary>Invalidates what a cache keeps in this process. <see cref="IFusionCache.Clear"/> would also invalidate the second level, which has missed nothing.</summary>
 internal sealed partial class FirstLevel(IFusionCache cache, MemoryCache memory, FusionCacheOptions options, ILogger logger)
 {
+    private static readonly FusionCacheEntryOptions _onlyHere = new FusionCacheEntryOptions().SetSkipDistributedCache(true, skipBackplaneNotifications: true);
+
     /// <param name="reason">For the log.</param>
     /// <param name="notify">Passes a notification to the cache.</param>
     /// <param name="cancellationToken">Ends the reads of the second level.</param>
     public async Task ClearAsync(string reason, Func<BackplaneMessage, ValueTask> notify, CancellationToken cancellationToken)
     {
-        // The records of removed tags go last, because entries with those tags are valid again without them.
-        var keys = memory.Keys.OfType<string>().Where(IsOfFusionCache).OrderBy(key => key.Contains(options.InternalStrings.TagCacheKeyPrefix, StringComparison.Ordinal)).ToList();
-        keys.ForEach(memory.Remove);
+        var prefix = options.CacheKeyPrefix ?? "";
+        var keys = memory.Keys.OfType<string>().Where(key => key.StartsWith(prefix, StringComparison.Ordinal) && IsOfFusionCache(key));
+        var byIsTag = keys.ToLookup(key => key.StartsWith(prefix + options.InternalStrings.TagCacheKeyPrefix, StringComparison.Ordinal));
+        foreach (var key in byIsTag[false])
+        {
+            // An expired value is used only by fail-safe, while its factory fails. An application that removes tagged entries does not want that.
+            if (options.RemoveByTagBehavior == RemoveByTagBehavior.Remove)
+            {
+                memory.Remove(key);
+            }
+            else
+            {
+                await cache.ExpireAsync(key[prefix.Length..], _onlyHere, cancellationToken).ConfigureAwait(false);
+            }
+        }
+
         if (cache.HasDistributedCache && !options.DisableTagging)
         {
+            // The records of removed tags are read again. They go last, because entries with those tags are valid without them.
+            byIsTag[true].ToList().ForEach(memory.Remove);
             await RepeatClearAsync(options.InternalStrings.ClearRemoveTag, notify, cancellationToken).ConfigureAwait(false);
             await RepeatClearAsync(options.InternalStrings.ClearExpireTag, notify, cancellationToken).ConfigureAwait(false);
         }
@@ -39,6 +56,6 @@ internal sealed partial class FirstLevel(IFusionCache cache, MemoryCache memory,
         }
     }
 
-    [LoggerMessage(7010, LogLevel.Information, "Cleared the memory of the cache {Cache}, which may have missed changes: {Reason}")]
+    [LoggerMessage(7010, LogLevel.Information, "Expired the entries in the memory of the cache {Cache}, which may have missed changes: {Reason}")]
     private partial void LogCleared(string cache, string reason);
 }

@@ -13,16 +13,16 @@ internal sealed class MeshBackplane(IMesh mesh, FirstLevel firstLevel, FactoryLo
     private CacheSubscription? _subscription;
     private string _topic = "";
 
-    public void Subscribe(BackplaneSubscriptionOptions options) => SubscribeAsync(options).AsTask().GetAwaiter().GetResult();
+    // The synchronous methods wait directly for tasks of the mesh, which complete without the thread pool. An await in between would need it.
+    public void Subscribe(BackplaneSubscriptionOptions options)
+    {
+        Open(options).Wait();
+        options.ConnectHandler!(new BackplaneConnectionInfo(isReconnection: false));
+    }
 
     public async ValueTask SubscribeAsync(BackplaneSubscriptionOptions options)
     {
-        Unsubscribe();
-
-        // The name of a channel can be any text.
-        _topic = $"fusioncache.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(options.ChannelName!)), 0, TopicHashBytes)}";
-        _subscription = new CacheSubscription(mesh, _topic, firstLevel, options.IncomingMessageHandlerAsync!);
-        await _subscription.AnnounceAsync().ConfigureAwait(false);
+        await Open(options).ConfigureAwait(false);
         await options.ConnectHandlerAsync!(new BackplaneConnectionInfo(isReconnection: false)).ConfigureAwait(false);
     }
 
@@ -34,25 +34,49 @@ internal sealed class MeshBackplane(IMesh mesh, FirstLevel firstLevel, FactoryLo
         return ValueTask.CompletedTask;
     }
 
-    public void Publish(BackplaneMessage message, FusionCacheEntryOptions options, CancellationToken token = default) => PublishAsync(message, options, token).AsTask().GetAwaiter().GetResult();
+    public void Publish(BackplaneMessage message, FusionCacheEntryOptions options, CancellationToken token = default)
+    {
+        if (TryEmit(message, options) is { } emitting)
+        {
+            Task.WaitAny([emitting], token);
+            Check(emitting.GetAwaiter().GetResult());
+        }
+    }
 
     public async ValueTask PublishAsync(BackplaneMessage message, FusionCacheEntryOptions options, CancellationToken token = default)
     {
-        if (loads.IsAboutLoad(message))
+        if (TryEmit(message, options) is { } emitting)
         {
-            return;
+            Check(await emitting.WaitAsync(token).ConfigureAwait(false));
         }
+    }
 
-        // The change has happened, so the token ends only the wait.
-        var emitting = mesh.EmitAsync(BackplaneMessage.ToByteArray(message), MessageProfile.Control, _topic, cancellationToken: CancellationToken.None);
-        var receipt = await emitting.AsTask().WaitAsync(token).ConfigureAwait(false);
+    public void Dispose() => _subscription?.Dispose();
 
-        // A member that has missed it is told by the mesh. An exception would make FusionCache repeat it for all, or open its circuit breaker.
+    /// <summary>A member that has missed a notification is told by the mesh. An exception would make FusionCache repeat it for all, or open its circuit breaker.</summary>
+    private static void Check(EmitReceipt receipt)
+    {
         if (receipt is { Accepted: 0, Failed: [{ Receipt.Reason: SendFailure.TooLarge or SendFailure.NoRoute or SendFailure.Stopping }] })
         {
             receipt.EnsureAccepted();
         }
     }
 
-    public void Dispose() => _subscription?.Dispose();
+    /// <returns>Completes when the other instances notify this one, or cannot be reached.</returns>
+    private Task<bool> Open(BackplaneSubscriptionOptions options)
+    {
+        Unsubscribe();
+
+        // The name of a channel can be any text.
+        _topic = $"fusioncache.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(options.ChannelName!)), 0, TopicHashBytes)}";
+        _subscription = new CacheSubscription(mesh, _topic, firstLevel, options.IncomingMessageHandlerAsync!);
+        return _subscription.Announced;
+    }
+
+    /// <returns>The receipt; <see langword="null"/> if the notification is about a load, or may be.</returns>
+    private Task<EmitReceipt>? TryEmit(BackplaneMessage message, FusionCacheEntryOptions options)
+        => loads.IsAboutLoad(message) || loads.TryHold(message, options, () => _ = EmitAsync(message)) ? null : EmitAsync(message);
+
+    /// <summary>Takes no token, because the change has happened.</summary>
+    private Task<EmitReceipt> EmitAsync(BackplaneMessage message) => mesh.EmitAsync(BackplaneMessage.ToByteArray(message), MessageProfile.Control, _topic).AsTask();
 }
