@@ -20,7 +20,7 @@ public sealed partial class WarningWatch
     public void Watch(MeshNode node) => _counted[node] = [];
 
     /// <summary>Matches the loss counters that are not zero. Packets that membership or the transport discard are no losses: their protocols repeat them.</summary>
-    [GeneratedRegex(@"^chirps_(?<counter>message_drops|raft_message_drops|udp_packets_dropped|leases_lost)_total(?:\{reason=""(?<reason>\w+)""\})? (?<count>[1-9]\d*)$", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^chirps_(?<counter>message_drops|raft_message_drops|udp_packets_dropped)_total(?:\{reason=""(?<reason>\w+)""\})? (?<count>[1-9]\d*)$", RegexOptions.Multiline)]
     private static partial Regex Losses();
 
     partial void ReadLosses()

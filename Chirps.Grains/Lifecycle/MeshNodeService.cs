@@ -7,7 +7,7 @@ namespace Chirps.Grains;
 /// Ties the mesh node to the lifecycle of the silo: the node starts before the silo serves grains and stops after it;
 /// the publishers run in between. A silo that stops gracefully leaves the mesh gracefully.
 /// </summary>
-internal sealed class MeshNodeService(MeshNodeHost host, IServiceProvider services) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed class MeshNodeService(MeshNodeHost host, StopPlan stop, IServiceProvider services) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>Maximum time for the publishers to end.</summary>
     private static readonly TimeSpan _stopTimeout = TimeSpan.FromSeconds(5);
@@ -19,7 +19,7 @@ internal sealed class MeshNodeService(MeshNodeHost host, IServiceProvider servic
     public void Participate(ISiloLifecycle lifecycle)
     {
         var outlivesSilo = services.GetService<NodeOutlivesSilo>() is not null;
-        lifecycle.Subscribe<MeshNodeService>(ServiceLifecycleStage.ApplicationServices, StartNode, outlivesSilo ? static _ => Task.CompletedTask : host.StopAsync);
+        lifecycle.Subscribe<MeshNodeService>(ServiceLifecycleStage.ApplicationServices, StartNode, outlivesSilo ? static _ => Task.CompletedTask : StopNode);
         lifecycle.Subscribe<MeshNodeService>(ServiceLifecycleStage.Active, StartPublishers, StopPublishers);
     }
 
@@ -28,6 +28,10 @@ internal sealed class MeshNodeService(MeshNodeHost host, IServiceProvider servic
 
     // The node reads files and binds ports when it starts, which must not block the thread that starts the silo's other parts.
     private Task StartNode(CancellationToken cancellationToken) => Task.Run(() => _ = services.GetRequiredService<Mesh>(), cancellationToken);
+
+    // With leases, LateNodeStop runs the later phases.
+    private Task StopNode(CancellationToken cancellationToken)
+        => stop.Has(ShutdownPhase.ReleaseLeases) ? stop.RunAsync(ShutdownPhase.FinishWork, cancellationToken) : host.StopAsync(cancellationToken);
 
     private async Task StartPublishers(CancellationToken cancellationToken)
     {

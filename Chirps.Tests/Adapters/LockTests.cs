@@ -3,6 +3,7 @@ using Chirps.DistributedLock;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Quic;
 using Medallion.Threading;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Adapters;
 
@@ -84,6 +85,7 @@ public sealed class LockTests(WebMesh.WithLocks mesh) : IClassFixture<WebMesh.Wi
     }
 
     [Fact]
+    [Expects(LogEvent.LeaseLost)]
     [Trait("Group", "waits")]
     public async Task A_lost_lease_cancels_the_token_whose_callback_may_dispose_of_the_handle()
     {
@@ -127,6 +129,10 @@ public sealed class LockTests(WebMesh.WithLocks mesh) : IClassFixture<WebMesh.Wi
         Assert.Throws<ArgumentOutOfRangeException>(() => On(0).Acquire(TimeSpan.FromMilliseconds(milliseconds)));
         Assert.Throws<ArgumentOutOfRangeException>(() => On(0).TryAcquire(TimeSpan.FromMilliseconds(milliseconds)));
     }
+
+    [Fact]
+    public void A_lease_time_beyond_the_limit_stops_the_start()
+        => Assert.Throws<ArgumentOutOfRangeException>("leaseTime", static () => new ServiceCollection().AddChirpsDistributedLocks(TimeSpan.FromMinutes(11)));
 
     private IDistributedLock On(int node, string? name = null) => mesh.Get<IDistributedLockProvider>(node).CreateLock(name ?? _name);
 }

@@ -19,8 +19,14 @@ public sealed class BackgroundWorkTests
     /// <summary>Before you add one, decide what its failure does, and add that to "Threads" in docs/architecture.md.</summary>
     [Fact]
     public void Libraries_start_only_known_threads() => Assert.Equal(
-        ["DualEndpoint", "EventLoop", "LogCommitter", "MeshLoop", "QuicEndpoint", "RaftNode", "SessionHolder", "SharedLog", "SocketLoop", "UdpCarrier", "Watchdog"],
+        ["DualEndpoint", "EventLoop", "LogCommitter", "MeshLoop", "QuicEndpoint", "RaftNode", "SharedLog", "SocketLoop", "UdpCarrier", "Watchdog", "WorkThread"],
         FilesWith(@"\bnew Thread\("));
+
+    /// <summary>Only these log through a queue, and so never wait for the application's logger.</summary>
+    [Fact]
+    public void The_names_of_threads_have_the_prefix_of_Chirps() => Assert.Equal(
+        ["Watchdog", "WorkThread"], // their callers choose the name
+        FilesWith($@"\bnew Thread\((?!.*Name = \$?""{LogQueue.ThreadPrefix})"));
 
     private static IEnumerable<string> FilesWith(string pattern) => Repository.Libraries
         .SelectMany(static project => Repository.Sources(Path.GetDirectoryName(project)!))

@@ -1,5 +1,4 @@
 using System.Text;
-using Chirps.Grains;
 using Chirps.Grains.MeshStream;
 using Chirps.Node;
 using Chirps.Tests.Fakes;
@@ -63,14 +62,6 @@ public sealed class SiloStopTests
         Assert.Single(log.At(LogLevel.Warning), static text => text.Contains("10 messages", StringComparison.Ordinal) && text.Contains($"{_orders}", StringComparison.Ordinal));
         hanging.SetResult();
     }
-
-    [Theory]
-    [InlineData(30, 0, 25)]
-    [InlineData(30, 10, 15)]
-    [InlineData(30, 28, 0)]
-    [InlineData(6, 0, 3)]
-    public void Deliveries_may_take_all_but_five_seconds_of_the_host_s_time(int timeout, int passed, int left)
-        => Assert.Equal(TimeSpan.FromSeconds(left), StreamStop.TimeLeft(TimeSpan.FromSeconds(timeout), TimeSpan.FromSeconds(passed)));
 
     private static Task<SiloCluster.Heard<MeshMessage>> SubscribeAsync(InProcessSiloHandle silo, Task handling)
         => SiloCluster.SubscribeAsync<MeshMessage>(silo.ServiceProvider.GetRequiredService<IClusterClient>(), _orders, _ => handling);

@@ -22,6 +22,7 @@ public sealed class ConsensusShortageTests : IAsyncLifetime
     [Theory]
     [InlineData("logger")]
     [InlineData("callback")]
+    [Expects(LogEvent.LeaseLost)]
     public async Task Expired_leases_are_canceled_without_the_thread_pool_while_something_blocks(string blocked)
     {
         using var hold = new ThreadHold();
@@ -47,7 +48,7 @@ public sealed class ConsensusShortageTests : IAsyncLifetime
 
         await hold.Held;
         Assert.DoesNotContain(true, await Task.WhenAll(usedPool).WaitAsync(ConsensusMesh.LongLease));
-        hold.Release(); // the holder waits for its thread
+        hold.Release();
 
         void Block(string what)
         {

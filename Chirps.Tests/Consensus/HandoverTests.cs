@@ -18,7 +18,7 @@ public sealed class HandoverTests : IAsyncLifetime
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(LogEvent.LeasesUnavailable)]
+    [Expects(LogEvent.LeasesUnavailable, LogEvent.LeaseLost)]
     public async Task A_holder_logs_the_loss_of_its_lease_when_the_other_voters_crash()
     {
         var lease = await _mesh.Get<ILeases>('a').AcquireAsync("jobs");
@@ -26,7 +26,7 @@ public sealed class HandoverTests : IAsyncLifetime
         await _mesh.CrashAsync("bc");
 
         await MeshFixture.Eventually("the loss is logged", ()
-            => _mesh.Log.Any(line => line.Contains($"Lost the lease jobs with fence {lease.Fence}: it was not renewed in time", StringComparison.Ordinal)));
+            => _mesh.Log.Any(line => line.Contains($"Lost the lease jobs with fence {lease.Fence}: no majority of the voters answered", StringComparison.Ordinal)));
     }
 
     [Theory]

@@ -162,6 +162,7 @@ public sealed class LeaseLimitTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.LeaseLost)] // only a session with the short lease time is stored
     public async Task A_node_that_cannot_store_its_session_still_acquires_leases()
     {
         await StartAsync();

@@ -11,6 +11,7 @@ using Microsoft.Extensions.Hosting;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>A lease is released only when its user has confirmed, or its promised time is over.</summary>
+[Expects(LogEvent.LeaseLost)]
 public sealed class LeaseReleaseTests : IAsyncLifetime
 {
     private static readonly TimeSpan _long = TimeSpan.FromMinutes(5);
@@ -136,6 +137,7 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.LeaseLeftToExpire)]
     [Trait("Group", "waits")]
     public async Task A_lease_that_is_in_use_when_the_shutdown_time_ends_is_left_to_expire()
     {

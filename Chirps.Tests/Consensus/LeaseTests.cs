@@ -43,6 +43,7 @@ public sealed class LeaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.LeaseLost)]
     public async Task Work_that_returns_because_its_lease_has_expired_runs_again()
     {
         _mesh.LeaseTime = new ConsensusOptions().LeaseTime;
@@ -92,6 +93,7 @@ public sealed class LeaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.LeaseLost)]
     public async Task A_revoked_lease_goes_to_the_next_waiting_caller()
     {
         var host = await _mesh.StartAsync("a");
@@ -175,7 +177,7 @@ public sealed class LeaseTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(LogEvent.LeftSecondGroupOfVoters)]
+    [Expects(LogEvent.LeftSecondGroupOfVoters, LogEvent.LeaseLost)]
     public async Task When_two_groups_meet_the_younger_one_ends_and_fences_still_increase()
     {
         var old = await _mesh.StartAsync("a");

@@ -129,6 +129,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
+    [Expects(LogEvent.LeaseLost)]
     public async Task An_occurrence_whose_lease_is_revoked_is_repeated()
     {
         var host = nodes.Hosts[0];

@@ -31,6 +31,7 @@ public abstract class LeaseLifeCycleSuite : LifeCycleSuite
 
     [Theory]
     [MemberData(nameof(Forms))]
+    [Expects(LogEvent.LeaseLost)]
     [Trait("Group", "waits")]
     public async Task A_lost_lease_cancels_the_run_and_it_begins_again(Form form)
     {

@@ -47,6 +47,8 @@ internal static class PublicCalls
             new("ILeases.ScheduleAsync", token => leases.ScheduleAsync(Name, "0 3 * * *", static (_, _) => Task.CompletedTask, token), Canceled) { AfterLeave = null },
             new("ILeases.WatchAsync", token => ReadAsync(leases.WatchAsync(Name, token)), Disposed),
             new("ILeases.ListAsync", leases.ListAsync, Disposed),
+            new("ILeases.ListSchedulesAsync", leases.ListSchedulesAsync, Disposed),
+            new("ILeases.RetireScheduleAsync", token => leases.RetireScheduleAsync(Name, token), Disposed),
             new("ILeases.RevokeAsync", token => leases.RevokeAsync(Name, token), Disposed),
             new("IAgreedValues.ReadAsync", token => values.ReadAsync(Name, token), Disposed),
             new("IAgreedValues.WriteAsync", token => values.WriteAsync(Name, new byte[1], 0, token), Disposed),

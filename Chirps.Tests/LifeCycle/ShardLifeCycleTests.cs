@@ -1,4 +1,6 @@
 using Chirps.Consensus;
+using Chirps.Node;
+using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.LifeCycle;
@@ -20,6 +22,30 @@ public sealed class ShardLifeCycleTests : EndlessWorkSuite
 
         Assert.Equal(failing.Lease.Name, (await Runs(app).NextAsync()).Lease.Name);
         Assert.False(sound.Token.IsCancellationRequested);
+    }
+
+    [Fact]
+    [Expects(LogEvent.LeaseClassFailed)]
+    [Trait("Group", "waits")]
+    public async Task A_shard_that_keeps_failing_degrades_its_node_and_moves_as_soon_as_another_one_can_take_it()
+    {
+        _shards = 8;
+        var broken = await StartWorkAsync("a", Form.Class);
+        _ = FailAlwaysAsync();
+        var node = broken.Host.Services.GetRequiredService<MeshNode>();
+        await MeshFixture.Eventually("a is degraded", () => node.Health().Checks.Any(static check => check is { Name: "work", IsGood: true, IsDegraded: true }));
+
+        var sound = await StartWorkAsync("b", Form.Class);
+
+        await MeshFixture.Eventually("b runs all shards", () => Runs(sound).Unread == _shards);
+
+        async Task FailAlwaysAsync()
+        {
+            while (true)
+            {
+                (await Runs(broken).NextAsync()).End.SetException(new IOException());
+            }
+        }
     }
 
     protected override void AddClass(IServiceCollection services) => services.AddShards<LeasedWork>(Name, _shards, LeaseTime);

@@ -1,6 +1,8 @@
+using Chirps.Consensus.Schedules;
 using Chirps.Silo.Commands;
 using Chirps.Tests.Consensus;
 using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Silo;
 
@@ -68,6 +70,22 @@ public sealed class LeaseCommandTests : IAsyncLifetime
         var refused = await _silo.RunAsync(command.Split(' '));
 
         Assert.Equal((ExitCode.Failed, "chirps: a majority of the voters can be reached, so there is nothing to recover"), (refused.Code, refused.ErrorLine));
+    }
+
+    [Fact]
+    public async Task Schedules_are_listed_and_the_overdue_ones_are_retired()
+    {
+        var store = _silo.Services.GetRequiredService<RunStore>();
+        var (past, future) = (new DateTimeOffset(2020, 1, 1, 3, 0, 0, TimeSpan.Zero), new DateTimeOffset(2999, 1, 1, 3, 0, 0, TimeSpan.Zero));
+        await store.AdvanceAsync("gone", new ScheduleProgress("0 0 3 * * * UTC", past, past.AddDays(1)), CancellationToken.None);
+        await store.AdvanceAsync("used", new ScheduleProgress("0 0 3 1 1 * UTC", past, future), CancellationToken.None);
+        await store.AdvanceAsync("running", new ScheduleProgress("0 0 3 * * * UTC", past, past.AddDays(1)).WithRun(past.AddDays(1), fence: 1), CancellationToken.None);
+
+        var (retired, listed) = (await _silo.RunAsync("leases", "retire", "--overdue", "7d"), await _silo.RunAsync("leases", "schedules"));
+
+        Assert.Equal("Retired 1 schedule.", retired.Output.Trim());
+        Assert.Matches(@"^SCHEDULE .*\nrunning .* has begun\s+used .* 2020-01-01 03:00:00Z +2999-01-01 03:00:00Z\s*$", listed.Output);
+        Assert.Equal((ExitCode.Ok, ExitCode.Negative), ((await _silo.RunAsync("leases", "retire", "used")).Code, (await _silo.RunAsync("leases", "retire", "used")).Code));
     }
 
     private Task<Typed> LockAsync(string name, string script, params string[] options)

@@ -41,11 +41,8 @@ public static class ChirpsClusteringExtensions
     private static void AddTable(ISiloBuilder silo)
     {
         // Orleans records the shutdown of the silo in the table, so the voter and the node must stop after the silo.
-        silo.Services.Remove(silo.Services.Single(static service => service.ImplementationType == typeof(ConsensusHostedService)));
-        silo.Services.AddSingleton<ConsensusHostedService>();
         silo.Services.AddSingleton<NodeOutlivesSilo>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, TableLifetime>();
-        silo.Services.AddHostedService<VoterShutdown>();
         silo.Services.AddSingleton(static services => new TableStore(
             new Lazy<IAgreedValues>(services.GetRequiredService<IAgreedValues>),
             services.GetRequiredService<Serializer>(),

@@ -20,7 +20,7 @@ namespace Chirps.Consensus;
 /// <summary>Adds leases, key owners and agreed values to a host with a mesh node.</summary>
 public static class ChirpsConsensusExtensions
 {
-    /// <summary>Adds <see cref="ILeases"/>, <see cref="IOwners"/> and <see cref="IAgreedValues"/>. Call it after <c>AddChirps</c>, on every node that uses them.</summary>
+    /// <summary>Adds <see cref="ILeases"/>, <see cref="IOwners"/> and <see cref="IAgreedValues"/>. Call it and <c>AddChirps</c> on every node that uses them.</summary>
     /// <param name="services">The services of the host.</param>
     /// <param name="configure">Changes the options read from the section <c>Chirps:Consensus</c>.</param>
     public static IServiceCollection AddChirpsConsensus(this IServiceCollection services, Action<ConsensusOptions>? configure = null)
@@ -57,8 +57,7 @@ public static class ChirpsConsensusExtensions
         services.AddPart<ClassRunner>();
         services.AddPart<HeldLeases>();
         services.AddPart<IMeshEndpoints, LeaseEndpoints>();
-        services.AddHostedService<ConsensusHostedService>();
-        services.AddHostedService<HeldLeasesLifecycle>();
+        services.AddSingleton<ConsensusHostedService>().AddHostedService(static provider => provider.GetRequiredService<ConsensusHostedService>());
         return services;
     }
 

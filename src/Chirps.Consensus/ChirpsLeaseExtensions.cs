@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Consensus;
 
-/// <summary>Adds classes that run as leaders, as shards or on a schedule. Call the methods after <c>AddChirpsConsensus</c>, on every node that can do the work.</summary>
+/// <summary>Adds classes that run as leaders, as shards or on a schedule. Call the methods and <c>AddChirpsConsensus</c> on every node that can do the work.</summary>
 /// <remarks>
 /// Each run gets a new scope of services, and a new instance of the class unless you have registered it yourself. A class asks for leases when the hosted services that were added
 /// before it have started, and until the host begins to stop. Its exceptions are logged and counted, and never stop the host.
@@ -25,7 +25,7 @@ public static class ChirpsLeaseExtensions
         where TLeader : class, IMeshLeader
         => Add<TLeader>(services, name, isSharded: false, leaseTime, (runner, stopping, _) => runner.LeadAsync<TLeader>(name, leaseTime, stopping));
 
-    /// <summary>Distributes numbered shards over the nodes, and runs a class for each one. After an exception, that shard pauses and starts again.</summary>
+    /// <summary>Distributes numbered shards over the nodes, and runs a class for each one. After an exception, that shard pauses and starts again, on another node if it keeps failing.</summary>
     /// <param name="services">The services of the host.</param>
     /// <param name="name">The name of the work: up to 249 bytes of UTF-8.</param>
     /// <param name="shards">The number of shards. A new number applies when all nodes with the former one have stopped.</param>
@@ -75,7 +75,7 @@ public static class ChirpsLeaseExtensions
         return HandlerClass.Add<TClass>(services.AddSingleton(used), (provider, _) => new ClaimingHandler((stopping, canceled) =>
         {
             var runner = provider.GetService<ClassRunner>()
-                ?? throw new InvalidOperationException($"The class {typeof(TClass).Name} needs leases. Call AddChirpsConsensus after AddChirps, and before you add the class.");
+                ?? throw new InvalidOperationException($"The class {typeof(TClass).Name} needs leases. Call AddChirpsConsensus, too.");
             return run(runner, stopping, canceled);
         }));
     }

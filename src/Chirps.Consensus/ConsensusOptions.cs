@@ -29,6 +29,12 @@ public sealed class ConsensusOptions
     [Between("200ms", "10m")]
     public TimeSpan LeaseTime { get; set; } = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long the thread pool can be blocked before this process cancels its leases and stops renewing them.</summary>
+    /// <remarks>Leases are renewed without the pool, so a busy application keeps them. This time lets another node replace one that hangs.</remarks>
+    /// <value>2 minutes.</value>
+    [Between("1s", "1d")]
+    public TimeSpan HangTimeout { get; set; } = TimeSpan.FromMinutes(2);
+
     /// <summary>How long a voter can be unavailable before another member replaces it. One that stops gracefully is replaced at once. Has no effect if <see cref="Voters"/> is set.</summary>
     /// <value>30 seconds.</value>
     [Between("1s", "1d")]

@@ -77,6 +77,7 @@ public static class ChirpsServiceCollectionExtensions
         services.AddSingleton<IBackendFactory>(provider => provider.GetRequiredService<IggyBackendFactory>());
         services.AddSingleton(provider => provider.GetRequiredService<IggyBackendFactory>().Channels);
         services.AddSingleton<ManagementServer>();
+        services.TryAddSingleton<StopPlan>();
         services.AddSingleton<MeshNodeHost>();
         services.AddSingleton(provider => provider.GetRequiredService<MeshNodeHost>().Node);
         services.AddSingleton<IMeshNode>(provider => provider.GetRequiredService<MeshNode>());

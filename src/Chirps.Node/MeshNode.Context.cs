@@ -50,6 +50,10 @@ public sealed partial class MeshNode : INodeContext
 
     IPEndPoint INodeContext.LocalEndPoint => _endpoint.LocalEndPoint;
 
+    WorkThread INodeContext.Thread => Thread;
+
+    PoolProbe INodeContext.Pool => _ticker.Pool;
+
     CancellationToken INodeContext.Ended => Ended;
 
     ILogger INodeContext.Log => _logger;

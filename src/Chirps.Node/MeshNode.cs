@@ -80,7 +80,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _otherNodes = new OtherNodesData(options.Mesh.DataDirectory, self, _logger);
         _metrics = new MeshMetrics(meters, options.Mesh.Cluster, self.ToString());
         _wallClock = wallClock;
-        Interest = new InterestAnnouncer(this, _metrics);
+        var thread = new WorkThread("chirps-node", _logger);
+        Interest = new InterestAnnouncer(this, _metrics, thread);
         _subscribers = new SubscriberTable(options.Limits.SubscriberQueue, MemoryShare.AtMost(options.Limits.SubscriberQueueBytes), _metrics, self.ToString(), Interest);
         _addressDiagnostics = new AddressDiagnostics(wallClock, _logger);
         _ = _subscribers.Take(Topics.Silent, _addressDiagnostics.ReceiveReport);
@@ -91,7 +92,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _settings = new SettingsWatch(this, _logger);
         _log = new MembershipLog(options.Limits.MembershipFeed, _metrics.Losses);
         _state = new StateLog(options.State.Feed, _metrics.Losses);
-        _connections = new PeerConnections(self, generation.Value, options, _subscribers, _metrics, this, wallClock, loggers.CreateLogger<PeerConnections>());
+        _connections = new PeerConnections(self, generation.Value, options, _subscribers, _metrics, this, thread, wallClock, loggers.CreateLogger<PeerConnections>());
         _sending = new MessageSender(_connections, _metrics);
         _requests = new(() => new Requests.NodeRequests(this));
         Streams = new Streams.NodeStreams(this, self, _subscribers, _metrics, wallClock, OpenStreamEndpoint);
@@ -152,6 +153,9 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
 
     /// <summary>The links to the peers.</summary>
     internal PeerConnections Connections => _connections;
+
+    /// <inheritdoc cref="INodeContext.Thread" />
+    internal WorkThread Thread => _connections.Settings.Thread!;
 
     /// <summary>The configuration.</summary>
     internal MeshOptions Options => _options;
@@ -228,44 +232,6 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         }
 
         _loop.TryJoin(addresses);
-    }
-
-    /// <inheritdoc />
-    public async Task LeaveAsync(CancellationToken cancellationToken = default)
-    {
-        if (IsStopped)
-        {
-            return; // the data directory may belong to another process by now
-        }
-
-        await Task.WhenAll(_handovers.Select(handOver => handOver(cancellationToken))).ConfigureAwait(false);
-        _leaving = true;
-        _bootstrap.Save(Membership);
-        while (!_loop.TryPost((engine, now) => engine.Leave(now)) && !_loop.Left.IsCompleted)
-        {
-            await Task.Delay(_retryPause, cancellationToken).ConfigureAwait(false);
-        }
-
-        await EndWhenLeftAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-
-        async Task EndWhenLeftAsync()
-        {
-            await _loop.Left.ConfigureAwait(false);
-            _ended.CancelGuarded();
-            _connections.Stop();
-        }
-    }
-
-    /// <summary>Waits for the end of a leave whose caller has stopped waiting.</summary>
-    /// <returns>Whether it has begun, and has ended within that time.</returns>
-    internal async Task<bool> ConfirmLeaveAsync(TimeSpan timeout)
-    {
-        if (_leaving)
-        {
-            await _loop.Left.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        return _loop.Left.IsCompleted;
     }
 
     /// <inheritdoc />

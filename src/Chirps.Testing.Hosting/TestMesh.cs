@@ -270,6 +270,8 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
             // A service may fail, or refuse the canceled token. A killed process would not report that either.
             await Task.Run(() => service.StopAsync(new CancellationToken(canceled: true))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        await host.Services.GetRequiredService<StopPlan>().RunAsync(ShutdownPhase.HandOver, new CancellationToken(canceled: true)).ConfigureAwait(false);
     }
 
     private static async Task UntilAsync(string what, Func<bool> condition)

@@ -49,6 +49,8 @@ internal static class CommandExamples
         ["chirps lock"] = ["chirps lock nightly -- ./backup.sh", "chirps lock nightly --wait 0s -- ./backup.sh", "chirps lock nightly --once-per 20h --grace 30s -- ./backup.sh"],
         ["chirps leases"] = ["chirps leases", "chirps leases --json | jq '.leases[].holder'"],
         ["chirps leases revoke"] = ["chirps leases revoke nightly"],
+        ["chirps leases schedules"] = ["chirps leases schedules"],
+        ["chirps leases retire"] = ["chirps leases retire nightly", "chirps leases retire --overdue 7d"],
         ["chirps leases rewind"] = ["chirps leases rewind nightly"],
         ["chirps leases bootstrap"] = ["chirps leases bootstrap --node http://10.0.0.7:8080"],
         ["chirps leases found"] = ["chirps leases found --node http://10.0.0.7:8080"],

@@ -44,11 +44,25 @@ internal static class LeasesCommand
             return ExitCode.Ok;
         });
         list.Subcommands.Add(revoke);
+        list.Subcommands.Add(ScheduleCommands.MakeList(access));
+        list.Subcommands.Add(ScheduleCommands.MakeRetire(access));
         list.Subcommands.Add(MakeRewind(access));
         list.Subcommands.Add(recover);
         list.Subcommands.Add(MakeBootstrap(access, "bootstrap", "Begin with no leases and values, without waiting for nodes that do not answer"));
         list.Subcommands.Add(MakeBootstrap(access, "found", "Another name for bootstrap"));
         return list;
+    }
+
+    public static void Confirm<T>(NodeCall call, T json, string text)
+    {
+        if (call.Json)
+        {
+            call.WriteJson(json);
+        }
+        else
+        {
+            call.WriteLine(text);
+        }
     }
 
     private static Command MakeRewind(NodeAccess access)
@@ -71,18 +85,6 @@ internal static class LeasesCommand
 
     /// <summary>A script for emergencies can pass the option that <c>iggy take-over</c> needs to all its commands.</summary>
     private static Option<bool> Yes() => new("--yes", "-y") { Description = "Has no effect: this command asks for no confirmation" };
-
-    private static void Confirm<T>(NodeCall call, T json, string text)
-    {
-        if (call.Json)
-        {
-            call.WriteJson(json);
-        }
-        else
-        {
-            call.WriteLine(text);
-        }
-    }
 
     private static void Print(NodeCall call, LeasesReply reply)
     {

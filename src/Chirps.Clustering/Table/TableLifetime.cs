@@ -1,5 +1,6 @@
 using Chirps.Consensus;
 using Chirps.Consensus.Voting;
+using Chirps.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -27,6 +28,7 @@ internal sealed class TableLifetime(ConsensusHostedService consensus, TableStore
 
     public void Participate(ISiloLifecycle lifecycle)
     {
+        services.GetRequiredService<StopPlan>().Begun.Register(store.BeginStop);
         lifecycle.Subscribe<TableLifetime>(ServiceLifecycleStage.First + 1, consensus.StartAsync);
         lifecycle.Subscribe<TableLifetime>(ServiceLifecycleStage.AfterRuntimeGrainServices - 2, WaitForFormerSilosAsync);
         lifecycle.Subscribe<TableLifetime>(ServiceLifecycleStage.AfterRuntimeGrainServices + 1, stopping =>

@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using Chirps.Consensus.Leases;
 using Chirps.Consensus.Schedules;
+using Chirps.Consensus.Sessions;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Consensus.Classes;
 
 /// <summary>Runs the classes of leaders, shards and schedules: each run in a new scope of services, and again after a failure. No caller could handle their exceptions.</summary>
-internal sealed partial class ClassRunner(LeaseService leases, Scheduler scheduler, ConsensusMetrics metrics, IServiceScopeFactory scopes, ILogger<ClassRunner> logger)
+internal sealed partial class ClassRunner(LeaseService leases, Scheduler scheduler, ConsensusNode node, IServiceScopeFactory scopes, ILogger<ClassRunner> logger)
 {
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
 
@@ -73,7 +74,8 @@ internal sealed partial class ClassRunner(LeaseService leases, Scheduler schedul
             {
                 var run = exception as RunFailedException;
                 pause = run?.Duration > _backoff.Max ? _backoff.First : _backoff.Next(pause);
-                metrics.ClassFailed();
+                node.Metrics.ClassFailed();
+                node.Setbacks.Add(name, $"threw {(run?.InnerException ?? exception).GetType().Name}");
                 LogFailed(logger, run?.InnerException ?? exception, typeof(TClass).Name, name, pause);
             }
 

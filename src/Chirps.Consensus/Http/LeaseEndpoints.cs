@@ -25,7 +25,10 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
             ? Results.Conflict(new { error = problem })
             : Results.Ok(new { founded = true }));
         HoldEndpoints.Map(group);
+        ScheduleEndpoints.Map(group);
     }
+
+    public static IResult NoMajority(VoterNode node) => Results.Json(new { error = node.Health.ExplainTimeout() }, statusCode: StatusCodes.Status503ServiceUnavailable);
 
     private static async Task<IResult> ListAsync(ILeases leases, VoterNode node, KnownGroup group, IMesh mesh, CancellationToken cancellationToken)
     {
@@ -80,6 +83,4 @@ internal sealed class LeaseEndpoints : IMeshEndpoints
                 : Results.NotFound(new { error = $"'{request.Name}' has no run after {now:u}, the time of this node" });
         }
     }
-
-    private static IResult NoMajority(VoterNode node) => Results.Json(new { error = node.Health.ExplainTimeout() }, statusCode: StatusCodes.Status503ServiceUnavailable);
 }

@@ -34,7 +34,7 @@ public interface ILeases
     /// <summary>Distributes numbered shards of work over the nodes that call this method. Each shard runs on one node at a time, and moves only when nodes join or leave.</summary>
     /// <remarks>
     /// If the work of a shard throws, all shards of this node are canceled and this method throws the same exception. In a <c>BackgroundService</c>, that stops the host.
-    /// With a class that is added with <c>AddShards</c>, only that shard is started again.
+    /// With a class that is added with <c>AddShards</c>, only that shard is started again, on another node if it keeps failing.
     /// </remarks>
     /// <param name="name">The name of the work. Must be the same on all nodes.</param>
     /// <param name="shards">The number of shards. A new number applies when all nodes with the former one have stopped.</param>
@@ -63,6 +63,19 @@ public interface ILeases
     /// <exception cref="ArgumentException">The expression is invalid, or never occurs.</exception>
     Task ScheduleAsync(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options, CancellationToken cancellationToken)
         => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(ScheduleAsync)}.");
+
+    /// <summary>Lists the schedules whose progress is stored, including those that no node uses now.</summary>
+    /// <exception cref="NotSupportedException">The leading voter runs Chirps 0.5 or older.</exception>
+    Task<IReadOnlyList<ScheduleInfo>> ListSchedulesAsync(CancellationToken cancellationToken = default)
+        => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(ListSchedulesAsync)}.");
+
+    /// <summary>Deletes the stored progress of a schedule that was canceled on all nodes. Each schedule takes one of the 100,000 agreed values until it is retired.</summary>
+    /// <remarks>A node that still uses the schedule stores its progress again.</remarks>
+    /// <param name="name">The name of the schedule, or its <see cref="ScheduleInfo.Id"/>.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <returns><see langword="false"/> if no such schedule is stored.</returns>
+    Task<bool> RetireScheduleAsync(string name, CancellationToken cancellationToken = default)
+        => throw new NotSupportedException($"{GetType().Name} does not implement {nameof(RetireScheduleAsync)}.");
 
     /// <summary>Yields the current holder of a lease, and the new one after each change.</summary>
     /// <param name="name">The name of the lease.</param>

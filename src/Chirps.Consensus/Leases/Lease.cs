@@ -79,22 +79,23 @@ public sealed class Lease : IAsyncDisposable
     internal Task Disposed => _disposed.Task;
 
     /// <summary>Releases the lease. When this returns, the next one in line has it. If no leader can be reached, that takes slightly longer.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         var isHeld = IsHeld;
         if ((IsLent && isHeld) || !_disposed.TrySetResult())
         {
-            return;
+            return default;
         }
 
         WasReleased = isHeld;
         var notifying = Revoke();
         HasExpiredUnreported = !isHeld && notifying is not null;
 
-        // After a revocation, this call can come from a callback of Lost, which must not wait for itself. A callback that throws must not prevent the release.
-        await (notifying ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _release(this).ConfigureAwait(false);
-        _ = _notifying!.ContinueWith(static (_, source) => ((IDisposable)source!).Dispose(), _lost, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        // After a revocation, this call can come from a callback of Lost, which must not wait for itself. Without callbacks, a caller that blocks needs no thread of the pool.
+        var release = notifying is { IsCompleted: false } ? ReleaseAfterAsync(notifying) : _release(this);
+        _ = Task.WhenAll(release, _notifying!).ContinueWith(
+            static (_, source) => ((IDisposable)source!).Dispose(), _lost, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        return new(release);
     }
 
     /// <summary>Tells the user to stop, and releases the lease when the promised time is over, unless the user disposes it earlier.</summary>
@@ -108,7 +109,7 @@ public sealed class Lease : IAsyncDisposable
     /// <returns>The callbacks of <see cref="Lost"/>, which run on the thread pool; <see langword="null"/> if the lease was revoked before.</returns>
     internal Task? Revoke() => Revoke(static lost => lost.CancelAsync());
 
-    /// <summary>Cancels <see cref="Lost"/> without the thread pool, because the session has ended.</summary>
+    /// <summary>Cancels <see cref="Lost"/> and the tokens that are linked to it, without the thread pool.</summary>
     /// <returns><see langword="false"/> if the lease was revoked before.</returns>
     internal bool Expire() => Revoke(Watchdog.CancelAsync) is not null;
 
@@ -124,6 +125,13 @@ public sealed class Lease : IAsyncDisposable
             _guaranteedUntil = _session.Until;
             return _notifying = cancel(_lost);
         }
+    }
+
+    /// <summary>A callback that throws must not prevent the release.</summary>
+    private async Task ReleaseAfterAsync(Task notifying)
+    {
+        await notifying.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _release(this).ConfigureAwait(false);
     }
 
     private async Task DisposeWhenDueAsync()

@@ -5,7 +5,7 @@ using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus.Leases;
 
-/// <summary>One place in the queue of a lease, from the first request to the release.</summary>
+/// <summary>One place in the queue of a lease, from the first request to the release. Used on the node's thread.</summary>
 internal sealed class LeaseAttempt(ConsensusClient client, Session session, string name)
 {
     public long Number { get; } = session.NextAttempt();
@@ -18,7 +18,7 @@ internal sealed class LeaseAttempt(ConsensusClient client, Session session, stri
     {
         // The first request does not wait, so that only leases that are taken count against the waits of the node.
         var startedAt = Stopwatch.GetTimestamp();
-        var reply = await AskAsync(TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+        var reply = await AskAsync(TimeSpan.Zero, cancellationToken).ConfigureAwait(true);
         if (reply.Status != StateCode.Waiting || timeout == TimeSpan.Zero)
         {
             return reply;
@@ -35,7 +35,7 @@ internal sealed class LeaseAttempt(ConsensusClient client, Session session, stri
                     break;
                 }
 
-                reply = await AskAsync(left < VoterRequest.LongestWait ? left : VoterRequest.LongestWait, cancellationToken).ConfigureAwait(false);
+                reply = await AskAsync(left < VoterRequest.LongestWait ? left : VoterRequest.LongestWait, cancellationToken).ConfigureAwait(true);
             }
 
             return reply;
@@ -51,10 +51,10 @@ internal sealed class LeaseAttempt(ConsensusClient client, Session session, stri
     {
         if (!session.Lost.IsCancellationRequested)
         {
-            await ((Task)client.AskLeaderAsync(new ChangeRequest(new ReleaseCommand(name, session.Id, Number)), session.Lost)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)client.AskLeaderAsync(new ChangeRequest(new ReleaseCommand(name, session.Id, Number)), session.Lost)).ConfigureAwait(WorkThread.StayQuietly);
         }
     }
 
     private async Task<AttemptReply> AskAsync(TimeSpan wait, CancellationToken cancellationToken)
-        => (AttemptReply)await client.AskLeaderAsync(new AcquireRequest(new AcquireCommand(name, session.Id, Number), wait), cancellationToken).ConfigureAwait(false);
+        => (AttemptReply)await client.AskLeaderAsync(new AcquireRequest(new AcquireCommand(name, session.Id, Number), wait), cancellationToken).ConfigureAwait(true);
 }

@@ -38,17 +38,17 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         return leases;
     }
 
-    public async Task<Lease> AcquireAsync(string name, CancellationToken cancellationToken = default)
-        => (await AcquireAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
+    public Task<Lease> AcquireAsync(string name, CancellationToken cancellationToken = default) => AcquireAsync(name, Timeout.InfiniteTimeSpan, cancellationToken)!;
 
     public async Task<Lease?> TryAcquireAsync(string name, TimeSpan patience = default, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(patience, TimeSpan.Zero);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        either.CancelAfter(patience + client.Node.Options.LeaseTime);
+        await client.Node.Thread;
+        using var timeout = new CancellationTokenSource(patience + client.Node.Options.LeaseTime, client.Node.Thread.Clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
-            return await AcquireAsync(name, patience, either.Token).ConfigureAwait(false);
+            return await AcquireAsync(name, patience, either.Token).ConfigureAwait(true);
         }
         catch (OperationCanceledException) when (either.IsCancellationRequested && !cancellationToken.IsCancellationRequested && !holder.Stopping.IsCancellationRequested)
         {
@@ -72,7 +72,8 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     public async Task DistributeAsync(string name, int shards, ShardRunner runShard, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
-        var shared = new SharedWork(mesh, this, new ShardCount(new ValueService(client), this, name, shards), runShard, client.Node.Log);
+        var count = new ShardCount(new ValueService(client), this, name, shards);
+        var shared = new SharedWork(mesh, this, count, new FailingShards(client.Node.Mesh, client.Node.Setbacks, count), runShard, client.Node.Log);
         await _sharing.RunAsync(name, () => shared.RunAsync(stop.Token), stop.Token).ConfigureAwait(false);
     }
 
@@ -81,6 +82,14 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         client.CheckName(name);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
         await client.IdleAfterLeaveAsync(scheduler.RunAsync(this, scheduler.Prepare(name, schedule, work, options), stop.Token, stop.Token), cancellationToken).ConfigureAwait(false);
+    }
+
+    public Task<IReadOnlyList<ScheduleInfo>> ListSchedulesAsync(CancellationToken cancellationToken = default) => scheduler.Store.ListAsync(cancellationToken);
+
+    public async Task<bool> RetireScheduleAsync(string name, CancellationToken cancellationToken = default)
+    {
+        client.CheckName(name);
+        return await scheduler.Store.RetireAsync(name, cancellationToken).ConfigureAwait(false);
     }
 
     public async IAsyncEnumerable<LeaseHolder?> WatchAsync(string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -137,30 +146,35 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     private async Task KeepLeadingAsync(string name, Func<Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(work);
-        while (true)
+        while (await LeadOnceAsync(name, work, cancellationToken).ConfigureAwait(false) is { } pause)
         {
-            holder.Stopping.ThrowIfCancellationRequested();
-            var lease = await AcquireAsync(name, cancellationToken).ConfigureAwait(false);
-            await using var released = lease.ConfigureAwait(false);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost);
-            using var link = either.CancelGuardedWith(cancellationToken);
-            try
-            {
-                await work(lease, either.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (lease.Lost.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
-            {
-                // Wait in line again. Work that has canceled itself by releasing its lease may do so each time.
-                await Task.Delay(lease.WasReleased ? _pauseAfterRelease : TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
-                continue;
-            }
-
-            // After a pause of the process, IsHeld is false before Lost is canceled. Work that has returned because of it is not finished.
-            if (!lease.WasLost || cancellationToken.IsCancellationRequested)
-            {
-                return;
-            }
+            await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
         }
+
+        client.Node.Setbacks.Clear(name);
+    }
+
+    /// <returns>The pause before this node waits in line again; <see langword="null"/> if the work is finished.</returns>
+    private async Task<TimeSpan?> LeadOnceAsync(string name, Func<Lease, CancellationToken, Task> work, CancellationToken cancellationToken)
+    {
+        holder.Stopping.ThrowIfCancellationRequested();
+        var lease = await AcquireAsync(name, cancellationToken).ConfigureAwait(false);
+        await using var released = lease.ConfigureAwait(false);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost);
+        using var link = either.CancelGuardedWith(cancellationToken);
+        try
+        {
+            client.Node.Setbacks.Began(name);
+            await work(lease, either.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (lease.Lost.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            // Work that has canceled itself by releasing its lease may do so each time.
+            return lease.WasReleased ? _pauseAfterRelease : client.Node.PauseAfterLoss(lease);
+        }
+
+        // After a pause of the process, IsHeld is false before Lost is canceled. Work that has returned because of it is not finished.
+        return lease.WasLost && !cancellationToken.IsCancellationRequested ? client.Node.PauseAfterLoss(lease) : null;
     }
 
     /// <param name="name">The lease.</param>
@@ -171,16 +185,17 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     {
         client.CheckName(name);
         client.ThrowIfEnded(cancellationToken);
+        await client.Node.Thread;
         using var use = holder.Use(_kind);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, holder.Stopping);
         while (true)
         {
-            var session = await use.Renewer.OpenAsync(stop.Token).ConfigureAwait(false);
+            var session = await use.Renewer.OpenAsync(stop.Token).ConfigureAwait(true);
             var attempt = new LeaseAttempt(client, session, name);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(stop.Token, session.Lost);
             try
             {
-                var reply = await attempt.WaitAsync(timeout, either.Token).ConfigureAwait(false);
+                var reply = await attempt.WaitAsync(timeout, either.Token).ConfigureAwait(true);
                 if (reply.Status == StateCode.Granted && session.IsValid)
                 {
                     return Hold(name, reply.Fence, attempt, session, use.Renewer);
@@ -188,7 +203,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
 
                 if (reply.Status == StateCode.Waiting)
                 {
-                    await ReleaseAsync(attempt).ConfigureAwait(false);
+                    await ReleaseAsync(attempt).ConfigureAwait(true);
                     return null;
                 }
 
@@ -210,17 +225,17 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     {
         var metrics = client.Node.Metrics;
         var expiry = default(CancellationTokenRegistration);
-        var lease = new Lease(name, fence, attempt.Number, session, async lease =>
+        var lease = new Lease(name, fence, attempt.Number, session, lease =>
         {
             expiry.Unregister();
             if (lease.HasExpiredUnreported && !holder.Stopping.IsCancellationRequested)
             {
-                client.Node.ReportLost(lease, "it was not renewed in time");
+                client.Node.ReportLost(lease, session.ExplainLoss());
             }
 
             holder.Remove(renewer, lease);
             metrics.Released();
-            await ReleaseAsync(attempt).ConfigureAwait(false);
+            return ReleaseAsync(attempt);
         });
         metrics.Granted();
         expiry = session.Ending.UnsafeRegister(_ => Expire(lease, session), null);
@@ -233,17 +248,20 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         return lease;
     }
 
-    /// <summary>Cancels a lease whose session ends. Reports it after all leases are canceled, unless it was reported at its revocation or the node stops.</summary>
+    /// <summary>Cancels a lease whose session ends. Reports it on another thread, unless it was reported at its revocation or the node stops.</summary>
     private void Expire(Lease lease, Session session)
     {
         if (lease.Expire() && !holder.Stopping.IsCancellationRequested)
         {
-            var why = $"it was not renewed in time. The voters did not answer, the process was paused, or its thread pool was blocked ({ThreadPool.PendingWorkItemCount} work items were waiting)";
-            session.Lost.UnsafeRegister(_ => client.Node.ReportLost(lease, why), null);
+            var why = session.ExplainLoss();
+            client.Node.Thread.Post(() => client.Node.ReportLost(lease, why));
         }
     }
 
     /// <summary>Releases an attempt. Without a leader, that continues in the background, because the session may last much longer.</summary>
     private async Task ReleaseAsync(LeaseAttempt attempt)
-        => await attempt.ReleaseAsync().WaitAsync(client.Node.Options.LeaseTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    {
+        await client.Node.Thread;
+        await attempt.ReleaseAsync().WaitAsync(client.Node.Options.LeaseTime, client.Node.Thread.Clock).ConfigureAwait(WorkThread.StayQuietly);
+    }
 }

@@ -11,7 +11,7 @@ internal delegate Task LeaderRunner(Func<Lease, CancellationToken, Task> work);
 internal delegate Task ShardRunner(int shard, string leaseName, LeaderRunner lead, CancellationToken moved);
 
 /// <summary>Distributes numbered shards of work over the participating nodes. A lease for each shard prevents two nodes from running it while they see different members.</summary>
-internal sealed class SharedWork(IMesh mesh, ILeases leases, ShardCount count, ShardRunner runShard, ConsensusLog log)
+internal sealed class SharedWork(IMesh mesh, ILeases leases, ShardCount count, FailingShards failing, ShardRunner runShard, ConsensusLog log)
 {
     private const string KeyPrefix = "share/";
 
@@ -124,7 +124,8 @@ internal sealed class SharedWork(IMesh mesh, ILeases leases, ShardCount count, S
 
     private async Task MoveAsync(OwnerView view, CancellationToken cancellationToken)
     {
-        if (view.Number == _viewNumber)
+        var haveFailuresChanged = await failing.UpdateAsync(cancellationToken).ConfigureAwait(false);
+        if (view.Number == _viewNumber && !haveFailuresChanged)
         {
             return;
         }
@@ -132,7 +133,7 @@ internal sealed class SharedWork(IMesh mesh, ILeases leases, ShardCount count, S
         _viewNumber = view.Number;
         for (var shard = 0; shard < count.Own; shard++)
         {
-            var isHere = view.OwnersOf(count.LeaseOf(shard), 1).Contains(mesh.Self.Id);
+            var isHere = failing.RunsHere(shard, view);
             if (isHere && !_running.ContainsKey(shard))
             {
                 var (number, stop) = (shard, CancellationTokenSource.CreateLinkedTokenSource(cancellationToken));

@@ -1,36 +1,59 @@
+using Chirps.Consensus.Http;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.Voting;
+using Chirps.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
 
 namespace Chirps.Consensus;
 
-/// <summary>Starts the voter with the host. When the host stops, it releases all leases, hands over the seat and stops the voter, before the node leaves the mesh.</summary>
-internal sealed class ConsensusHostedService(IServiceProvider services, IHostApplicationLifetime lifetime) : IHostedService
+/// <summary>Starts the voter with the host, and adds leases and the voter to the <see cref="StopPlan"/>. Its place among the hosted services does not matter for the stop.</summary>
+internal sealed class ConsensusHostedService(IServiceProvider services) : IHostedLifecycleService
 {
-    // The stop resolves no services, because the host may be disposed at the same time.
-    private readonly TimeSpan _shutdownTime = services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
-    private VoterNode? _node;
-    private SessionHolder? _holder;
+    private readonly Lock _gate = new();
 
+    // The stop resolves no services, because the host may be disposed at the same time.
+    private (StopPlan Stop, HeldLeases Held)? _started;
+
+    /// <summary>Can be repeated, because a silo may need the voter before the host has reached this service.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        _node = await Task.Run(services.GetRequiredService<VoterNode>, cancellationToken).ConfigureAwait(false);
-        _holder = services.GetRequiredService<SessionHolder>();
-        lifetime.ApplicationStopping.Register(_node.BeginStop);
+        var voter = await Task.Run(services.GetRequiredService<VoterNode>, cancellationToken).ConfigureAwait(false);
+        var (stop, holder) = (services.GetRequiredService<StopPlan>(), services.GetRequiredService<SessionHolder>());
+        var held = services.GetRequiredService<HeldLeases>();
+        lock (_gate)
+        {
+            if (_started is not null)
+            {
+                return;
+            }
+
+            _started = (stop, held);
+        }
+
+        stop.Begun.Register(voter.BeginStop);
+        stop.Add(ShutdownPhase.ReleaseLeases, holder.StopAsync);
+        stop.Add(ShutdownPhase.HandOver, async limit =>
+        {
+            await voter.HandOverAsync(limit).ConfigureAwait(false);
+            await voter.DisposeAsync().ConfigureAwait(false);
+        });
     }
 
-    public async Task StopAsync(CancellationToken cancellationToken)
+    /// <summary>Delays the stop of the web server until its clients have released their leases. Otherwise, the next holders would wait until the promised time is over.</summary>
+    public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        if (_node is { } node && _holder is { } holder)
+        if (_started is var (stop, held))
         {
-            // The users of leases get half of the shutdown time. The voter needs the rest.
-            using var users = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            users.CancelAfter(_shutdownTime > TimeSpan.Zero ? _shutdownTime / 2 : _shutdownTime);
-            await holder.StopAsync(users.Token).ConfigureAwait(false);
-            await node.HandOverAsync(cancellationToken).ConfigureAwait(false);
-            await node.DisposeAsync().ConfigureAwait(false);
+            await held.StopAsync().WaitAsync(stop.WorkTimeLeft, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 }

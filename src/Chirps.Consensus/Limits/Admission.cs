@@ -15,6 +15,9 @@ internal sealed class Admission(Usage max)
     /// <summary>Values up to this size get twice as much, so that large ones cannot keep them out.</summary>
     private const int SmallValueBytes = 4096;
 
+    /// <summary>The room beyond the limits that only Orleans' membership tables can use. A silo cannot start without writing its table.</summary>
+    private static readonly Usage _tableReserve = new(Values: 1000, ValueBytes: 8 << 20);
+
     private readonly Queue<(ulong Index, Usage Growth, PutCommand? Write)> _pending = [];
     private readonly HashSet<Guid> _pendingWrites = [];
     private Usage _pendingGrowth;
@@ -50,13 +53,14 @@ internal sealed class Admission(Usage max)
         }
 
         var growth = state.GrowthOf(command);
-        if (state.Usage.ExceededBy(growth, max) is { } limit)
+        var allowed = command is PutCommand { Key: var key } && IsMembershipTable(key) ? max + _tableReserve : max;
+        if (state.Usage.ExceededBy(growth, allowed) is { } limit)
         {
             return new LimitReply(limit, max[limit]);
         }
 
         // Whether the command fits depends on commands that are not applied yet.
-        return (state.Usage + _pendingGrowth).ExceededBy(growth, max) is null ? null : DeclinedReply.Busy;
+        return (state.Usage + _pendingGrowth).ExceededBy(growth, allowed) is null ? null : DeclinedReply.Busy;
     }
 
     /// <summary>Records that a command has entered the log.</summary>
@@ -76,6 +80,8 @@ internal sealed class Admission(Usage max)
             _pendingBytes += write.Value.Length;
         }
     }
+
+    private static bool IsMembershipTable(string key) => key.StartsWith("orleans/", StringComparison.Ordinal) && key.EndsWith("/members", StringComparison.Ordinal);
 
     private bool HasRoomFor(PutCommand write) => _pendingBytes < (write.Value.Length <= SmallValueBytes ? 2 * PendingBytesMax : PendingBytesMax);
 

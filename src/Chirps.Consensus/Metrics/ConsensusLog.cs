@@ -49,8 +49,17 @@ internal sealed partial class ConsensusLog(ILogger logger)
     [LoggerMessage(6019, LogLevel.Warning, "This voter stopped for lack of memory, threads or file descriptors. It starts again from its files, without a restart of the process")]
     public partial void LogRestarting();
 
-    [LoggerMessage(6027, LogLevel.Information, "Lost the lease {Name} with fence {Fence}: {Why}")]
+    [LoggerMessage(6027, LogLevel.Warning, "Lost the lease {Name} with fence {Fence}: {Why}")]
     public partial void LogLost(string name, long fence, string why);
+
+    [LoggerMessage(6036, LogLevel.Information, "The node stops or leaves, so the holder of the lease {Name} with fence {Fence} is told to end its work")]
+    public partial void LogEnding(string name, long fence);
+
+    [LoggerMessage(6037, LogLevel.Warning, "The lease {Name} with fence {Fence} was not released within the time for the stop. The next holder waits until it has expired")]
+    public partial void LogLeftToExpire(string name, long fence);
+
+    [LoggerMessage(6112, LogLevel.Warning, "The work of the lease {Name} has lost it {Count} times in a row. This node waits for {Pause} before it asks for the lease again")]
+    public partial void LogInterrupted(string name, int count, TimeSpan pause);
 
     [LoggerMessage(6111, LogLevel.Warning, "{Name} has {Own} shards on this node, and {Other} on another one. Only the nodes with {InForce} run shards, until all of them have stopped")]
     public partial void LogShardCountsDiffer(string name, int own, int other, int inForce);

@@ -3,11 +3,13 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Chirps.Consensus.Sessions;
+using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus.Schedules;
 
 /// <summary>Stores in agreed values when the work of a lease has last run.</summary>
-internal sealed partial class RunStore(IAgreedValues values)
+internal sealed partial class RunStore(IAgreedValues values, ConsensusClient client)
 {
     private const string Schedules = "schedule";
     private const string Periods = "once-per";
@@ -19,15 +21,47 @@ internal sealed partial class RunStore(IAgreedValues values)
     /// <summary>Stores the progress of a schedule, unless another node has changed it since it was read.</summary>
     /// <returns>Whether it was certainly stored.</returns>
     public Task<bool> ReplaceProgressAsync(string name, ScheduleProgress progress, long version, CancellationToken cancellationToken)
-        => TryWriteAsync(KeyOf(Schedules, name), JsonSerializer.SerializeToUtf8Bytes(progress, RunJson.Default.ScheduleProgress), version, cancellationToken);
+        => TryWriteAsync(KeyOf(Schedules, name), JsonSerializer.SerializeToUtf8Bytes(progress with { Name = name }, RunJson.Default.ScheduleProgress), version, cancellationToken);
 
     /// <summary>Stores the progress of a schedule, unless it is further already.</summary>
     public Task AdvanceAsync(string name, ScheduleProgress progress, CancellationToken cancellationToken)
-        => AdvanceAsync(KeyOf(Schedules, name), progress, static one => one.DoneUntil, RunJson.Default.ScheduleProgress, cancellationToken);
+        => AdvanceAsync(KeyOf(Schedules, name), progress with { Name = name }, static one => one.DoneUntil, RunJson.Default.ScheduleProgress, cancellationToken);
 
     /// <summary>Removes an open run of a schedule, so that it does not count as a crash.</summary>
     public Task WithdrawRunAsync(string name, long fence, CancellationToken cancellationToken)
         => ChangeAsync(KeyOf(Schedules, name), stored => stored?.WithoutRun(fence), RunJson.Default.ScheduleProgress, cancellationToken);
+
+    /// <inheritdoc cref="ILeases.ListSchedulesAsync"/>
+    public async Task<IReadOnlyList<ScheduleInfo>> ListAsync(CancellationToken cancellationToken)
+    {
+        var (prefix, schedules) = (PrefixOf(Schedules), new List<ScheduleInfo>());
+        for (var request = new ListValuesRequest(prefix, ""); ;)
+        {
+            var page = await client.AskLeaderAsync(request, cancellationToken).ConfigureAwait(false) as ValuesReply
+                ?? throw new NotSupportedException("Schedules cannot be listed while a node of Chirps 0.5 or older leads the voters.");
+            if (page.Rows is not [.., var last])
+            {
+                return schedules;
+            }
+
+            foreach (var row in page.Rows)
+            {
+                var stored = JsonSerializer.Deserialize(row.Value.Span, RunJson.Default.ScheduleProgress)!;
+                schedules.Add(new ScheduleInfo(row.Key[prefix.Length..], stored.Name, stored.Schedule, stored.DoneUntil, stored.Next) { HasOpenRun = stored.Open?.Fences.Count > 0 });
+            }
+
+            request = request with { After = last.Key };
+        }
+    }
+
+    /// <inheritdoc cref="ILeases.RetireScheduleAsync"/>
+    public async Task<bool> RetireAsync(string name, CancellationToken cancellationToken)
+        => await DeleteAsync(KeyOf(Schedules, name), static _ => true, cancellationToken).ConfigureAwait(false)
+            || (name.Length == 2 * SHA256.HashSizeInBytes && await DeleteAsync(PrefixOf(Schedules) + name, static _ => true, cancellationToken).ConfigureAwait(false));
+
+    /// <summary>Deletes a listed schedule, unless it has advanced since.</summary>
+    public Task<bool> RetireAsync(ScheduleInfo listed, CancellationToken cancellationToken)
+        => DeleteAsync(PrefixOf(Schedules) + listed.Id, stored => stored.DoneUntil == listed.DoneUntil && listed.HasOpenRun == stored.Open?.Fences.Count > 0, cancellationToken);
 
     /// <summary>Returns the last successful run; <see langword="null"/> if there was none.</summary>
     public async Task<LastRun?> ReadLastRunAsync(string name, CancellationToken cancellationToken)
@@ -49,7 +83,12 @@ internal sealed partial class RunStore(IAgreedValues values)
     }
 
     /// <summary>The name is hashed, so that the longest name of a lease fits into a key.</summary>
-    private static string KeyOf(string kind, string name) => $"chirps/{kind}/{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)))}";
+    private static string KeyOf(string kind, string name) => PrefixOf(kind) + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)));
+
+    private static string PrefixOf(string kind) => $"chirps/{kind}/";
+
+    private async Task<bool> DeleteAsync(string key, Func<ScheduleProgress, bool> condition, CancellationToken cancellationToken)
+        => await ChangeAsync(key, stored => stored is not null && condition(stored) ? null : stored, RunJson.Default.ScheduleProgress, cancellationToken).ConfigureAwait(false) is not null;
 
     private async Task<(T? Value, long Version)> ReadAsync<T>(string key, JsonTypeInfo<T> type, CancellationToken cancellationToken)
         where T : class

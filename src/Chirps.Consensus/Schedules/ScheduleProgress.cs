@@ -6,6 +6,9 @@ namespace Chirps.Consensus.Schedules;
 /// <param name="Next">The following occurrence of that expression, so that a node with a changed expression can tell whether one was missed.</param>
 internal sealed record ScheduleProgress(string Schedule, DateTimeOffset DoneUntil, DateTimeOffset Next)
 {
+    /// <summary>The name of the schedule, for lists. A node of 0.5 or older drops it.</summary>
+    public string? Name { get; init; }
+
     /// <summary>The occurrence that has begun and is not finished; <see langword="null"/> for none. A node of 0.4.0 ignores it, and drops it when it finishes one.</summary>
     public OpenRuns? Open { get; init; }
 

@@ -98,6 +98,10 @@ internal sealed partial class Scheduler
             // If the job could release the lease, the next holder would find its run open, and repeat it.
             run.Lease.IsLent = true;
             await work(run, either.Token).ConfigureAwait(false);
+            if (run.Lease.IsHeld)
+            {
+                node.Setbacks.Clear(run.Lease.Name);
+            }
         }
         catch (OperationCanceledException) when (IsInterrupted(run.Lease, cancellationToken))
         {
@@ -107,6 +111,7 @@ internal sealed partial class Scheduler
         {
             // Rethrowing would stop this host, and then each host that repeats the occurrence.
             node.Metrics.RunFailed();
+            node.Setbacks.Add(run.Lease.Name, $"threw {exception.GetType().Name}");
             LogFailed(logger, exception, run.Lease.Name, run.DueAt);
         }
         finally

@@ -16,6 +16,8 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Time
     /// <summary>Clocks that differ by more than this are reported.</summary>
     private static readonly TimeSpan _clockTolerance = TimeSpan.FromMinutes(10);
 
+    public RunStore Store => store;
+
     /// <summary>Checks a schedule, which counts as started from now on.</summary>
     /// <exception cref="ArgumentException">The expression is invalid, or never occurs.</exception>
     public ScheduledWork Prepare(string name, string schedule, Func<ScheduledRun, CancellationToken, Task> work, ScheduleOptions options)
@@ -41,6 +43,7 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Time
     {
         var (name, cron, time, _) = schedule;
         var wasAhead = false;
+        ScheduleProgress? known = null;
         while (true)
         {
             draining.ThrowIfCancellationRequested();
@@ -53,7 +56,10 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Time
             }
 
             wasAhead = isAhead;
-            switch (cron.Decide(now, stored))
+
+            // A schedule that was retired while in use continues where it was, and does not repeat an occurrence.
+            known = stored ?? known;
+            switch (stored is null && known is not null ? new ScheduleStep.Begin(known) : cron.Decide(now, stored))
             {
                 case ScheduleStep.Begin begin:
                     await store.ReplaceProgressAsync(name, begin.Progress, version, draining).ConfigureAwait(false);
@@ -64,16 +70,25 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Time
                 case ScheduleStep.Wait wait:
                     await SleepAsync(now, wait.Until, time, draining).ConfigureAwait(false);
                     break;
-                default:
-                    var lease = await leases.AcquireAsync(name, draining).ConfigureAwait(false);
-                    await using (lease.ConfigureAwait(false))
-                    {
-                        await RunIfDueAsync(schedule, lease, draining, cancellationToken).ConfigureAwait(false);
-                    }
-
+                case ScheduleStep.Run run:
+                    await RunUnderLeaseAsync(leases, schedule, draining, cancellationToken).ConfigureAwait(false);
+                    known = run.Progress;
                     break;
             }
         }
+    }
+
+    private async Task RunUnderLeaseAsync(ILeases leases, ScheduledWork schedule, CancellationToken draining, CancellationToken cancellationToken)
+    {
+        TimeSpan pause;
+        var lease = await leases.AcquireAsync(schedule.Name, draining).ConfigureAwait(false);
+        await using (lease.ConfigureAwait(false))
+        {
+            await RunIfDueAsync(schedule, lease, draining, cancellationToken).ConfigureAwait(false);
+            pause = lease.WasLost && !draining.IsCancellationRequested ? node.PauseAfterLoss(lease) : TimeSpan.Zero;
+        }
+
+        await Task.Delay(pause, draining).ConfigureAwait(false);
     }
 
     private static Task SleepAsync(DateTimeOffset from, DateTimeOffset until, TimeProvider time, CancellationToken cancellationToken)

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.State;
@@ -8,7 +7,7 @@ using Chirps.Node.Raft;
 namespace Chirps.Consensus.Sessions;
 
 /// <summary>Sends requests to the voters, and repeats those that get no answer. Every request can arrive more than once. Thread-safe.</summary>
-[SuppressMessage("Reliability", "CA1001", Justification = "Requests can outlive the host, and a semaphore without a wait handle has nothing to release.")]
+/// <remarks>Requests to the leader run on <see cref="ConsensusNode.Thread"/>.</remarks>
 internal sealed class ConsensusClient(ConsensusNode node)
 {
     private const string EndedText = "This node has stopped or left the mesh, so it cannot use leases and agreed values.";
@@ -22,9 +21,9 @@ internal sealed class ConsensusClient(ConsensusNode node)
     private readonly LeaderFinder _finder = new(node);
 
     // Writes take turns by size, so that they fit into the queue of the transport, and small requests do not wait behind them.
-    private readonly SemaphoreSlim _calls = new(node.Quotas.Calls);
-    private readonly SemaphoreSlim _mediumWrites = new(16);
-    private readonly SemaphoreSlim _largeWrites = new(2);
+    private readonly Turns _calls = new(node.Quotas.Calls);
+    private readonly Turns _mediumWrites = new(16);
+    private readonly Turns _largeWrites = new(2);
     private int _next;
 
     public ConsensusNode Node => node;
@@ -37,7 +36,7 @@ internal sealed class ConsensusClient(ConsensusNode node)
     /// <exception cref="ConsensusLimitException">The request was refused.</exception>
     public async Task<Reply> AskLeaderAsync(VoterRequest request, CancellationToken cancellationToken)
     {
-        var (reply, _) = await SendToLeaderAsync(request, cancellationToken).ConfigureAwait(false);
+        var (reply, _) = await SendToLeaderAsync(request, cancellationToken).ConfigureAwait(WorkThread.IsCurrent);
         return reply is LimitReply refused ? throw Refusal(refused.Limit, refused.Max) : reply;
     }
 
@@ -49,24 +48,26 @@ internal sealed class ConsensusClient(ConsensusNode node)
         ThrowIfEnded(cancellationToken);
 
         // An operator who lists the leases during an outage must not take the node out of its load balancer.
-        if (request is not ListPageRequest)
+        if (request is not (ListPageRequest or ListValuesRequest))
         {
             node.Group.MarkUsed();
         }
 
         var (slots, time) = request switch
         {
+            ListValuesRequest => (_largeWrites, _largeWriteTime),
             RenewRequest => (null, node.Options.LeaseTime),
             AcquireRequest { Wait.Ticks: > 0 } waiting => (null, waiting.Wait),
             ChangeRequest { Command: PutCommand { Value.Length: > LargeValueBytes } } => (_largeWrites, _largeWriteTime),
             ChangeRequest { Command: PutCommand { Value.Length: > MediumValueBytes } } => (_mediumWrites, _replyTimeout),
-            _ => ((SemaphoreSlim?)_calls, TimeSpan.Zero),
+            _ => ((Turns?)_calls, TimeSpan.Zero),
         };
-        await (slots?.WaitAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
+        await node.Thread;
+        await (slots?.TakeAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(true);
         try
         {
             using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, node.Channel.Closed);
-            return await RepeatAsync(request, time + _replyTimeout, either.Token).ConfigureAwait(false);
+            return await RepeatAsync(request, time + _replyTimeout, either.Token).ConfigureAwait(true);
         }
         catch (OperationCanceledException exception)
         {
@@ -75,7 +76,7 @@ internal sealed class ConsensusClient(ConsensusNode node)
         }
         finally
         {
-            slots?.Release();
+            slots?.Return();
         }
     }
 
@@ -169,10 +170,10 @@ internal sealed class ConsensusClient(ConsensusNode node)
         var wasRepeated = false;
 
         // A renewal does not wait for a search that the timeout of another request has caused.
-        var route = request is RenewRequest && _finder.Last is { } last ? last : await _finder.GetAsync(cancellationToken).ConfigureAwait(false);
+        var route = request is RenewRequest && _finder.Last is { } last ? last : await _finder.GetAsync(cancellationToken).ConfigureAwait(true);
         for (var pause = _backoff.First; ; pause = _backoff.Next(pause))
         {
-            var reply = await SendAsync(route, request, timeout, cancellationToken).ConfigureAwait(false);
+            var reply = await SendAsync(route, request, timeout, cancellationToken).ConfigureAwait(true);
             var isUnknown = reply is DeclinedReply { Reason: AnswerKind.Unknown } or NoReply { Outcome: RaftOutcome.DeadlinePassed or RaftOutcome.Closed };
             var works = !isUnknown && reply is not (NoReply or NotLeaderReply);
             _finder.Report(route, works);
@@ -182,9 +183,10 @@ internal sealed class ConsensusClient(ConsensusNode node)
             }
 
             wasRepeated |= isUnknown;
-            await Task.Delay(pause, route.Replaced).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, route.Replaced);
+            await Task.Delay(pause, node.Thread.Clock, either.Token).ConfigureAwait(WorkThread.StayQuietly);
             cancellationToken.ThrowIfCancellationRequested();
-            route = await _finder.GetAsync(cancellationToken).ConfigureAwait(false);
+            route = await _finder.GetAsync(cancellationToken).ConfigureAwait(true);
         }
     }
 
@@ -194,7 +196,7 @@ internal sealed class ConsensusClient(ConsensusNode node)
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, route.Replaced);
         try
         {
-            return await node.Channel.SendAsync(route.Node, route.Forwards ? new ForwardRequest(request, timeout) : request, timeout, either.Token).ConfigureAwait(false);
+            return await node.Channel.SendAsync(route.Node, route.Forwards ? new ForwardRequest(request, timeout) : request, timeout, either.Token).ConfigureAwait(true);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

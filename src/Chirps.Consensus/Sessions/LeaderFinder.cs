@@ -54,6 +54,7 @@ internal sealed class LeaderFinder(ConsensusNode node)
     /// <summary>Searches for a route, while requests continue to use the present one unless it has failed.</summary>
     public async Task<LeaderRoute> SearchAsync(CancellationToken cancellationToken)
     {
+        await node.Thread;
         Search search;
         bool isNew;
         lock (_gate)
@@ -70,7 +71,7 @@ internal sealed class LeaderFinder(ConsensusNode node)
 
         try
         {
-            return await search.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+            return await search.Task.WaitAsync(cancellationToken).ConfigureAwait(true);
         }
         finally
         {
@@ -95,11 +96,12 @@ internal sealed class LeaderFinder(ConsensusNode node)
 
     private async Task RunAsync(Search search)
     {
+        await node.Thread;
         var startedAt = Stopwatch.GetTimestamp();
         for (var pause = _backoff.First; IsNeeded(search); pause = _backoff.Next(pause))
         {
             ProbeVoters(mayForward: Stopwatch.GetElapsedTime(startedAt) >= _forwardAfter);
-            await ((Task)search.Task).WaitAsync(pause).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)search.Task).WaitAsync(pause, node.Thread.Clock).ConfigureAwait(WorkThread.StayQuietly);
         }
     }
 
@@ -133,7 +135,8 @@ internal sealed class LeaderFinder(ConsensusNode node)
 
     private async Task ProbeVoterAsync(MemberId voter, bool mayForward)
     {
-        if (await ProbeAsync(voter, forwards: false).ConfigureAwait(false) is not NotLeaderReply { Leader.IsDefault: false } follower)
+        await node.Thread;
+        if (await ProbeAsync(voter, forwards: false).ConfigureAwait(true) is not NotLeaderReply { Leader.IsDefault: false } follower)
         {
             return;
         }
@@ -145,7 +148,7 @@ internal sealed class LeaderFinder(ConsensusNode node)
 
         if (mayForward)
         {
-            await ProbeAsync(voter, forwards: true).ConfigureAwait(false);
+            await ProbeAsync(voter, forwards: true).ConfigureAwait(true);
         }
     }
 
@@ -160,16 +163,16 @@ internal sealed class LeaderFinder(ConsensusNode node)
             }
         }
 
-        var reply = await node.Channel.SendAsync(voter, forwards ? new ForwardRequest(ReadRequest.Probe, _probeTimeout) : ReadRequest.Probe, _probeTimeout).ConfigureAwait(false);
+        var reply = await node.Channel.SendAsync(voter, forwards ? new ForwardRequest(ReadRequest.Probe, _probeTimeout) : ReadRequest.Probe, _probeTimeout).ConfigureAwait(true);
         lock (_gate)
         {
             _probing.Remove((voter, forwards));
+        }
 
-            // A forwarded probe that succeeds after the search has ended must not replace a direct route.
-            if (reply is ValueReply && (!forwards || _search is not null))
-            {
-                Use(voter, forwards);
-            }
+        // A forwarded probe that succeeds after the search has ended must not replace a direct route.
+        if (reply is ValueReply && (!forwards || _search is not null))
+        {
+            Use(voter, forwards);
         }
 
         return reply;
@@ -177,18 +180,23 @@ internal sealed class LeaderFinder(ConsensusNode node)
 
     private void Use(MemberId voter, bool forwards)
     {
-        if (_route is null || _route.Node != voter || _route.Forwards != forwards)
+        var (former, search) = (_route, _search);
+        var route = former is not null && former.Node == voter && former.Forwards == forwards ? former : new LeaderRoute(voter, forwards);
+        lock (_gate)
         {
-            var former = _route;
-            _route = new LeaderRoute(voter, forwards);
+            (_route, _search, _hasFailed, _probedDirectlyAt) = (route, null, false, Stopwatch.GetTimestamp());
+        }
+
+        if (route != former)
+        {
             former?.Replace();
         }
 
-        _search?.SetResult(_route);
-        (_search, _hasFailed, _probedDirectlyAt) = (null, false, Stopwatch.GetTimestamp());
+        search?.SetResult(route);
     }
 
-    private sealed class Search() : TaskCompletionSource<LeaderRoute>(TaskCreationOptions.RunContinuationsAsynchronously)
+    /// <summary>Begins and ends on the node's thread, where its callers continue at once.</summary>
+    private sealed class Search : TaskCompletionSource<LeaderRoute>
     {
         /// <summary>The number of callers that wait for the result.</summary>
         public int Callers { get; set; }

@@ -15,8 +15,8 @@ internal sealed class LeaderRoute(MemberId node, bool forwards = false)
 
     public bool Forwards => forwards;
 
-    /// <summary>Canceled when requests have to go elsewhere. Callbacks run on the thread pool.</summary>
+    /// <summary>Canceled when requests have to go elsewhere. Callbacks run on the thread that replaces the route, so they must not block.</summary>
     public CancellationToken Replaced => _replaced.Token;
 
-    public void Replace() => _ = _replaced.CancelAsync();
+    public void Replace() => _replaced.Cancel();
 }

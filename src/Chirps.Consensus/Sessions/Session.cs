@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using Chirps.Engine.Time;
 
 namespace Chirps.Consensus.Sessions;
@@ -15,14 +16,16 @@ internal sealed class Session(Guid id, Func<MeshInstant> clock)
     private long _until;
     private long _timeTicks;
     private long _attempts;
+    private MeshInstant? _sentAt;
+    private TimeSpan _longestPause; // between two renewals that were sent, since the last answer
     private int _ended;
 
     public Guid Id => id;
 
-    /// <summary>Canceled when the session has ended.</summary>
+    /// <summary>Canceled when the session has ended. Its callbacks run on the thread that ends it, so they must not block.</summary>
     public CancellationToken Lost => _lost.Token;
 
-    /// <summary>Canceled just before <see cref="Lost"/>. Its callbacks run on the thread that ends the session, so they must not block or log.</summary>
+    /// <summary>Canceled just before <see cref="Lost"/>, in the same way.</summary>
     public CancellationToken Ending => _ending.Token;
 
     /// <summary>Whether the session is valid at this moment. Checks the clock, so it is correct even if <see cref="Lost"/> is not canceled yet, for example after a pause of the process.</summary>
@@ -44,6 +47,33 @@ internal sealed class Session(Guid id, Func<MeshInstant> clock)
     /// <summary>Returns the number of the next attempt to acquire a lease.</summary>
     public long NextAttempt() => Interlocked.Increment(ref _attempts);
 
+    /// <summary>Records that a renewal is sent.</summary>
+    public void Renewing(MeshInstant now)
+    {
+        lock (_gate)
+        {
+            (_longestPause, _sentAt) = (LongestPause(now), now);
+        }
+    }
+
+    /// <summary>Explains why the session is not valid.</summary>
+    public string ExplainLoss()
+    {
+        lock (_gate)
+        {
+            var now = clock();
+            if (now < Until)
+            {
+                return "the voters have ended its session";
+            }
+
+            var pause = LongestPause(now);
+            return pause > Time / 2
+                ? string.Create(CultureInfo.InvariantCulture, $"this process did not run for {pause.TotalSeconds:0.#} s, which is too long for the lease time of {Time.TotalSeconds:0.#} s")
+                : string.Create(CultureInfo.InvariantCulture, $"no majority of the voters answered within the lease time of {Time.TotalSeconds:0.#} s");
+        }
+    }
+
     /// <summary>Extends the session after the leader has answered a renewal.</summary>
     public void Confirm(MeshInstant sentAt, TimeSpan time)
     {
@@ -52,6 +82,7 @@ internal sealed class Session(Guid id, Func<MeshInstant> clock)
             // An expired session stays expired: its leases were already reported as lost.
             if (_until == 0 || IsValid)
             {
+                _longestPause = TimeSpan.Zero;
                 Volatile.Write(ref _timeTicks, time.Ticks);
                 Volatile.Write(ref _until, Math.Max(_until, (sentAt + time).Nanoseconds));
             }
@@ -71,7 +102,7 @@ internal sealed class Session(Guid id, Func<MeshInstant> clock)
         return left;
     }
 
-    /// <summary>Ends the session, so its leases are lost. The callbacks of <see cref="Lost"/> run on the thread pool.</summary>
+    /// <summary>Ends the session, so its leases are lost.</summary>
     public void End()
     {
         if (Interlocked.Exchange(ref _ended, 1) != 0)
@@ -85,7 +116,9 @@ internal sealed class Session(Guid id, Func<MeshInstant> clock)
         }
         finally
         {
-            _lost.CancelGuarded();
+            _lost.Cancel();
         }
     }
+
+    private TimeSpan LongestPause(MeshInstant now) => _sentAt is { } sentAt && now - sentAt > _longestPause ? now - sentAt : _longestPause;
 }

@@ -8,13 +8,11 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
     private static readonly TimeSpan _idleTime = TimeSpan.FromSeconds(10);
 
     private readonly Func<MeshInstant> _clock = clock ?? SteadyClock.Now;
-    private readonly AutoResetEvent _wake = new(initialState: false);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
     private readonly Dictionary<SessionKind, Entry> _sessions = [];
-    private Thread? _thread; // not the thread pool: if that is busy, renewals would be sent too late
+    private GuardedTimer? _timer; // on the node's thread
     private Task? _stop;
-    private volatile bool _isStopped;
 
     /// <summary>Canceled when the node stops. No lease is granted afterwards.</summary>
     public CancellationToken Stopping => _stopping.Token;
@@ -27,6 +25,7 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_stop is not null, this);
+            _timer ??= new GuardedTimer(Advance, client.Node.Log.Logger, client.Node.Thread.Clock);
             if (!_sessions.TryGetValue(kind, out var entry))
             {
                 if (!client.Node.Quotas.LeaseTimes.TryTake())
@@ -36,13 +35,6 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
 
                 _sessions[kind] = entry = new Entry(new SessionRenewer(client, kind, _clock, Wake));
                 Wake();
-            }
-
-            if (_thread is null)
-            {
-                var thread = new Thread(() => LoopGuard.Run("Renewing leases", Run, client.Node.Log.Logger)) { IsBackground = true, Name = "leases", Priority = ThreadPriority.AboveNormal };
-                thread.UnsafeStart();
-                _thread = thread; // if it could not start, the next use tries again
             }
 
             entry.Uses++;
@@ -102,15 +94,18 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
 
         await _stopping.CancelAsync().ConfigureAwait(false);
         Array.ForEach(leases, static lease => lease.Abandon());
-        Array.ForEach(leases, lease => client.Node.Log.LogLost(lease.Name, lease.Fence, "the node stops or leaves, and the lease is still in use"));
+        Array.ForEach(leases, lease => client.Node.Log.LogEnding(lease.Name, lease.Fence));
         await Task.WhenAll(leases.Select(static lease => lease.Disposed)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _isStopped = true;
-        Wake();
-        _thread?.Join();
+        foreach (var lease in leases.Where(lease => lease.Left > TimeSpan.Zero && !client.Node.Channel.Closed.IsCancellationRequested))
+        {
+            client.Node.Log.LogLeftToExpire(lease.Name, lease.Fence);
+        }
+
+        _timer?.Dispose();
         await Task.WhenAll(renewers.Select(static renewer => renewer.CloseAsync())).ConfigureAwait(false);
     }
 
-    private void Wake() => _wake.Set();
+    private void Wake() => _timer!.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
 
     private void EndUse(Entry entry)
     {
@@ -121,30 +116,15 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
         }
     }
 
-    private void Run()
+    private void Advance()
     {
-        while (!_isStopped)
+        var now = _clock();
+        var (active, idle) = TakeIdle(now);
+        Array.ForEach(idle, static renewer => _ = renewer.CloseAsync());
+        if (active.Length > 0)
         {
-            var now = _clock();
-            var (active, idle) = TakeIdle(now);
-            Array.ForEach(idle, static renewer => _ = renewer.CloseAsync());
-            if (active.Length == 0)
-            {
-                _wake.WaitOne();
-                continue;
-            }
-
-            var next = now + _idleTime;
-            foreach (var renewer in active)
-            {
-                next = MeshInstant.Min(next, renewer.Advance(now));
-            }
-
-            var wait = next - _clock();
-            if (wait > TimeSpan.Zero)
-            {
-                _wake.WaitOne(wait + TimeSpan.FromMilliseconds(1));
-            }
+            var next = active.Aggregate(now + _idleTime, (next, renewer) => MeshInstant.Min(next, renewer.Advance(now)));
+            _timer!.Change(next - now, Timeout.InfiniteTimeSpan);
         }
     }
 

@@ -41,7 +41,7 @@ internal sealed class VoterChannel(INodeContext mesh, IRaftTransport transport, 
     public static int MessageBytesOf(MeshOptions options) => Math.Min(options.Limits.ControlBytes, Math.Min(options.Raft.PeerQueueBytes, options.Raft.GroupQueueBytes));
 
     /// <summary>Begins to receive. Call it before the first request is sent.</summary>
-    /// <param name="answer">Answers a request, which is <see langword="null"/> if it is unknown or damaged. Starts on the transport's thread.</param>
+    /// <param name="answer">Answers a request, which is <see langword="null"/> if it is unknown or damaged. Starts on the node's thread.</param>
     public void Open(Func<VoterRequest?, Task<Reply>> answer) => _requests = transport.Open(Number, new RaftGroupOptions { Arrived = requests => Serve(requests, answer) });
 
     /// <summary>Closes the channel when the requests in progress are answered, or the time is over.</summary>
@@ -68,7 +68,7 @@ internal sealed class VoterChannel(INodeContext mesh, IRaftTransport transport, 
             return new LimitReply(Limit.Size, MessageBytes);
         }
 
-        var answer = await _requests.RequestAsync(node, bytes, timeout, LaneFor(_requests, node, bytes), cancellationToken).ConfigureAwait(false);
+        var answer = await _requests.RequestAsync(node, bytes, timeout, LaneFor(_requests, node, bytes), cancellationToken).ConfigureAwait(WorkThread.IsCurrent);
         return answer.Outcome == RaftOutcome.Answered ? request.DecodeReply(answer.Message) : new NoReply(answer.Outcome);
     }
 
@@ -95,8 +95,9 @@ internal sealed class VoterChannel(INodeContext mesh, IRaftTransport transport, 
     {
         try
         {
+            await mesh.Thread;
             var request = VoterRequest.Decode(delivery.Message);
-            var bytes = (await answer(request).ConfigureAwait(false)).Encode();
+            var bytes = (await answer(request).ConfigureAwait(true)).Encode();
             var sent = requests.Answer(delivery with { Class = LaneFor(requests, delivery.From, bytes) }, bytes);
 
             // Only the replies to reads are large, and reads have no effect.

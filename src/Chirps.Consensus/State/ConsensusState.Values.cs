@@ -1,4 +1,5 @@
 using Chirps.Consensus.Replication;
+using Chirps.Consensus.Wire;
 
 namespace Chirps.Consensus.State;
 
@@ -16,6 +17,13 @@ internal sealed partial class ConsensusState
 
     /// <summary>Returns a value. Its version is 0 if it does not exist.</summary>
     public (ReadOnlyMemory<byte> Value, long Version) Get(string key) => _values.TryGetValue(key, out var item) ? (item.Value, item.Version) : default;
+
+    /// <summary>Returns the values whose keys have a prefix and follow a key, in no order.</summary>
+    public ValueRow[] ListValues(string prefix, string after) =>
+    [
+        .. _values.Where(one => one.Key.StartsWith(prefix, StringComparison.Ordinal) && string.CompareOrdinal(one.Key, after) > 0)
+            .Select(static one => new ValueRow(one.Key, one.Value.Version, one.Value.Value)),
+    ];
 
     private Usage GrowthOfWrite(PutCommand put) => _values.TryGetValue(put.Key, out var item)
         ? new Usage(ValueBytes: Math.Max(0, put.Value.Length - item.Value.Length))

@@ -21,7 +21,7 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
     /// <summary>The answer to the requests that still wait when this node stops.</summary>
     public Answer Successor { get; set; } = new(AnswerKind.NotLeader);
 
-    /// <summary>Starts on the transport's thread, so it must not block.</summary>
+    /// <summary>Runs on the node's thread, so it must not block. Only lists use the thread pool.</summary>
     public Task<Reply> AnswerAsync(RunningReplica running, VoterRequest? request) => request switch
     {
         RenewRequest renew => RenewAsync(running, renew.Session),
@@ -32,6 +32,7 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
         ReadHolderRequest read => WithinAsync(node.Quotas.ServedReads, () => ReadAsync(running, null, state => HolderOf(state, read.Name))),
         ListPageRequest { Listing: not 0 } page => Task.Run(() => _listings.Next(page)),
         ListRequest list => WithinAsync(_listing, () => ListAsync(running, isPaged: list is ListPageRequest)),
+        ListValuesRequest list => WithinAsync(_listing, () => ListAsync(running, list)),
         WatchRequest when !node.Group.IsVoter => Task.FromResult<Reply>(new NotLeaderReply()),
         WatchValueRequest watch => WatchAsync(running, watch.Key, state => state.Get(watch.Key).Version == watch.KnownVersion ? null : ValueOf(state, watch.Key)),
         WatchLeaseRequest watch => WatchAsync(running, watch.Name, state => state.HolderOf(watch.Name).Fence == watch.KnownFence ? null : HolderOf(state, watch.Name)),
@@ -50,7 +51,7 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
 
         try
         {
-            return await answer().ConfigureAwait(false);
+            return await answer().ConfigureAwait(WorkThread.IsCurrent);
         }
         finally
         {
@@ -73,7 +74,7 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
     private static async Task<Reply> ReadAsync(RunningReplica running, Func<MeshInstant, bool>? first, Func<ConsensusState, Reply> read)
     {
         Reply? reply = null;
-        var answer = await running.Raft.ReadAsync(RunningReplica.Group, first, state => reply = read(state)).ConfigureAwait(false);
+        var answer = await running.Raft.ReadAsync(RunningReplica.Group, first, state => reply = read(state)).ConfigureAwait(WorkThread.IsCurrent);
         return reply ?? Reply.Declined(answer);
     }
 
@@ -104,15 +105,15 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
     private async Task<Reply> ChangeAsync(RunningReplica running, ChangeRequest request)
     {
         // A new group leads before its fences are raised, and its founder may have crashed in between.
-        return await running.RaiseAsync().ConfigureAwait(false) is { } declined
+        return await running.RaiseAsync().ConfigureAwait(WorkThread.IsCurrent) is { } declined
             ? Reply.Declined(declined)
-            : await ProposeAsync(running, request.Command, request.ReplyFor).ConfigureAwait(false);
+            : await ProposeAsync(running, request.Command, request.ReplyFor).ConfigureAwait(WorkThread.IsCurrent);
     }
 
     private async Task<Reply> AcquireAsync(RunningReplica running, AcquireRequest request)
     {
         var (command, leader) = (request.Command, running.Hook.Leader);
-        var reply = await ProposeAsync(running, command, AttemptReply.Of).ConfigureAwait(false);
+        var reply = await ProposeAsync(running, command, AttemptReply.Of).ConfigureAwait(WorkThread.IsCurrent);
         if (reply is not AttemptReply { Status: StateCode.Waiting } || request.Wait <= TimeSpan.Zero)
         {
             return reply;
@@ -123,14 +124,14 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
         {
             var attempt = AttemptReply.Of(state.StatusOf(command.Name, command.Session, command.Attempt));
             return attempt.Status == StateCode.Waiting ? null : attempt;
-        })).ConfigureAwait(false);
+        })).ConfigureAwait(WorkThread.IsCurrent);
     }
 
     private async Task<Reply> ProposeAsync(RunningReplica running, StateCommand command, Func<CommandResult, Reply> replyFor)
     {
         var admission = running.Hook.Admission;
         Reply? checkedReply = null;
-        var answer = await running.Raft.ProposeAsync(RunningReplica.Group, command.Encode(), Admit, (state, index) => admission.Proposed(command, state, index)).ConfigureAwait(false);
+        var answer = await running.Raft.ProposeAsync(RunningReplica.Group, command.Encode(), Admit, (state, index) => admission.Proposed(command, state, index)).ConfigureAwait(WorkThread.IsCurrent);
         var reply = answer.Kind switch
         {
             AnswerKind.Applied => replyFor(answer.Result),
@@ -164,6 +165,13 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
         return isPaged ? _listings.First(leases) : new ListReply(LeaseListings.Sort(leases));
     }
 
+    private async Task<Reply> ListAsync(RunningReplica running, ListValuesRequest request)
+    {
+        ValueRow[] values = [];
+        var answer = await running.Raft.ReadAsync(RunningReplica.Group, state => values = state.ListValues(request.Prefix, request.After)).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        return answer.Kind == AnswerKind.Value ? ValuesReply.FirstPage(values, node.Channel.MessageBytes / 2) : Reply.Declined(answer);
+    }
+
     private async Task<Reply> ForwardAsync(LeaderRoute leader, ForwardRequest forward)
     {
         if (leader.Node.IsDefault)
@@ -175,7 +183,7 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
         using var either = CancellationTokenSource.CreateLinkedTokenSource(leader.Replaced, stopping);
         try
         {
-            return await node.Channel.SendAsync(leader.Node, forward.Request, forward.Timeout, either.Token).ConfigureAwait(false);
+            return await node.Channel.SendAsync(leader.Node, forward.Request, forward.Timeout, either.Token).ConfigureAwait(WorkThread.IsCurrent);
         }
         catch (OperationCanceledException)
         {
@@ -195,7 +203,8 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
     /// <param name="check">Returns the reply if the condition is satisfied.</param>
     private async Task<Reply> WaitAsync(RunningReplica running, LeaderRoute leader, StatePart part, TimeSpan wait, Reply unchanged, Func<ConsensusState, Reply?> check)
     {
-        var answer = new TaskCompletionSource<Reply>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await node.Thread;
+        var answer = new TaskCompletionSource<Reply>(); // completed by the replica, and awaited on this thread
         bool Condition(ConsensusState state) => check(state) is { } reply && answer.TrySetResult(reply);
         if (!running.Raft.Post(RunningReplica.Group, (_, _, state) => running.Hook.Add(state, part, Condition)))
         {
@@ -204,10 +213,10 @@ internal sealed class LeaseServer(ConsensusNode node, TimeProvider time, Cancell
 
         var longest = leader.Node.IsDefault ? _waitWithoutLeader : VoterRequest.LongestWait;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(leader.Replaced, stopping);
-        await ((Task)answer.Task).WaitAsync(wait < longest ? wait : longest, time, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)answer.Task).WaitAsync(wait < longest ? wait : longest, node.Thread.Clock, either.Token).ConfigureAwait(WorkThread.StayQuietly);
         if (answer.Task.IsCompleted)
         {
-            return await answer.Task.ConfigureAwait(false);
+            return await answer.Task.ConfigureAwait(WorkThread.IsCurrent);
         }
 
         running.Raft.Post(RunningReplica.Group, (_, _, _) => running.Hook.Remove(part, Condition));

@@ -39,11 +39,11 @@ internal sealed class RunningReplica(RaftNode<ConsensusState> raft, ConsensusHoo
         }
 
         var isRaised = false;
-        var answer = await raft.ReadAsync(Group, state => isRaised = state.IsRaised).ConfigureAwait(false);
+        var answer = await raft.ReadAsync(Group, state => isRaised = state.IsRaised).ConfigureAwait(WorkThread.IsCurrent);
         if (answer.Kind == AnswerKind.Value && !isRaised)
         {
             // The only use of the time of day: earlier groups had lower fences, unless the clock was set back since then.
-            answer = await raft.ProposeAsync(Group, new RaiseCommand(RevisionAt(time.GetUtcNow())).Encode()).ConfigureAwait(false);
+            answer = await raft.ProposeAsync(Group, new RaiseCommand(RevisionAt(time.GetUtcNow())).Encode()).ConfigureAwait(WorkThread.IsCurrent);
             isRaised = answer.Kind == AnswerKind.Applied;
         }
 

@@ -21,6 +21,8 @@ internal sealed class VoterNode : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _steering;
     private readonly Lazy<Task> _disposal;
+    private Task? _handover;
+    private object? _handoverGate;
     private volatile bool _isDisposed;
 
     public VoterNode(INodeContext mesh, ConsensusNode node, LocalReplica replica, MeshObserver observer, TimeProvider time)
@@ -44,6 +46,7 @@ internal sealed class VoterNode : IAsyncDisposable
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
         node.Channel.Open(AnswerAsync);
         mesh.AddCheck(Health.Check);
+        mesh.AddCheck(node.Setbacks.Check);
         mesh.OnLeaving(HandOverAsync);
         _steering = Task.Run(() => LoopGuard.RunAsync("Managing the voters", _ => SteerAsync(), node.Log.Logger, TimeProvider.System, _stopping.Token));
     }
@@ -68,9 +71,14 @@ internal sealed class VoterNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until the voters can do without this node. Later calls return at once.</summary>
+    /// <summary>Waits until the voters can do without this node. Later calls wait for the first one.</summary>
     /// <param name="cancellationToken">Ends the wait. The node then keeps its seat, like one that has crashed.</param>
-    public async Task HandOverAsync(CancellationToken cancellationToken)
+    public Task HandOverAsync(CancellationToken cancellationToken) => LazyInitializer.EnsureInitialized(ref _handover, ref _handoverGate, () => LeaveAsync(cancellationToken));
+
+    /// <summary>Every call waits until the voter's files are closed.</summary>
+    public ValueTask DisposeAsync() => new(_disposal.Value);
+
+    private async Task LeaveAsync(CancellationToken cancellationToken)
     {
         if (!TryAdvance(StopPhase.Drained))
         {
@@ -95,9 +103,6 @@ internal sealed class VoterNode : IAsyncDisposable
             _node.Log.LogFailed(exception);
         }
     }
-
-    /// <summary>Every call waits until the voter's files are closed.</summary>
-    public ValueTask DisposeAsync() => new(_disposal.Value);
 
     private async Task StopAsync()
     {
@@ -142,14 +147,14 @@ internal sealed class VoterNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts on the transport's thread, so it must not block.</summary>
+    /// <summary>Starts on the node's thread, so it must not block.</summary>
     private async Task<Reply> AnswerAsync(VoterRequest? request) => request switch
     {
         IsBlankRequest => _node.Disk is { Origin.IsNone: true, Damage: null } && FoundingPlan.HasNoGroup(_node.Group.Mesh) ? new AcceptedReply() : DeclinedReply.Refused,
         LogEndRequest => await _replica.LogEndAsync(_stopping.Token).ConfigureAwait(false) is { } end ? end : DeclinedReply.Refused,
         LeaveRequest notice => await AnswerLeaveAsync(notice).ConfigureAwait(false),
         GroupRequest aboutGroup => await DecideAsync(aboutGroup).ConfigureAwait(false),
-        _ => _replica.Running is { } running ? await _server.AnswerAsync(running, request).ConfigureAwait(false) : new NotLeaderReply(),
+        _ => _replica.Running is { } running ? await _server.AnswerAsync(running, request).ConfigureAwait(WorkThread.IsCurrent) : new NotLeaderReply(),
     };
 
     private async Task<Reply> AnswerLeaveAsync(LeaveRequest notice)

@@ -12,6 +12,7 @@ internal enum RequestKind : byte
     IsBlank = 7,
     Join = 8,
     Forward = 9,
+    ListValues = 10,
     Claim = 32,
     Leave = 33,
     LogEnd = 34,

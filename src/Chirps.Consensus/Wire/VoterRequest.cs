@@ -26,6 +26,7 @@ internal abstract record VoterRequest(RequestKind Kind)
             RequestKind.List => ListRequest.Read(ref reader),
             RequestKind.Watch => WatchRequest.Read(ref reader),
             RequestKind.Forward => ForwardRequest.Read(ref reader),
+            RequestKind.ListValues => ListValuesRequest.Read(ref reader),
             var kind => GroupRequest.Read(kind, ref reader),
         };
         return reader.IsIntact ? request : null;

@@ -7,7 +7,7 @@ internal sealed class LeaseHandle : IDistributedSynchronizationHandle
 {
     private readonly Lease _lease;
 
-    /// <summary>Unlike <see cref="Lease.Lost"/>, it is not canceled by a release. Its callbacks run on the thread pool, so one may dispose of the handle.</summary>
+    /// <summary>Unlike <see cref="Lease.Lost"/>, it is not canceled by a release. Its callbacks run with those of the lease, which need no thread pool and may dispose of the handle.</summary>
     private readonly CancellationTokenSource _lost = new();
 
     private readonly CancellationTokenRegistration _watching;
@@ -16,7 +16,7 @@ internal sealed class LeaseHandle : IDistributedSynchronizationHandle
     public LeaseHandle(Lease lease)
     {
         _lease = lease;
-        _watching = lease.Lost.Register(() => _ = _lost.CancelAsync());
+        _watching = lease.Lost.UnsafeRegister(static lost => ((CancellationTokenSource)lost!).Cancel(), _lost);
     }
 
     public CancellationToken HandleLostToken
@@ -26,12 +26,7 @@ internal sealed class LeaseHandle : IDistributedSynchronizationHandle
             // After a pause of the process, the clock tells of the loss before the lease's token does.
             var isHeld = _lease.IsHeld;
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            if (!isHeld)
-            {
-                _ = _lost.CancelAsync();
-            }
-
-            return _lost.Token;
+            return isHeld ? _lost.Token : new CancellationToken(canceled: true);
         }
     }
 

@@ -13,7 +13,7 @@ internal sealed class LeaseLockProvider(ILeases leases) : IDistributedLockProvid
 
     private static readonly TimeSpan _foundingTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly Lazy<Task> _founded = new(() => WaitForVotersAsync(leases));
+    private readonly Lazy<Task> _founded = new(() => ProbeAsync(leases));
 
     public IDistributedLock CreateLock(string name)
     {
@@ -25,11 +25,19 @@ internal sealed class LeaseLockProvider(ILeases leases) : IDistributedLockProvid
     /// <summary>
     /// The first lease of a mesh founds the voters, which takes longer than a try waits. Without this, the first try of every instance would fail although the lock is free.
     /// </summary>
-    private static async Task WaitForVotersAsync(ILeases leases)
+    private static Task<Lease?> ProbeAsync(ILeases leases)
     {
-        if (await leases.TryAcquireAsync($"lock-probe-{Guid.NewGuid():N}", _foundingTimeout).ConfigureAwait(false) is { } probe)
+        var probing = leases.TryAcquireAsync($"lock-probe-{Guid.NewGuid():N}", _foundingTimeout);
+        _ = ReleaseAsync();
+        return probing;
+
+        async Task ReleaseAsync()
         {
-            await probe.DisposeAsync().ConfigureAwait(false);
+            await ((Task)probing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (probing is { IsCompletedSuccessfully: true, Result: { } probe })
+            {
+                await probe.DisposeAsync().ConfigureAwait(false);
+            }
         }
     }
 }

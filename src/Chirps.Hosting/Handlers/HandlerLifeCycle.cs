@@ -1,48 +1,34 @@
-using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting;
 
 /// <summary>Takes the handlers of a host through their start and stop, as <c>docs/reference/life-cycle.md</c> describes. Thread-safe.</summary>
-/// <remarks>The stop has three steps: <see cref="BeginStop"/> at <c>ApplicationStopping</c>, <see cref="DrainClassesAsync"/> among the hosted services, and <see cref="EndAsync"/>.</remarks>
+/// <remarks>The stop has three steps: <see cref="BeginStop"/> with the <see cref="StopPlan"/>, <see cref="DrainClassesAsync"/> among the hosted services, and <see cref="EndAsync"/>.</remarks>
 internal sealed class HandlerLifeCycle : IDisposable
 {
     /// <summary>How far a drain follows messages that handlers send to each other. A handler that keeps sending to itself would otherwise use up the shutdown time.</summary>
     private const int RoundsMax = 8;
 
     private readonly IServiceProvider _services;
-    private readonly HostOptions _host;
-    private readonly CancellationToken _applicationStopping;
+    private readonly StopPlan _stop;
     private readonly Lock _gate = new();
     private readonly Dictionary<HandlerClass, IHandler> _unstarted = [];
     private readonly List<IHandler> _classes = [];
     private readonly HashSet<IHandler> _delegates = [];
-
-    /// <summary>Cancels the handlers in time even if the stop has not reached them, because Kestrel waits for an open response.</summary>
-    private readonly GuardedTimer _overdue;
-    private volatile Stopwatch? _sinceStop;
     private Task? _classesDrained;
 
-    public HandlerLifeCycle(IServiceProvider services, IOptions<HostOptions> host, ILogger<HandlerLifeCycle> log)
+    public HandlerLifeCycle(IServiceProvider services, StopPlan stop)
     {
-        (_services, _host) = (services, host.Value);
-        _overdue = new GuardedTimer(CancelStarted, log);
-        _applicationStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
-        _applicationStopping.Register(BeginStop);
+        (_services, _stop) = (services, stop);
+        stop.Begun.Register(BeginStop);
     }
 
-    /// <summary>Whether the stop has begun. The application's callbacks can learn of it before <see cref="BeginStop"/> runs.</summary>
-    public bool IsStopping => _sinceStop is not null || _applicationStopping.IsCancellationRequested;
+    /// <inheritdoc cref="StopPlan.HasBegun"/>
+    public bool IsStopping => _stop.HasBegun;
 
     /// <summary>Returns whether a handler may have failed only because a service has stopped before it, which is no reason for a dead letter.</summary>
     public bool IsCausedByStop(Exception exception, CancellationToken nodeEnded)
         => exception is ObjectDisposedException or OperationCanceledException && (IsStopping || nodeEnded.IsCancellationRequested);
-
-    /// <summary>How long running work can still continue before it is canceled.</summary>
-    public TimeSpan TimeLeft => ShutdownTime.ForHandlers(_host, _sinceStop?.Elapsed ?? TimeSpan.Zero);
 
     /// <summary>Subscribes to the topics of all classes, so that no sender is refused while the host starts.</summary>
     public void CreateClasses(Mesh mesh)
@@ -118,11 +104,10 @@ internal sealed class HandlerLifeCycle : IDisposable
     /// <summary>Cancels all handlers.</summary>
     public void Dispose()
     {
-        _overdue.Dispose();
         lock (_gate)
         {
             CancelUnstarted();
-            CancelStarted();
+            Array.ForEach<IHandler>([.. _classes, .. _delegates], static handler => handler.Cancel());
         }
     }
 
@@ -160,20 +145,11 @@ internal sealed class HandlerLifeCycle : IDisposable
 
     private void BeginStop()
     {
+        _stop.Begin();
         lock (_gate)
         {
-            _sinceStop ??= Stopwatch.StartNew();
-            _overdue.Change(TimeLeft, Timeout.InfiniteTimeSpan);
             CancelUnstarted();
             Array.ForEach<IHandler>([.. _classes, .. _delegates], static handler => handler.BeginStop());
-        }
-    }
-
-    private void CancelStarted()
-    {
-        lock (_gate)
-        {
-            Array.ForEach<IHandler>([.. _classes, .. _delegates], static handler => handler.Cancel());
         }
     }
 
@@ -190,13 +166,13 @@ internal sealed class HandlerLifeCycle : IDisposable
     private async Task FinishOrCancelAsync(IHandler[] handlers, Func<CancellationToken, Task> finish, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var timer = limit.CancelGuardedAfter(TimeLeft);
+        using var timer = limit.CancelGuardedAfter(_stop.WorkTimeLeft);
         await finish(limit.Token).ConfigureAwait(false);
         if (limit.IsCancellationRequested)
         {
             Array.ForEach(handlers, static handler => handler.Cancel());
             var ended = Task.WhenAll(handlers.Select(static handler => handler.Ended));
-            await ended.WaitAsync(ShutdownTime.ForShortStep(_host), cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ended.WaitAsync(_stop.CancelTime, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

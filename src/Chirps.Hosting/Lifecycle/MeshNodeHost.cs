@@ -17,6 +17,7 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
     private readonly CancellationTokenSource _cancelling = new();
     private readonly Lazy<MeshNode> _node;
     private readonly ManagementServer _management;
+    private readonly StopPlan _stop;
     private readonly ILogger<MeshNodeHost> _logger;
 
     public MeshNodeHost(
@@ -26,9 +27,10 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
         TimeProvider wallClock,
         IBackendFactory storing,
         IEnumerable<InitialKeyValue> keyValues,
-        ManagementServer management)
+        ManagementServer management,
+        StopPlan stop)
     {
-        _management = management;
+        (_management, _stop) = (management, stop);
         _logger = loggers.CreateLogger<MeshNodeHost>();
         _node = new Lazy<MeshNode>(() =>
         {
@@ -46,6 +48,8 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
             }
 
             management.Attach(node);
+            stop.Add(ShutdownPhase.HandOver, limit => HandOverAsync(node, limit));
+            stop.Add(ShutdownPhase.Leave, limit => LeaveAsync(node, limit));
             return node;
         });
     }
@@ -54,13 +58,10 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
     /// <inheritdoc cref="MeshNode.StartAsync" path="/exception" />
     public MeshNode Node => _node.Value;
 
-    /// <summary>Called before the node leaves the mesh. The token is canceled when the host no longer waits.</summary>
-    public Func<CancellationToken, Task>? Stopping { get; set; }
-
     /// <summary>Cancels a start that is waiting, for example for the certificate of an invited node.</summary>
     public void CancelStart() => _cancelling.Cancel();
 
-    /// <summary>Leaves the mesh and stops the node, if it was started.</summary>
+    /// <summary>Runs the <see cref="StopPlan"/> and stops the node, if it was started. Can be repeated.</summary>
     /// <param name="cancellationToken">Stops waiting for the other members, which then detect the node as dead.</param>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
@@ -71,21 +72,10 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
 
         try
         {
-            await (Stopping?.Invoke(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
-
-            // A pending join could arrive after the leave message, and the other members would then see a dead member.
-            await Task.WhenAny(_node.Value.Joined, Task.Delay(_joinTime, cancellationToken)).ConfigureAwait(false);
-            await _node.Value.LeaveAsync(cancellationToken).ConfigureAwait(false);
+            await _stop.RunAsync(ShutdownPhase.Leave, cancellationToken).ConfigureAwait(false);
 
             // After the leave, so that a slow reader cannot use up the time for it.
-            await _node.Value.Streams.DrainAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            if (!await _node.Value.ConfirmLeaveAsync(_leaveGrace).ConfigureAwait(false))
-            {
-                LogLeaveCut(_logger);
-            }
+            await _node.Value.Streams.DrainAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         finally
         {
@@ -95,6 +85,30 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _node.IsValueCreated ? _node.Value.DisposeAsync() : ValueTask.CompletedTask;
+
+    private static async Task HandOverAsync(MeshNode node, CancellationToken limit)
+    {
+        // A pending join could arrive after the leave message, and the other members would then see a dead member.
+        await node.Joined.WaitAsync(_joinTime, limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // A caller that learns of the leave before its answer gives up the request.
+        await Task.WhenAll(node.HandOverAsync(limit), node.SettleSendsAsync(limit)).ConfigureAwait(false);
+    }
+
+    private async Task LeaveAsync(MeshNode node, CancellationToken limit)
+    {
+        try
+        {
+            await node.DepartAsync(limit).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            if (!await node.ConfirmLeaveAsync(_leaveGrace).ConfigureAwait(false))
+            {
+                LogLeaveCut(_logger);
+            }
+        }
+    }
 
     [LoggerMessage(2014, LogLevel.Warning, "The node stopped before all members had confirmed its leave. Those that have not received it will declare the node dead")]
     private static partial void LogLeaveCut(ILogger logger);

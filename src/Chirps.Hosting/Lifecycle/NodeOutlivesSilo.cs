@@ -1,6 +1,4 @@
 namespace Chirps.Hosting;
 
-/// <summary>
-/// A marker service, registered if a part of the silo needs the mesh until the silo has stopped. That part then stops the node. Otherwise, the node stops as soon as the silo serves no more grains.
-/// </summary>
+/// <summary>A marker service, registered if a part of the silo needs the mesh until the silo has stopped.</summary>
 internal sealed class NodeOutlivesSilo;

@@ -3,9 +3,7 @@ using System.Runtime.CompilerServices;
 using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Chirps.Node.Requests;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting;
 
@@ -23,14 +21,15 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
     private readonly HandlerServices _handlerServices;
     private readonly UsageWarnings _usage;
 
-    public Mesh(MeshNode node, MeshNodeHost host, MessageValues values, HandlerLifeCycle handlers, IggyBackendFactory durable, IOptions<HostOptions> hostOptions, ILogger<Mesh> logger)
+    public Mesh(MeshNode node, StopPlan stop, MessageValues values, HandlerLifeCycle handlers, IggyBackendFactory durable, ILogger<Mesh> logger)
     {
         (_node, _values, _durable, _logger) = (node, values, durable, logger);
         (_members, _handlers) = (MemberLists.Of(node), handlers);
         _failures = new HandlerFailures(node, () => durable.Backend, logger);
         _handlerServices = new HandlerServices(node, values, _failures, handlers);
         _usage = new UsageWarnings(node.Subscribers, durable.Channels, logger);
-        host.Stopping = stopping => FinishWorkAsync(hostOptions.Value, stopping);
+        stop.Begun.Register(() => durable.Backend?.BeginStop());
+        stop.Add(ShutdownPhase.FinishWork, limit => Task.WhenAll(handlers.EndAsync(limit), EndConsumersAsync(stop.WorkTimeLeft, limit)));
         _requests = ((INodeContext)node).Requests;
         ((INodeContext)node).OnLeaving(_ => BeginEndConsumers());
         node.Streams.Error = ErrorOf;
@@ -140,14 +139,6 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
         _handlers.Dispose();
         await EndConsumersAsync(TimeSpan.Zero, new CancellationToken(canceled: true)).ConfigureAwait(false);
         await _requests.DisposeAsync().ConfigureAwait(false);
-    }
-
-    private async Task FinishWorkAsync(HostOptions host, CancellationToken cancellationToken)
-    {
-        await Task.WhenAll(_handlers.EndAsync(cancellationToken), EndConsumersAsync(_handlers.TimeLeft, cancellationToken)).ConfigureAwait(false);
-
-        // A caller that learns of the leave first would give up its request.
-        await _requests.Answers.WaitAsync(ShutdownTime.ForShortStep(host), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Refuses a handler that would never be called.</summary>

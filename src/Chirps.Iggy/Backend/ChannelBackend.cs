@@ -192,6 +192,12 @@ internal sealed class ChannelBackend(
 
     internal Losses Losses => node.Losses;
 
+    /// <inheritdoc cref="PoolProbe.Delay"/>
+    internal TimeSpan PoolDelay => node.Pool.Delay;
+
+    /// <summary>Tells the members that this node stops. A store on its temporary disk then begins to move, while the application finishes its work.</summary>
+    internal void BeginStop() => _candidacy?.SetStopping();
+
     /// <summary>Starts the backend when this node uses durable messages for the first time.</summary>
     internal void Use()
     {
@@ -286,7 +292,7 @@ internal sealed class ChannelBackend(
 
     private Task HandOverAsync(CancellationToken cancellationToken)
     {
-        _candidacy?.SetStopping();
+        BeginStop();
         return _stop?.WaitAsync(cancellationToken) ?? Task.CompletedTask;
     }
 

@@ -6,9 +6,6 @@ namespace Chirps.Iggy.Backend;
 /// <summary>Delays the leave of a node until no durable message is only on its temporary disk.</summary>
 internal sealed partial class DurableStop(INodeContext node, StoreLink link, Outbox outbox, IggyHost? host, TimeSpan shutdownTimeout, TimeProvider time, ILogger log) : IAsyncDisposable
 {
-    /// <summary>The share of the shutdown time after which the wait ends. In the rest, the node leaves and reports its loss, before its process is killed.</summary>
-    private const double TimeShare = 0.9;
-
     private static readonly TimeSpan _pollPause = TimeSpan.FromMilliseconds(20);
 
     private TimeSpan _waited; // a node can be told to leave twice: by an operator, and then by its host
@@ -17,10 +14,11 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
     private long AtRisk => node.Disk == DiskKind.Temporary ? outbox.Count : 0;
 
     /// <summary>Waits until the store has moved and the outbox is empty, or the time is up. Does not throw, because the node must still leave.</summary>
+    /// <param name="cancellationToken">The limit of a host that stops. A leave without one waits for the whole shutdown time.</param>
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
         var hasMoved = false;
-        while (!_isEnded && !cancellationToken.IsCancellationRequested && (shutdownTimeout < TimeSpan.Zero || _waited < shutdownTimeout * TimeShare))
+        while (!_isEnded && !cancellationToken.IsCancellationRequested && (shutdownTimeout < TimeSpan.Zero || _waited < shutdownTimeout))
         {
             var isMoving = host?.HasPendingMove == true;
             hasMoved |= isMoving;

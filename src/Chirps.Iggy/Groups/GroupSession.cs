@@ -1,6 +1,7 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Consumers;
 
@@ -8,7 +9,7 @@ namespace Chirps.Iggy.Consumers;
 /// Connects a <see cref="GroupParticipant"/> to the group log at the server. All members in a process share it, so the cost of
 /// renewals does not grow with their number. It ends with its last member. Thread-safe.
 /// </summary>
-internal sealed class GroupSession
+internal sealed partial class GroupSession
 {
     private const int BatchEntries = 256;
 
@@ -18,6 +19,7 @@ internal sealed class GroupSession
     private readonly Lock _gate = new();
     private readonly ReadServices _services;
     private readonly GroupParticipant _participant;
+    private readonly ClaimTimeouts _timeouts;
     private readonly ChangeSignal _input = new();
     private readonly ChangeSignal _appended = new();
     private StoreConnection? _confirmedOn;
@@ -29,7 +31,8 @@ internal sealed class GroupSession
     public GroupSession(ReadServices services)
     {
         _services = services;
-        _participant = new GroupParticipant((long)services.ClaimTimeout.TotalMilliseconds, static () => Guid.NewGuid().ToString("N")[16..]);
+        _timeouts = new ClaimTimeouts((long)services.ClaimTimeout.TotalMilliseconds);
+        _participant = new GroupParticipant(_timeouts.Current, static () => Guid.NewGuid().ToString("N")[16..]);
     }
 
     /// <summary>Raised when members, grants, <see cref="IsFresh"/> or <see cref="HasLapsed"/> change.</summary>
@@ -91,6 +94,23 @@ internal sealed class GroupSession
         {
             return (grant.IsLost ? long.MinValue : _participant.FreshUntil, grant.IsReleased);
         }
+    }
+
+    /// <summary>Reports that handlers were canceled, because the session was not renewed in time. Does not block.</summary>
+    public void ReportLapse()
+    {
+        long timeout;
+        lock (_gate)
+        {
+            if (!_timeouts.Lapsed(_services.Now, _participant.Timeout, _services.PoolDelay))
+            {
+                return;
+            }
+
+            timeout = _participant.NextTimeout = _timeouts.Current;
+        }
+
+        LogProlonged(_services.Log, timeout / 1000.0);
     }
 
     /// <summary>Runs a function that reads members or grants.</summary>
@@ -188,6 +208,8 @@ internal sealed class GroupSession
                 _participant.FailOver();
             }
 
+            _timeouts.Observe(now, _services.PoolDelay);
+            _participant.NextTimeout = _timeouts.Current;
             var entry = _participant.TakeEntry(now);
             var hasLapsed = now >= _participant.FreshUntil;
 
@@ -202,7 +224,8 @@ internal sealed class GroupSession
     {
         IggyMessage[] messages = [new(entry.ToBytes()) { Id = DurableCodec.IdOf(_services.Source.NewMessageId()) }];
         var isOnlyRenewal = entry is { Reset: false, Changes: var changes } && Array.TrueForAll(changes ?? [], static change => change.Kind == GroupChange.Save);
-        var writer = new ChannelWriter(_services.Source, new AppendWait(_services.ClaimTimeout) { IsQuiet = isOnlyRenewal });
+        var timeout = TimeSpan.FromMilliseconds(Read(static participant => participant.Timeout));
+        var writer = new ChannelWriter(_services.Source, new AppendWait(timeout) { IsQuiet = isOnlyRenewal });
         var connection = _services.Connection;
         if ((await writer.WriteAsync(DurableChannels.GroupLog, 0, messages).ConfigureAwait(false)).Error is { } failure)
         {
@@ -315,4 +338,8 @@ internal sealed class GroupSession
             }
         }
     }
+
+    [LoggerMessage(3279, LogLevel.Warning,
+        "The thread pool was blocked, so the consumers of this process did not renew their partitions, and their handlers were canceled. They continue with a claim timeout of {Seconds} s")]
+    private static partial void LogProlonged(ILogger logger, double seconds);
 }

@@ -174,7 +174,13 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
             // If the session is renewed after all, the log proves that the partition had no other owner, and the work continues with a new token.
             _ = Watchdog.CancelAsync(work);
             _work = null;
-            return TimeSpan.Zero;
         }
+
+        if (until != long.MinValue)
+        {
+            session.ReportLapse();
+        }
+
+        return TimeSpan.Zero;
     }
 }

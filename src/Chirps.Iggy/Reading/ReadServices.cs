@@ -53,6 +53,9 @@ internal sealed class ReadServices
 
     public TimeSpan ClaimTimeout => (Backend()?.Options ?? _defaults).ClaimTimeout;
 
+    /// <summary>How long work has lately waited for the thread pool, in milliseconds.</summary>
+    public long PoolDelay => (long)(Backend()?.PoolDelay.TotalMilliseconds ?? 0);
+
     /// <summary>The open connection to the store; <see langword="null"/> if there is none.</summary>
     public StoreConnection? Connection => StoreConnection.Of(Source.Store);
 

@@ -60,8 +60,8 @@ internal sealed class BatchQueue(BatchSender sender, IMeshNode node, MemberId pe
         }
         else
         {
-            // The global queue runs this after the work that is already queued, which may add frames to the message.
-            GuardedWork.Queue(this);
+            // It runs after the work that is already queued, which may add frames to the message.
+            Schedule();
         }
 
         return true;
@@ -69,6 +69,7 @@ internal sealed class BatchQueue(BatchSender sender, IMeshNode node, MemberId pe
 
     public void Run()
     {
+        using var results = WorkThread.Use(sender.Thread);
         while (TakeNext() is { } batch)
         {
             // Not awaited: the lane preserves the order.
@@ -99,7 +100,7 @@ internal sealed class BatchQueue(BatchSender sender, IMeshNode node, MemberId pe
 
     private async Task SendAsync(Batch batch)
     {
-        var result = await node.SendAsync(peer, batch.Written, Profile.Control, sender.Topic, sender.Settings).ConfigureAwait(false);
+        var result = await node.SendAsync(peer, batch.Written, Profile.Control, sender.Topic, sender.Settings).ConfigureAwait(WorkThread.IsCurrent);
         if (result.Outcome != Outcome.Delivered && sender.Settings.ContinuesInline)
         {
             // Leave the transport's thread, because the frames may now be sent to other nodes.
@@ -127,6 +128,18 @@ internal sealed class BatchQueue(BatchSender sender, IMeshNode node, MemberId pe
             _isScheduled = true;
         }
 
-        GuardedWork.Queue(this);
+        Schedule();
+    }
+
+    private void Schedule()
+    {
+        if (sender.Thread is { } thread)
+        {
+            thread.Post(this);
+        }
+        else
+        {
+            GuardedWork.Queue(this);
+        }
     }
 }

@@ -26,6 +26,9 @@ internal sealed class BatchSender(IMeshNode node, ILogger log)
     /// <summary>How many messages to one peer may be unacknowledged.</summary>
     public int InFlightMax { get; init; } = int.MaxValue;
 
+    /// <summary>The thread that sends queued frames and takes the results; <see langword="null"/> for the pool.</summary>
+    public WorkThread? Thread { get; init; }
+
     /// <summary>Gets the result of each message, whose bytes are valid only during the call. A failure is never reported on the transport's thread.</summary>
     public required Action<MemberId, Batch, SendResult> Settled { get; init; }
 

@@ -88,6 +88,14 @@ internal interface INodeContext : IMeshNode
     /// <inheritdoc cref="ITransportEndpoint.TryShareTcpPort" />
     bool TryShareTcpPort(byte first, Action<Socket>? take);
 
+    // Threads
+
+    /// <summary>The node's thread for work that must continue while the application blocks the thread pool. Work on it must not block.</summary>
+    WorkThread Thread { get; }
+
+    /// <summary>How long work waits for the thread pool, measured at least once a second.</summary>
+    PoolProbe Pool { get; }
+
     // Health and leaving
 
     /// <summary>Canceled when the node has left the mesh, or is disposed. No answer arrives afterwards. Callbacks run on the thread pool.</summary>

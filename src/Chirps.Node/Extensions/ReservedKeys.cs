@@ -14,9 +14,13 @@ internal static class ReservedKeys
     /// <summary>When the store of that server was created.</summary>
     public const string IggyStore = Iggy + "/store";
 
+    /// <summary>The prefix of the keys that name the shards which keep failing on a node.</summary>
+    public const string FailingShards = "chirps/failing-shards/";
+
     public static bool Contains(string key)
         => key is MeshNode.QuicAddressKey or MemberLabels.Key or MemberDisk.Key or Voter or Iggy
             || key.StartsWith(Iggy + "/", StringComparison.Ordinal)
+            || key.StartsWith(FailingShards, StringComparison.Ordinal)
             || key.StartsWith(SharedSettings.Prefix, StringComparison.Ordinal)
             || NodeCertificates.IsReserved(key);
 }

@@ -23,26 +23,23 @@ internal sealed class InterestAnnouncer : IGuardedWork, IDisposable
 
     private readonly MeshNode _node;
     private readonly MeshMetrics _metrics;
+    private readonly WorkThread _thread;
     private readonly GuardedTimer _timer;
 
-    // Two locks, taken in this order:
-    //   _running  held for a whole run: guards the streams
-    //   _gate     held briefly, because subscribers need it: guards the log and the waiters
-    // The transport's thread takes neither for an acknowledgment.
-    private readonly Lock _running = new();
+    // Guards the log and the waiters. The streams belong to the node's thread, and the transport's thread takes no lock for an acknowledgment.
     private readonly Lock _gate = new();
 
     private readonly InterestLog _log = new(InterestLimits.Default);
     private readonly List<Waiter> _waiters = [];
-    private int _queued; // 1 while a run on the thread pool is queued and has not started
+    private int _queued; // 1 while a run is queued and has not started
     private volatile bool _isTimerSet;
     private volatile bool _hasWaiters;
     private bool _isDisposed;
 
-    public InterestAnnouncer(MeshNode node, MeshMetrics metrics)
+    public InterestAnnouncer(MeshNode node, MeshMetrics metrics, WorkThread thread)
     {
-        (_node, _metrics) = (node, metrics);
-        _timer = new GuardedTimer(Run, node.Log);
+        (_node, _metrics, _thread) = (node, metrics, thread);
+        _timer = new GuardedTimer(Run, node.Log, thread.Clock);
     }
 
     /// <summary>The number of different topics and patterns that this node wants.</summary>
@@ -121,7 +118,7 @@ internal sealed class InterestAnnouncer : IGuardedWork, IDisposable
         Interlocked.MemoryBarrier();
         if ((_hasWaiters || !_isTimerSet) && Interlocked.Exchange(ref _queued, 1) == 0)
         {
-            GuardedWork.Queue(this);
+            _thread.Post(this);
         }
     }
 
@@ -142,29 +139,26 @@ internal sealed class InterestAnnouncer : IGuardedWork, IDisposable
 
     private void Run()
     {
-        lock (_running)
+        _isTimerSet = false;
+        Interlocked.Exchange(ref _queued, 0);
+        var hasWritten = false;
+        var frames = new ArrayBufferWriter<byte>();
+        foreach (var link in _node.Connections.Links)
         {
-            _isTimerSet = false;
-            Interlocked.Exchange(ref _queued, 0);
-            var hasWritten = false;
-            var frames = new ArrayBufferWriter<byte>();
-            foreach (var link in _node.Connections.Links)
-            {
-                hasWritten |= Update(link, frames);
-            }
+            hasWritten |= Update(link, frames);
+        }
 
-            var confirmed = _hasWaiters ? ConfirmedVersion() : 0;
-            lock (_gate)
-            {
-                _waiters.RemoveAll(waiter => waiter.TrySettle(confirmed));
-                _hasWaiters = _waiters.Count > 0;
+        var confirmed = _hasWaiters ? ConfirmedVersion() : 0;
+        lock (_gate)
+        {
+            _waiters.RemoveAll(waiter => waiter.TrySettle(confirmed));
+            _hasWaiters = _waiters.Count > 0;
 
-                // While callers wait, the timer also notices changes of the membership.
-                if ((hasWritten || _hasWaiters) && !_isDisposed)
-                {
-                    _isTimerSet = hasWritten;
-                    _timer.Change(hasWritten || !_node.Joined.IsCompleted ? _pause : _membersCheckPeriod, Timeout.InfiniteTimeSpan);
-                }
+            // While callers wait, the timer also notices changes of the membership.
+            if ((hasWritten || _hasWaiters) && !_isDisposed)
+            {
+                _isTimerSet = hasWritten;
+                _timer.Change(hasWritten || !_node.Joined.IsCompleted ? _pause : _membersCheckPeriod, Timeout.InfiniteTimeSpan);
             }
         }
     }

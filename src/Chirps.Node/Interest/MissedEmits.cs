@@ -28,6 +28,9 @@ internal sealed partial class MissedEmits(MeshNode node, ILogger logger)
     private long _lastEmitNanoseconds;
     private MeshInstant _nextReport;
 
+    /// <summary>Whether a present member has yet to be told.</summary>
+    public bool HasUntold => _untold.Any(untold => node.Membership.TryGet(untold.Key.Id, out var member) && member.IsPresent);
+
     /// <summary>Records that a message is emitted to the members of a view.</summary>
     public void Emitting(MembershipView view)
     {

@@ -36,6 +36,9 @@ internal sealed record LinkSettings(ulong Generation, int DataLanes, LimitOption
     /// <summary>Receives the failures of work on the thread pool.</summary>
     public ILogger Log { get; init; } = NullLogger.Instance;
 
+    /// <summary>The node's thread for work that must not wait for the pool; <see langword="null"/> for a link without a node.</summary>
+    public WorkThread? Thread { get; init; }
+
     /// <summary>The wall clock.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 

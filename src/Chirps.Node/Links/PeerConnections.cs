@@ -58,7 +58,8 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     private int _connections;
     private volatile bool _stopping;
 
-    public PeerConnections(MemberId self, ulong generation, MeshOptions options, SubscriberTable subscribers, MeshMetrics metrics, IPeerEvents events, TimeProvider wallClock, ILogger logger)
+    public PeerConnections(
+        MemberId self, ulong generation, MeshOptions options, SubscriberTable subscribers, MeshMetrics metrics, IPeerEvents events, WorkThread thread, TimeProvider wallClock, ILogger logger)
     {
         _self = self;
         _dialer = new Dialer(options, events, metrics, logger);
@@ -72,6 +73,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
             Admitted = events.SessionAdmitted,
             Clock = wallClock,
             Log = logger,
+            Thread = thread,
         };
         _wallClock = wallClock;
         _options = options;
@@ -110,6 +112,9 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     public long DialedAt => Volatile.Read(ref _dialedAt);
 
     public int Pending => Links.Sum(static link => link.Pending);
+
+    /// <summary>Whether a message on a data lane waits for its acknowledgement.</summary>
+    public bool HasPendingData => Links.Any(static link => link.LaneReports().Any(static lane => lane.Lane >= MessageLanes.FirstData && lane.Unsettled + lane.Waiting > 0));
 
     /// <summary>Whether <see cref="CheckSends"/> has work.</summary>
     public bool IsSending => !_sending.IsEmpty;

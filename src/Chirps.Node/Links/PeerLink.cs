@@ -264,6 +264,9 @@ internal sealed class PeerLink
     /// <inheritdoc cref="LinkSettings.Log"/>
     public ILogger Log => _settings.Log;
 
+    /// <inheritdoc cref="LinkSettings.Thread"/>
+    public WorkThread? Thread => _settings.Thread;
+
     /// <summary>Connects to the peer unless it is already connected.</summary>
     public void Dial() => _settings.Dial(this);
 

@@ -43,7 +43,7 @@ internal sealed partial class SendLane : IGuardedWork
 
     private long _delivered;
     private long _retransmitted;
-    private int _pumping; // 1 while a run on the thread pool is queued and has not started
+    private int _pumping; // 1 while a run is queued and has not started
     private bool _peerHasEpoch;
     private bool _stopped;
 
@@ -227,10 +227,20 @@ internal sealed partial class SendLane : IGuardedWork
         }
     }
 
-    /// <summary>Writes waiting sends on a thread of the pool.</summary>
+    /// <summary>Writes waiting sends on another thread.</summary>
     public void Pump()
     {
-        if (Interlocked.Exchange(ref _pumping, 1) == 0)
+        if (Interlocked.Exchange(ref _pumping, 1) != 0)
+        {
+            return;
+        }
+
+        // Leases and the first message on a connection must not wait for the pool. Full data lanes use it, so that peers do not wait for each other.
+        if (_link.Thread is { } thread && (_lane == MessageLanes.Urgent || Volatile.Read(ref _stream) is null))
+        {
+            thread.Post(this);
+        }
+        else
         {
             GuardedWork.Queue(this);
         }

@@ -24,23 +24,32 @@ internal sealed class NodeTicker : IAsyncDisposable
 
     private readonly PeerConnections _connections;
     private readonly Action _tick;
-    private readonly Action<TimeSpan> _reportPoolDelay;
     private readonly Lock _gate = new();
     private readonly GuardedTimer _timer;
     private TimeSpan _period = _busyPeriod;
-    private long _last = Stopwatch.GetTimestamp();
     private long _nodeCalledAt;
-    private int _ticking;
     private volatile bool _isSlow;
 
     /// <param name="connections">Determine the period.</param>
     /// <param name="tick">The periodic work of the node.</param>
-    /// <param name="reportPoolDelay">Called when a tick came much too late, because the thread pool is starved.</param>
+    /// <param name="reportPoolDelay">Called when work has waited long for the thread pool.</param>
     public NodeTicker(PeerConnections connections, Action tick, Action<TimeSpan> reportPoolDelay)
     {
-        (_connections, _tick, _reportPoolDelay) = (connections, tick, reportPoolDelay);
-        _timer = new GuardedTimer(Tick, connections.Log);
+        (_connections, _tick) = (connections, tick);
+        _timer = new GuardedTimer(Tick, connections.Log, connections.Settings.Thread!.Clock);
+        Pool = new PoolProbe(Report, connections.Log);
+
+        void Report(TimeSpan delay)
+        {
+            if (delay > _busyPeriod)
+            {
+                reportPoolDelay(delay);
+            }
+        }
     }
+
+    /// <summary>The state of the thread pool. The ticks do not depend on it.</summary>
+    public PoolProbe Pool { get; }
 
     public void Start() => SetPeriod(_busyPeriod);
 
@@ -66,44 +75,15 @@ internal sealed class NodeTicker : IAsyncDisposable
 
     private void Tick()
     {
-        // The timer may call again while the last call is still running.
-        if (Interlocked.Exchange(ref _ticking, 1) != 0)
+        _connections.CheckSends();
+        if (Stopwatch.GetElapsedTime(_nodeCalledAt) > _nodePeriodMin)
         {
-            return;
+            _nodeCalledAt = Stopwatch.GetTimestamp();
+            Pool.Send();
+            _tick();
         }
 
-        try
-        {
-            ReportDelay();
-            _connections.CheckSends();
-            if (Stopwatch.GetElapsedTime(_nodeCalledAt) > _nodePeriodMin)
-            {
-                _nodeCalledAt = Stopwatch.GetTimestamp();
-                _tick();
-            }
-
-            AdaptPeriod();
-        }
-        finally
-        {
-            Volatile.Write(ref _ticking, 0);
-        }
-    }
-
-    private void ReportDelay()
-    {
-        TimeSpan late;
-        lock (_gate)
-        {
-            var now = Stopwatch.GetTimestamp();
-            late = Stopwatch.GetElapsedTime(_last, now) - _period;
-            _last = now;
-        }
-
-        if (late > _busyPeriod)
-        {
-            _reportPoolDelay(late);
-        }
+        AdaptPeriod();
     }
 
     private void AdaptPeriod()
@@ -129,7 +109,7 @@ internal sealed class NodeTicker : IAsyncDisposable
 
     private void SetPeriod(TimeSpan period)
     {
-        (_period, _last) = (period, Stopwatch.GetTimestamp());
+        _period = period;
         _timer.Change(period, period);
     }
 }

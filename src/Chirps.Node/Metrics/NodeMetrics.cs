@@ -15,6 +15,7 @@ internal static class NodeMetrics
 
     public static void Register(MetricTable table, NodeReadings node)
     {
+        table.ObservedCounter("chirps.log.dropped", "{event}", "Log events that this process dropped while the application's logger was blocked.", null, [], static _ => LogQueue.Dropped);
         table.Gauge("chirps.membership.alive", "{member}", "Members considered alive.", () => node.Membership().Count(MemberStatus.Alive));
         table.Gauge("chirps.membership.suspect", "{member}", "Members under suspicion.", () => node.Membership().Count(MemberStatus.Suspect));
         table.Gauge("chirps.swim.node.state", "{member}", "Members by status.", MetricLabels.Of<MemberStatus>("status"), status => node.Membership().Count((MemberStatus)status));

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Node.Raft;
 
 /// <summary>Turns the ways in which a request of a group can end into its <see cref="RaftAnswer"/>.</summary>
-internal sealed class RaftRequests(int max, ILogger log) : IDisposable
+internal sealed class RaftRequests(int max, TimeProvider clock, ILogger log) : IDisposable
 {
     private static readonly TimeSpan _deadlineMax = TimeSpan.FromMilliseconds(int.MaxValue);
 
@@ -13,7 +13,8 @@ internal sealed class RaftRequests(int max, ILogger log) : IDisposable
         max,
         expired: static pending => pending.TrySetResult(new RaftAnswer(RaftOutcome.DeadlinePassed)),
         stopped: static pending => pending.TrySetResult(new RaftAnswer(RaftOutcome.Closed)),
-        log);
+        log,
+        clock);
 
     /// <summary>Sends a request with a new correlation number, and waits for the answer.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The deadline is negative, or longer than a timer supports.</exception>
@@ -27,7 +28,10 @@ internal sealed class RaftRequests(int max, ILogger log) : IDisposable
         try
         {
             var isSent = correlation != 0 && send(correlation) == RaftSend.Taken;
-            return isSent ? await pending.Task.WaitAsync(cancellationToken).ConfigureAwait(false) : new RaftAnswer(RaftOutcome.NotSent);
+
+            // Not WaitAsync, which would need the thread pool.
+            using var canceling = cancellationToken.UnsafeRegister(static (pending, token) => ((Pending)pending!).TrySetCanceled(token), pending);
+            return isSent ? await pending.Task.ConfigureAwait(WorkThread.IsCurrent) : new RaftAnswer(RaftOutcome.NotSent);
         }
         finally
         {

@@ -22,7 +22,11 @@ public sealed partial class RaftTransport : IRaftTransport, IAsyncDisposable
 
     private const int SizeWarningMilliseconds = 60_000;
 
+    /// <summary>How many writes are unpacked before other work has its turn on the thread.</summary>
+    private const int WritesPerTurn = 64;
+
     private readonly IMeshNode _node;
+    private readonly WorkThread _thread; // leases depend on this transport, so it does not use the pool
     private readonly ConcurrentDictionary<ulong, RaftGroup> _groups = new();
     private readonly BatchSender _urgent;
     private readonly BatchSender _bulk;
@@ -44,7 +48,8 @@ public sealed partial class RaftTransport : IRaftTransport, IAsyncDisposable
         Log = logger?.Guarded() ?? NullLogger.Instance;
         Options = options ?? new RaftOptions();
         Metrics = new RaftMetrics((node as MeshNode)?.Metrics);
-        Requests = new RaftRequests(Options.Requests, Log);
+        _thread = (node as MeshNode)?.Thread ?? new WorkThread("chirps-raft-transport", Log);
+        Requests = new RaftRequests(Options.Requests, _thread.Clock, Log);
         SnapshotRate = new ByteRate(Options.SnapshotBytesPerSecond);
         _messageBytesMax = (limits ?? new LimitOptions()).ControlBytes;
         _urgent = CreateSender(RaftMessageClass.Consensus, Topic, MessageLanes.Urgent);
@@ -53,7 +58,7 @@ public sealed partial class RaftTransport : IRaftTransport, IAsyncDisposable
         // In the order of RaftMessageClass, because the index is the class.
         _subscriptions = [node.Subscribe(Topic), node.Subscribe(BulkTopic)];
         _pumps = [.. _subscriptions.Select((subscription, index)
-            => Task.Run(() => LoopGuard.RunAsync("Receiving Raft messages", _ => PumpAsync(subscription, (RaftMessageClass)index), Log, TimeProvider.System, CancellationToken.None)))];
+            => LoopGuard.RunAsync("Receiving Raft messages", _ => PumpAsync(subscription, (RaftMessageClass)index), Log, TimeProvider.System, CancellationToken.None))];
     }
 
     /// <inheritdoc />
@@ -144,6 +149,7 @@ public sealed partial class RaftTransport : IRaftTransport, IAsyncDisposable
         Prefix = [RaftFrame.Version],
         BatchBytes = Math.Min(Options.BatchBytes, Math.Min(_messageBytesMax, LimitOptions.ProtocolBytes)),
         QueueBytes = Options.PeerQueueBytes,
+        Thread = _thread,
         InFlightMax = Options.WritesUnderWay,
         Settled = (peer, batch, result) => Settled(peer, messageClass, batch, result),
     };
@@ -172,14 +178,28 @@ public sealed partial class RaftTransport : IRaftTransport, IAsyncDisposable
 
     private async Task PumpAsync(MeshSubscription subscription, RaftMessageClass messageClass)
     {
-        while (await subscription.Messages.WaitToReadAsync().ConfigureAwait(false))
+        await _thread;
+        while (await subscription.Queue.WaitAsync().ConfigureAwait(true))
         {
-            while (subscription.Messages.TryRead(out var message))
+            if (UnpackSome(subscription, messageClass) == WritesPerTurn)
             {
-                Unpack(message.From, message.Payload, messageClass);
-                message.Dispose();
+                await Task.Yield();
             }
         }
+    }
+
+    private int UnpackSome(MeshSubscription subscription, RaftMessageClass messageClass)
+    {
+        // What the callback of a group awaits must not continue on the node's thread.
+        using var callbacks = WorkThread.Use(null);
+        var count = 0;
+        for (; count < WritesPerTurn && subscription.Messages.TryRead(out var message); count++)
+        {
+            Unpack(message.From, message.Payload, messageClass);
+            message.Dispose();
+        }
+
+        return count;
     }
 
     private void Unpack(MemberId from, ReadOnlyMemory<byte> bytes, RaftMessageClass messageClass)

@@ -16,12 +16,13 @@ internal sealed class DeadlineTimer : IDisposable
     private readonly GuardedTimer _timer;
     private long _due = Never;
 
-    /// <param name="expire">Gets the time, ends what is due, and returns the earliest deadline that is left. Called on the thread pool.</param>
+    /// <param name="expire">Gets the time, ends what is due, and returns the earliest deadline that is left.</param>
     /// <param name="log">Receives its failures.</param>
-    public DeadlineTimer(Func<long, long> expire, ILogger log)
+    /// <param name="clock">Runs the timer; <see langword="null"/> for the thread pool.</param>
+    public DeadlineTimer(Func<long, long> expire, ILogger log, TimeProvider? clock = null)
     {
         using var flow = ExecutionContext.SuppressFlow();
-        _timer = new GuardedTimer(() => Fire(expire), log);
+        _timer = new GuardedTimer(() => Fire(expire), log, clock);
     }
 
     /// <summary>Returns the deadline that passes after a time.</summary>

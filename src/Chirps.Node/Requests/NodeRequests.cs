@@ -65,9 +65,6 @@ internal sealed class NodeRequests : IAsyncDisposable
     /// <summary>Whether no more answers can arrive, because the node has left or stops.</summary>
     public bool HasEnded => _pending.IsDisposed || _node.Ended.IsCancellationRequested;
 
-    /// <summary>The answers that are on their way to their requesters.</summary>
-    public UnsettledAnswers Answers { get; } = new();
-
     /// <exception cref="ArgumentOutOfRangeException">The deadline is not positive, or longer than a timer supports.</exception>
     public static void CheckDeadline(TimeSpan deadline)
     {
@@ -234,7 +231,7 @@ internal sealed class NodeRequests : IAsyncDisposable
         }
 
         var frame = new RequestFrame(kind, request.Key.Correlation, default, detail, body);
-        OutgoingFrame.Send(_node, request.Message.From, frame, SettingsFor(request.Topic) with { IsAnswer = true }, requester: null, CancellationToken.None, Answers);
+        OutgoingFrame.Send(_node, request.Message.From, frame, SettingsFor(request.Topic) with { IsAnswer = true }, requester: null, CancellationToken.None);
         request.Dispose();
     }
 

@@ -13,7 +13,6 @@ internal sealed class OutgoingFrame : ISendListener
 
     private byte[] _buffer = [];
     private NodeRequests? _requester;
-    private UnsettledAnswers? _answers;
     private ulong _number;
 
     private OutgoingFrame()
@@ -27,15 +26,11 @@ internal sealed class OutgoingFrame : ISendListener
     /// <param name="settings">The settings of its message.</param>
     /// <param name="requester">Gets the result of the send; <see langword="null"/> if that is of no interest.</param>
     /// <param name="cancellationToken">Gives up the send, without a result.</param>
-    /// <param name="answers">Counts the frame until it is settled, if it is an answer.</param>
-    public static void Send(
-        MeshNode node, MemberId target, in RequestFrame frame, in SendSettings settings, NodeRequests? requester, CancellationToken cancellationToken, UnsettledAnswers? answers = null)
+    public static void Send(MeshNode node, MemberId target, in RequestFrame frame, in SendSettings settings, NodeRequests? requester, CancellationToken cancellationToken)
     {
         var outgoing = Pool<OutgoingFrame>.Rent() ?? new OutgoingFrame();
         var bytes = outgoing.Write(frame);
         (outgoing._requester, outgoing._number) = (requester, frame.Correlation);
-        outgoing._answers = answers;
-        answers?.Add();
         try
         {
             node.Send(target, bytes, frame.MessageTopic, settings with { TracedTopic = frame.TracedTopic }, outgoing, cancellationToken);
@@ -63,8 +58,7 @@ internal sealed class OutgoingFrame : ISendListener
             _buffer = [];
         }
 
-        _answers?.Remove();
-        (_requester, _answers) = (null, null);
+        _requester = null;
         Pool<OutgoingFrame>.Return(this);
     }
 

@@ -36,13 +36,14 @@ internal sealed class RequestTable<T> : IDisposable
     private long _last = Random.Shared.NextInt64();
 
     /// <param name="capacity">How many requests may wait.</param>
-    /// <param name="expired">Takes a request whose deadline has passed. Called on the thread pool.</param>
+    /// <param name="expired">Takes a request whose deadline has passed. Called by the timer.</param>
     /// <param name="stopped">Takes a request that still waits when the table is disposed of.</param>
     /// <param name="log">Receives the failures of the timer.</param>
-    public RequestTable(int capacity, Action<T> expired, Action<T> stopped, ILogger log)
+    /// <param name="clock">Runs the timer; <see langword="null"/> for the thread pool.</param>
+    public RequestTable(int capacity, Action<T> expired, Action<T> stopped, ILogger log, TimeProvider? clock = null)
     {
         (_capacity, _expired, _stopped) = (Math.Min(capacity, CapacityMax), expired, stopped);
-        _timer = new DeadlineTimer(Expire, log);
+        _timer = new DeadlineTimer(Expire, log, clock);
     }
 
     /// <summary>How long a request stays after its deadline unless <see cref="MarkDelivered"/> was called. A send with the same deadline can then report whether it sent anything.</summary>

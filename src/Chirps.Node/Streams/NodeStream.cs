@@ -37,6 +37,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
 
     // No threshold: flow-control credit limits the size.
     private readonly Pipe _arrived = new(new PipeOptions(pauseWriterThreshold: 0, minimumSegmentSize: 16384, useSynchronizationContext: false));
+    private readonly ChangeSignal _readable = new(); // for synchronous reads, because the pipe wakes its reader through the thread pool
     private readonly CancellationTokenSource _ended = new();
     private readonly CancellationTokenSource _lost = new();
     private TaskCompletionSource? _writable;
@@ -137,25 +138,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(IsDisposed, this);
-        var result = await _arrived.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-        if (result.IsCanceled)
-        {
-            _arrived.Reader.AdvanceTo(result.Buffer.Start);
-            throw new ObjectDisposedException(nameof(NodeStream));
-        }
-
-        if (result.Buffer.IsEmpty && _lostConnection is { } error)
-        {
-            _arrived.Reader.AdvanceTo(result.Buffer.Start);
-            throw error;
-        }
-
-        var part = result.Buffer.Slice(0, Math.Min(buffer.Length, result.Buffer.Length));
-        part.CopyTo(buffer.Span);
-        var bytes = (int)part.Length; // before AdvanceTo, which returns the segments to their pool
-        _arrived.Reader.AdvanceTo(part.End);
-        Consumed(bytes);
-        return bytes;
+        return Take(await _arrived.Reader.ReadAsync(cancellationToken).ConfigureAwait(false), buffer.Span);
     }
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
@@ -183,9 +166,26 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
 
     public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) => WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    public override int Read(byte[] buffer, int offset, int count) => ReadAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
+    public override int Read(byte[] buffer, int offset, int count)
+    {
+        ObjectDisposedException.ThrowIf(IsDisposed, this);
+        ReadResult result;
+        for (var readable = _readable.Next; !_arrived.Reader.TryRead(out result); readable = _readable.Next)
+        {
+            readable.Wait();
+        }
 
-    public override void Write(byte[] buffer, int offset, int count) => WriteAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
+        return Take(result, buffer.AsSpan(offset, count));
+    }
+
+    public override void Write(byte[] buffer, int offset, int count)
+    {
+        ReadOnlyMemory<byte> data = buffer.AsMemory(offset, count);
+        while (WriteUntilFull(ref data) is { } writable)
+        {
+            writable.Wait();
+        }
+    }
 
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -226,6 +226,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
         {
             _isComplete = true;
             _arrived.Writer.Complete();
+            _readable.Raise();
             _ended.CancelGuarded();
         }
         else if (!_isReaderDue)
@@ -244,6 +245,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
 #pragma warning disable CA2012 // without a threshold it does not wait
             _ = _arrived.Writer.FlushAsync();
 #pragma warning restore CA2012
+            _readable.Raise();
         }
     }
 
@@ -262,6 +264,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
             // A pipe that ends with an error drops its unread bytes. The peer knows that they have arrived, so only a reset may do that.
             _lostConnection = _connection.Transport.IsOpen ? null : error;
             _arrived.Writer.Complete(_lostConnection is null ? error : null);
+            _readable.Raise();
             _ended.CancelGuarded();
         }
         else if (!_areWritesComplete)
@@ -296,6 +299,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
         {
             CompleteWrites(); // what was written still arrives
             _arrived.Reader.CancelPendingRead();
+            _readable.Raise();
             if (!_ended.IsCancellationRequested)
             {
                 _connection.AddLingering(this);
@@ -305,7 +309,38 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
         base.Dispose(disposing);
     }
 
+    private int Take(in ReadResult result, Span<byte> buffer)
+    {
+        if (result.IsCanceled)
+        {
+            _arrived.Reader.AdvanceTo(result.Buffer.Start);
+            throw new ObjectDisposedException(nameof(NodeStream));
+        }
+
+        if (result.Buffer.IsEmpty && _lostConnection is { } error)
+        {
+            _arrived.Reader.AdvanceTo(result.Buffer.Start);
+            throw error;
+        }
+
+        var part = result.Buffer.Slice(0, Math.Min(buffer.Length, result.Buffer.Length));
+        part.CopyTo(buffer);
+        var bytes = (int)part.Length; // before AdvanceTo, which returns the segments to their pool
+        _arrived.Reader.AdvanceTo(part.End);
+        Consumed(bytes);
+        return bytes;
+    }
+
     private async ValueTask WriteSlowAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
+    {
+        while (WriteUntilFull(ref data) is { } writable)
+        {
+            await writable.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <returns>What to wait for before the rest is written; <see langword="null"/> if there is no rest.</returns>
+    private Task? WriteUntilFull(ref ReadOnlyMemory<byte> data)
     {
         _isWriteUnfinished = true;
         while (data.Length > 0)
@@ -327,7 +362,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
             }
             else if (_stream.IsOpen)
             {
-                await writable.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+                return writable.Task;
             }
             else
             {
@@ -336,6 +371,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
         }
 
         _isWriteUnfinished = false;
+        return null;
     }
 
     private void Sent(int bytes)

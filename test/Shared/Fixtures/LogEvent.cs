@@ -13,6 +13,7 @@ internal static class LogEvent
     public const int OtherAddressFamily = 2071;
     public const int NameHasNoAddress = 2030;
     public const int LoopFailed = 2040;
+    public const int LogEventsDropped = 2046;
     public const int FileDamaged = 2060;
     public const int DataDirectoryLost = 2061;
     public const int DataOfOtherNode = 2062;
@@ -104,6 +105,7 @@ internal static class LogEvent
     public const int DeadLetterNotStored = 3272;
     public const int IdleConsumers = 3273;
     public const int DurableHeldUp = 3276;
+    public const int ClaimTimeoutProlonged = 3279;
     public const int StoreOnTemporaryDisk = 3290;
     public const int StoreTooLargeToMove = 3291;
     public const int StoreLostAtStop = 3292;
@@ -143,12 +145,14 @@ internal static class LogEvent
     public const int VotersFoundedByOperator = 6022;
     public const int VoterDiskBehind = 6025;
     public const int VoterDiskFull = 6026;
+    public const int LeaseLost = 6027;
     public const int VoterDamaged = 6029;
     public const int VoterHealed = 6030;
     public const int VoterFileReplaced = 6031;
     public const int VoterSalvaged = 6032;
     public const int VoterSuperseded = 6033;
     public const int VoterNotOpened = 6035;
+    public const int LeaseLeftToExpire = 6037;
     public const int ScheduledRunFailed = 6101;
     public const int ScheduleInFuture = 6103;
     public const int ScheduledRunCrashed = 6104;
@@ -156,7 +160,10 @@ internal static class LogEvent
     public const int BothDayFields = 6106;
     public const int LeaseClassFailed = 6110;
     public const int ShardCountsDiffer = 6111;
+    public const int WorkInterrupted = 6112;
     public const int SlowHubClient = 7001;
     public const int HubProtocolMissing = 7002;
     public const int HubFrameUnreadable = 7003;
+    public const int HubGap = 7004;
+    public const int HubClosedAfterGap = 7005;
 }

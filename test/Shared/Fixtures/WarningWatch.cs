@@ -33,7 +33,6 @@ public sealed partial class WarningWatch : ILoggerProvider
         "2704", // a slow handler
         "4123", // the mesh declared a stalled silo dead
         "6020", "6023", // an election, or the handover of a voter's seat, takes long
-        "leases_lost", // a pause of two seconds; tests of leases assert who holds them
         "Orleans.Runtime.Watchdog", "Orleans.Runtime.AsyncTimer", "Orleans.Runtime.MembershipService", // a stalled process, and probes that it misses
         "Orleans.Runtime.Scheduler.WorkItemGroup", "Orleans.Runtime.SiloLifecycleSubject.100452", // a slow turn or stage
         "Microsoft.AspNetCore.Server.Kestrel.22", // a late heartbeat

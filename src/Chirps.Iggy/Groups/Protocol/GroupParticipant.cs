@@ -49,12 +49,18 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     /// <summary>Increases whenever the members, their grants or their assignments change.</summary>
     public long Version { get; private set; }
 
+    /// <summary>The timeout of the current session.</summary>
+    public long Timeout { get; private set; } = timeout;
+
+    /// <summary>The timeout of the next session. Others keep that of a session's first entry, so if it differs, all partitions are released and a new session begins.</summary>
+    public long NextTimeout { get; set; } = timeout;
+
     public IReadOnlyList<LocalMember> Members => _members;
 
     /// <summary>When <see cref="TakeEntry"/> must be called at the latest.</summary>
     public long NextDeadline { get; private set; } = long.MaxValue;
 
-    private long RenewInterval => timeout / 4;
+    private long RenewInterval => Timeout / 4;
 
     public void Add(LocalMember member)
     {
@@ -162,7 +168,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
 
         if (State is not { } state)
         {
-            return Send(now, []) with { Reset = true, Timeout = timeout };
+            return Send(now, []) with { Reset = true, Timeout = Timeout };
         }
 
         List<GroupChange> changes = [.. Expirations(now, state), .. _members.SelectMany(member => ChangesOf(member, state))];
@@ -183,7 +189,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
 
         return Send(now, unsaved) with
         {
-            Timeout = _isOpen ? 0 : timeout,
+            Timeout = _isOpen ? 0 : Timeout,
             Start = state.Start,
             Snapshot = snapshot,
             Changes = changes.Count > 0 ? [.. changes] : null,
@@ -195,7 +201,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     private static GroupChange ChangeOf(string kind, Grant grant)
         => new(kind) { Channel = grant.Claim.Channel, Group = grant.Claim.Group, Member = grant.Claim.Member, Partition = grant.Claim.Partition, Epoch = grant.Claim.Epoch, Progress = grant.Progress };
 
-    private static bool IsAssigned(LocalMember member, int partition) => member.WantsPartitions && member.Assignment.ElementAtOrDefault(partition) == member.Id;
+    private bool IsAssigned(LocalMember member, int partition) => Timeout == NextTimeout && member.WantsPartitions && member.Assignment.ElementAtOrDefault(partition) == member.Id;
 
     private GroupEntry Send(long now, Grant[] unsaved)
     {
@@ -248,7 +254,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
             _unconfirmed.Dequeue();
         }
 
-        (FreshUntil, _settledSequence, _dueSnapshot) = (sent.At + timeout - RenewInterval, sent.Sequence, sent.Snapshot);
+        (FreshUntil, _settledSequence, _dueSnapshot) = (sent.At + Timeout - RenewInterval, sent.Sequence, sent.Snapshot);
         foreach (var (grant, version) in sent.Saved)
         {
             grant.SavedVersion = version;
@@ -266,12 +272,13 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         }
     }
 
-    private bool IsListening(long now) => _isOpen && now - _confirmedAt <= timeout / 2;
+    private bool IsListening(long now) => _isOpen && now - _confirmedAt <= Timeout / 2;
 
     private void AbandonSession()
     {
         (_session, _isOpen, _snapshotAt, _dueSnapshot) = (newSession(), false, null, null);
         _sequence = _settledSequence = _failoverSequence = 0;
+        Timeout = NextTimeout;
         (FreshUntil, _renewAt) = (long.MinValue, long.MinValue);
         _unconfirmed.Clear();
         _unsettledClaims.Clear();
@@ -314,6 +321,11 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
                     Version++;
                 }
             }
+        }
+
+        if (Timeout != NextTimeout && _members.TrueForAll(static member => member.Grants.Count == 0))
+        {
+            AbandonSession();
         }
 
         // An entry that is still on its way could make the member join or claim again.
