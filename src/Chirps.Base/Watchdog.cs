@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Base;
 
-/// <summary>Ends ownership on time, even if the thread pool, a logger or a user's callback is blocked. Its two threads serve the process, and never log or send. Thread-safe.</summary>
+/// <summary>Ends ownership on time, even if the thread pool, a logger or a user's callback is blocked. Its two threads serve the process, and never send or wait for a logger. Thread-safe.</summary>
 internal static class Watchdog
 {
     /// <summary>How long callbacks can delay other cancellations before another thread takes those.</summary>

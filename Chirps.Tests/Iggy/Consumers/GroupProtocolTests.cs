@@ -164,6 +164,39 @@ public sealed class GroupProtocolTests
         Assert.Equal(("b", "a", 3), (owners[0], owners[1], owners.Length));
     }
 
+    [Fact]
+    public void A_process_with_a_longer_timeout_keeps_its_partitions_through_a_pause_that_would_have_ended_them() => EachSeed(10, world =>
+    {
+        var busy = world.Processes[0];
+        busy.Protocol.NextTimeout = 4 * GroupSimulation.Timeout;
+        world.Run(15_000);
+        var owned = busy.Active(world.Now).ToArray();
+
+        busy.FrozenUntil = world.Now + (2 * GroupSimulation.Timeout);
+        world.Run(15_000);
+
+        Assert.NotEmpty(owned);
+        Assert.Equal(owned, busy.Active(world.Now));
+        Assert.DoesNotContain(Grants(world), static grant => grant.Claim.Unclean);
+    });
+
+    [Theory]
+    [InlineData(1000, new long[] { 10_000 }, 16_000)] // the pool is blocked
+    [InlineData(0, new long[] { 10_000, 10_000, 10_000, 14_000 }, 4000)] // several partitions report one lapse
+    [InlineData(0, new long[] { 10_000, 14_000, 18_000 }, 16_000)] // the store is slow
+    [InlineData(0, new long[] { 10_000, 30_000, 50_000 }, 4000)] // it restarts now and then
+    public void The_timeout_grows_when_claims_keep_lapsing_and_returns_after_a_calm_time(long poolDelay, long[] lapses, long grown)
+    {
+        var timeouts = new ClaimTimeouts(4000);
+
+        Array.ForEach(lapses, at => timeouts.Lapsed(at, 4000, poolDelay));
+        timeouts.Observe(lapses[^1] + ClaimTimeouts.CalmTime - 1, poolDelay: 0);
+        Assert.Equal(grown, timeouts.Current);
+
+        timeouts.Observe(lapses[^1] + ClaimTimeouts.CalmTime, poolDelay: 0);
+        Assert.Equal(4000, timeouts.Current);
+    }
+
     private static Grant[] Grants(GroupSimulation world) => [.. world.Processes.SelectMany(process => process.Active(world.Now))];
 
     private static GroupState Apply(params string[] entries)

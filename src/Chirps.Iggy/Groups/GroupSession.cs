@@ -97,12 +97,13 @@ internal sealed partial class GroupSession
     }
 
     /// <summary>Reports that handlers were canceled, because the session was not renewed in time. Does not block.</summary>
-    public void ReportLapse()
+    /// <param name="until">Until when it was valid.</param>
+    public void ReportLapse(long until)
     {
         long timeout;
         lock (_gate)
         {
-            if (!_timeouts.Lapsed(_services.Now, _participant.Timeout, _services.PoolDelay))
+            if (_services.Connection is null || !_timeouts.Lapsed(until, _participant.Timeout, _services.PoolDelay))
             {
                 return;
             }
@@ -340,6 +341,6 @@ internal sealed partial class GroupSession
     }
 
     [LoggerMessage(3279, LogLevel.Warning,
-        "The thread pool was blocked, so the consumers of this process did not renew their partitions, and their handlers were canceled. They continue with a claim timeout of {Seconds} s")]
+        "Handlers were canceled, because this process or the store was too busy to renew the partitions of consumers in time. They continue with a claim timeout of {Seconds} s")]
     private static partial void LogProlonged(ILogger logger, double seconds);
 }

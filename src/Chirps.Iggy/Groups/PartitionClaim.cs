@@ -178,7 +178,7 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
 
         if (until != long.MinValue)
         {
-            session.ReportLapse();
+            session.ReportLapse(until);
         }
 
         return TimeSpan.Zero;

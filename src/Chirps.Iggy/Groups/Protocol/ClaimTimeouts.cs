@@ -2,45 +2,58 @@ namespace Chirps.Iggy.Consumers;
 
 /// <summary>Chooses the timeout of a process's claims. Times are monotonic milliseconds. Not thread-safe.</summary>
 /// <remarks>
-/// Renewals need the thread pool. Handlers that block it for longer than the timeout would be canceled, begin again, and never finish. So the timeout grows until they do.
+/// A renewal needs the thread pools of this process and of the store's host. While one of them is too busy for the timeout, handlers would be canceled, begin again, and never finish.
+/// So the timeout grows until they do.
 /// </remarks>
-/// <param name="configured">The timeout while the pool is free.</param>
+/// <param name="configured">The timeout while renewals are on time.</param>
 internal sealed class ClaimTimeouts(long configured)
 {
     /// <summary>The longest timeout, unless a longer one is configured. A process that hangs is replaced after it.</summary>
     public const long Max = 120_000;
 
-    /// <summary>How long the pool must have been free before the configured timeout applies again.</summary>
+    /// <summary>The time without a lapse or a busy pool after which the configured timeout applies again.</summary>
     public const long CalmTime = 15 * 60_000;
 
     private const int Growth = 4;
 
-    /// <summary>A renewal waits for the pool several times, so a delay of this part of the timeout can make it late.</summary>
-    private const int DelayShare = 16;
+    /// <summary>Single lapses have other causes, such as a restart of the store. This many, each within two timeouts of the last one, do not.</summary>
+    private const int LapsesInRow = 3;
 
     private readonly long _configured = configured;
     private long _busyAt;
+    private long? _lapsedAt;
+    private int _lapses;
 
     public long Current { get; private set; } = configured;
 
-    /// <summary>Records that the claims have lapsed with a timeout.</summary>
+    /// <summary>Records that claims have lapsed. Each partition reports the same lapse.</summary>
+    /// <param name="at">Until when they were valid.</param>
+    /// <param name="timeout">Their timeout.</param>
+    /// <param name="poolDelay">How long work waits for the pool.</param>
     /// <returns>Whether the timeout has grown.</returns>
-    public bool Lapsed(long now, long timeout, long poolDelay)
+    public bool Lapsed(long at, long timeout, long poolDelay)
     {
-        var longer = Math.Min(timeout * Growth, Max);
-        if (poolDelay < timeout / DelayShare || longer <= Current)
+        if (at == _lapsedAt)
         {
             return false;
         }
 
-        (Current, _busyAt) = (longer, now);
+        _lapses = at - _lapsedAt <= 2 * timeout ? _lapses + 1 : 1;
+        (_lapsedAt, _busyAt) = (at, at);
+        var longer = Math.Min(timeout * Growth, Max);
+        if ((!IsBusy(poolDelay) && _lapses < LapsesInRow) || longer <= Current)
+        {
+            return false;
+        }
+
+        (Current, _lapses) = (longer, 0);
         return true;
     }
 
     /// <summary>Records the state of the pool. Call it about once a second.</summary>
     public void Observe(long now, long poolDelay)
     {
-        if (poolDelay >= _configured / DelayShare)
+        if (IsBusy(poolDelay))
         {
             _busyAt = now;
         }
@@ -49,4 +62,7 @@ internal sealed class ClaimTimeouts(long configured)
             Current = _configured;
         }
     }
+
+    /// <summary>A renewal waits for the pool several times, so a delay of a quarter of the timeout can make it late.</summary>
+    private bool IsBusy(long poolDelay) => poolDelay >= _configured / 4;
 }

@@ -35,6 +35,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     private long _renewAt = long.MinValue;
     private long _confirmedAt;
     private long _listeningSince;
+    private long _longestTimeout; // of the sessions in the last state that was known, whose owners a reset must outwait
     private long _assignedVersion = -1;
     private ulong? _snapshotAt; // where this session last wrote a snapshot
     private long _bytesSinceSnapshot;
@@ -84,6 +85,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     /// <summary>Forgets the state and loses all partitions, because the log has a gap or was replaced.</summary>
     public void Unload()
     {
+        _longestTimeout = State?.Sessions.Values.Select(static session => session.Timeout).DefaultIfEmpty().Max() ?? _longestTimeout;
         AbandonSession();
         (State, _isLoaded, _assignedVersion) = (null, false, -1);
         _heardAt.Clear();
@@ -168,7 +170,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
 
         if (State is not { } state)
         {
-            return Send(now, []) with { Reset = true, Timeout = Timeout };
+            return Send(now, []) with { Reset = true, Timeout = Math.Max(Timeout, _longestTimeout) };
         }
 
         List<GroupChange> changes = [.. Expirations(now, state), .. _members.SelectMany(member => ChangesOf(member, state))];
