@@ -75,11 +75,10 @@ internal static class BusyProgram
         return $"canceled={ranCallback.Task.Wait(_timeout)} next={locks.TryAcquireLock("three") is not null}";
     }
 
-    /// <summary>Takes and releases a hundred free locks at once, with the synchronous calls.</summary>
+    /// <summary>Takes and releases a hundred free locks at once, with the synchronous calls. They are the first locks of the mesh.</summary>
     public static string Locks(string[] settings)
     {
-        var services = Start([.. settings, "--Chirps:Consensus:LeaseTime=10s"], static services => services.AddChirpsDistributedLocks());
-        services.GetRequiredService<IAgreedValues>().ReadAsync("founds the voters").Wait();
+        var services = Start([.. settings, "--Chirps:Consensus:LeaseTime=6s"], static services => services.AddChirpsDistributedLocks());
         var locks = services.GetRequiredService<IDistributedLockProvider>();
 
         using var blocked = new BlockedPool();

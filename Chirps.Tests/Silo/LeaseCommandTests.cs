@@ -84,7 +84,7 @@ public sealed class LeaseCommandTests : IAsyncLifetime
         var (retired, listed) = (await _silo.RunAsync("leases", "retire", "--overdue", "7d"), await _silo.RunAsync("leases", "schedules"));
 
         Assert.Equal("Retired 1 schedule.", retired.Output.Trim());
-        Assert.Matches(@"^SCHEDULE .*\nrunning .* has begun\s+used .* 2020-01-01 03:00:00Z +2999-01-01 03:00:00Z\s*$", listed.Output);
+        Assert.Matches(@"^SCHEDULE .*\nrunning .* has begun .*\nused +2020-01-01 03:00:00Z +2999-01-01 03:00:00Z +0 0 3 1 1 \* UTC\s*$", listed.Output);
         Assert.Equal((ExitCode.Ok, ExitCode.Negative), ((await _silo.RunAsync("leases", "retire", "used")).Code, (await _silo.RunAsync("leases", "retire", "used")).Code));
     }
 

@@ -33,6 +33,9 @@ internal sealed partial class WorkThread : SynchronizationContext
     /// <summary>Whether the caller runs on such a thread. Code that also serves other callers passes it to <c>ConfigureAwait</c>.</summary>
     public static bool IsCurrent => Current is WorkThread;
 
+    /// <summary>The options of a completion source that only the caller awaits. On such a thread, it stays there also through <c>WaitAsync</c>.</summary>
+    public static TaskCreationOptions CompletionOptions => IsCurrent ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously;
+
     /// <summary>The system's clock, with timers that fire on the thread.</summary>
     public TimeProvider Clock { get; }
 

@@ -59,11 +59,11 @@ internal static class ScheduleCommands
             return;
         }
 
-        var table = new TextTable(new("SCHEDULE"), new("CRON"), new("DONE UNTIL"), new("NEXT"));
+        var table = new TextTable(new("SCHEDULE"), new("DONE UNTIL"), new("NEXT"), new("CRON"));
         foreach (var schedule in schedules.OrderBy(static one => one.Name is null).ThenBy(static one => one.Name, StringComparer.Ordinal))
         {
             var next = schedule.HasOpenRun ? "has begun" : $"{schedule.Next:u}";
-            table.Add((DisplayFormat.Line(schedule.Name ?? schedule.Id), null), (DisplayFormat.Line(schedule.Schedule), null), ($"{schedule.DoneUntil:u}", null), (next, null));
+            table.Add((DisplayFormat.Line(schedule.Name ?? schedule.Id), null), ($"{schedule.DoneUntil:u}", null), (next, null), (DisplayFormat.Line(schedule.Schedule), null));
         }
 
         table.Print(call.Output);

@@ -37,6 +37,9 @@ internal sealed class FailingShards(INodeContext node, Setbacks setbacks, ShardC
         return hasChanged;
     }
 
+    /// <summary>Removes the announcement, because this node no longer takes part.</summary>
+    public Task WithdrawAsync() => AnnounceAsync([], CancellationToken.None);
+
     /// <summary>Whether this node is the owner of a shard, or its stand-in.</summary>
     public bool RunsHere(int shard, OwnerView view)
     {

@@ -58,6 +58,7 @@ internal sealed class SharedWork(IMesh mesh, ILeases leases, ShardCount count, F
         finally
         {
             await mesh.DeleteStateAsync(Key, CancellationToken.None).ConfigureAwait(false);
+            await failing.WithdrawAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach (var (stop, _) in _running.Values)
             {
                 await stop.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

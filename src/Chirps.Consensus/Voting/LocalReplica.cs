@@ -51,7 +51,7 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
     /// <returns>The report; <see langword="null"/> if there is no replica, or it has stopped.</returns>
     public async Task<ReplicaReport?> ReportAsync(CancellationToken cancellationToken)
     {
-        var (origin, result) = (disk.Origin, new TaskCompletionSource<ReplicaReport>(TaskCreationOptions.RunContinuationsAsynchronously));
+        var (origin, result) = (disk.Origin, new TaskCompletionSource<ReplicaReport>(WorkThread.CompletionOptions));
         if (_running is not { } running || !running.Raft.Post(RunningReplica.Group, (now, core, state) => result.SetResult(new ReplicaReport(now, core, origin, state.Revision))))
         {
             return null;
@@ -60,7 +60,7 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
         // A replica that fails skips its inputs.
         while (!result.Task.IsCompleted && running.Status?.Failure is null && !running.HasFailed)
         {
-            await ((Task)result.Task.WaitAsync(Step.LongPause, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)result.Task.WaitAsync(Step.LongPause, cancellationToken)).ConfigureAwait(WorkThread.IsCurrent ? WorkThread.StayQuietly : ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
         }
 

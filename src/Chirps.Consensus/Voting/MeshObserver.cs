@@ -54,7 +54,7 @@ internal sealed class MeshObserver(INodeContext mesh, TimeProvider time)
     {
         if (view != _published)
         {
-            await mesh.SetReservedAsync(ReservedKeys.Voter, Encoding.UTF8.GetBytes(view.Encode()), cancellationToken).ConfigureAwait(false);
+            await mesh.SetReservedAsync(ReservedKeys.Voter, Encoding.UTF8.GetBytes(view.Encode()), cancellationToken).ConfigureAwait(WorkThread.IsCurrent);
             _published = view;
         }
     }

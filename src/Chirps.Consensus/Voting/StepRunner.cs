@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.Sessions;
@@ -8,27 +7,30 @@ using Chirps.Consensus.Wire;
 namespace Chirps.Consensus.Voting;
 
 /// <summary>Runs the procedures of <see cref="VoterCore"/> with the real clock, network, disk and replica, one step at a time. Thread-safe.</summary>
-[SuppressMessage("Reliability", "CA1001", Justification = "Requests can outlive the host, and a semaphore without a wait handle has nothing to release.")]
 internal sealed class StepRunner(ConsensusNode node, VoterCore voter, LocalReplica replica, MeshObserver observer, TimeProvider time, CancellationToken stopping)
 {
     /// <summary>Held from the observation to the end of the effect, and never while waiting for another node.</summary>
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly Turns _turn = new(1);
+
+    /// <summary>Runs the steps. Not the node's thread, because they write files; and not the pool, because callers that wait for the founding may block all its threads.</summary>
+    public WorkThread Thread { get; } = new("chirps-voter", node.Log.Logger);
 
     /// <summary>Runs a procedure to its end.</summary>
     /// <param name="decide">Its first step.</param>
     /// <param name="cancellationToken">Ends it between two steps. An effect is not canceled, because it changes the disk.</param>
     public async Task<Step.Done> RunAsync(Func<Situation, Step> decide, CancellationToken cancellationToken)
     {
+        await Thread;
         while (true)
         {
-            switch (await TakeStepAsync(decide, cancellationToken).ConfigureAwait(false))
+            switch (await TakeStepAsync(decide, cancellationToken).ConfigureAwait(true))
             {
                 case Step.Ask ask:
-                    var replies = await node.Channel.SendAllAsync(ask.Requests, ask.Timeout, cancellationToken).ConfigureAwait(false);
+                    var replies = await node.Channel.SendAllAsync(ask.Requests, ask.Timeout, cancellationToken).ConfigureAwait(true);
                     decide = later => ask.Then(later, replies);
                     break;
                 case Step.Wait wait:
-                    await Task.Delay(wait.Time, cancellationToken).ConfigureAwait(false);
+                    await Task.Delay(wait.Time, Thread.Clock, cancellationToken).ConfigureAwait(true);
                     decide = wait.Then;
                     break;
                 case Step.Done done:
@@ -40,37 +42,38 @@ internal sealed class StepRunner(ConsensusNode node, VoterCore voter, LocalRepli
     /// <summary>Waits for the step in progress. Once the node is stopping, no other one follows.</summary>
     public async Task DrainAsync()
     {
-        await _turn.WaitAsync(CancellationToken.None).ConfigureAwait(false);
-        _turn.Release();
+        await Thread;
+        await _turn.TakeAsync(CancellationToken.None).ConfigureAwait(true);
+        _turn.Return();
     }
 
     private async Task<Step> TakeStepAsync(Func<Situation, Step> decide, CancellationToken cancellationToken)
     {
-        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _turn.TakeAsync(cancellationToken).ConfigureAwait(true);
         try
         {
             stopping.ThrowIfCancellationRequested();
-            await replica.RestartAfterShortageAsync().ConfigureAwait(false);
-            var situation = await RefreshAsync().ConfigureAwait(false);
+            await replica.RestartAfterShortageAsync().ConfigureAwait(true);
+            var situation = await RefreshAsync().ConfigureAwait(true);
             var step = decide(situation);
             if (step.Effect is { } effect)
             {
-                await ApplyAsync(effect, situation).ConfigureAwait(false);
-                await RefreshAsync().ConfigureAwait(false);
+                await ApplyAsync(effect, situation).ConfigureAwait(true);
+                await RefreshAsync().ConfigureAwait(true);
             }
 
             return step;
         }
         finally
         {
-            _turn.Release();
+            _turn.Return();
         }
     }
 
     /// <summary>Updates what this node knows, stores and publishes about the group.</summary>
     private async Task<Situation> RefreshAsync()
     {
-        var report = await replica.ReportAsync(stopping).ConfigureAwait(false);
+        var report = await replica.ReportAsync(stopping).ConfigureAwait(true);
         var chance = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
         var situation = new Situation(observer.Now, time.GetUtcNow(), chance, node.Group.Update(report), observer.OwnNotice)
         {
@@ -84,8 +87,8 @@ internal sealed class StepRunner(ConsensusNode node, VoterCore voter, LocalRepli
         };
         if (Recovery.Repair(situation) is { } repair)
         {
-            await ApplyAsync(repair, situation).ConfigureAwait(false);
-            return await RefreshAsync().ConfigureAwait(false);
+            await ApplyAsync(repair, situation).ConfigureAwait(true);
+            return await RefreshAsync().ConfigureAwait(true);
         }
 
         try
@@ -98,7 +101,7 @@ internal sealed class StepRunner(ConsensusNode node, VoterCore voter, LocalRepli
         }
 
         situation = situation with { Remembered = node.Disk.Remembered };
-        await observer.PublishAsync(voter.ToPublish(situation), stopping).ConfigureAwait(false);
+        await observer.PublishAsync(voter.ToPublish(situation), stopping).ConfigureAwait(true);
         return situation;
     }
 
@@ -117,22 +120,22 @@ internal sealed class StepRunner(ConsensusNode node, VoterCore voter, LocalRepli
                 observer.Changed.Raise();
                 break;
             case Effect.Recover recover:
-                await replica.RecoverAsync(recover.Origin, stopping).ConfigureAwait(false);
+                await replica.RecoverAsync(recover.Origin, stopping).ConfigureAwait(true);
                 break;
             case Effect.Suspend:
-                await replica.SuspendAsync().ConfigureAwait(false);
+                await replica.SuspendAsync().ConfigureAwait(true);
                 break;
             case Effect.Resume:
                 replica.OpenStored();
                 break;
             case Effect.Retire { Reason: RetireReason.Damaged }:
-                node.Log.LogHealed(await replica.RetireAsync().ConfigureAwait(false));
+                node.Log.LogHealed(await replica.RetireAsync().ConfigureAwait(true));
                 break;
             case Effect.Retire { Reason: RetireReason.SetBack }:
-                node.Log.LogDiskSetBack(await replica.RetireAsync().ConfigureAwait(false));
+                node.Log.LogDiskSetBack(await replica.RetireAsync().ConfigureAwait(true));
                 break;
             case Effect.Retire:
-                node.Log.LogGaveUp(await replica.RetireAsync().ConfigureAwait(false));
+                node.Log.LogGaveUp(await replica.RetireAsync().ConfigureAwait(true));
                 _ = AskToRaiseAsync(situation.Replica?.Revision ?? 0);
                 break;
             case Effect.Reconfigure reconfigure:

@@ -48,7 +48,7 @@ internal sealed class VoterNode : IAsyncDisposable
         mesh.AddCheck(Health.Check);
         mesh.AddCheck(node.Setbacks.Check);
         mesh.OnLeaving(HandOverAsync);
-        _steering = Task.Run(() => LoopGuard.RunAsync("Managing the voters", _ => SteerAsync(), node.Log.Logger, TimeProvider.System, _stopping.Token));
+        _steering = LoopGuard.RunAsync("Managing the voters", _ => SteerAsync(), node.Log.Logger, TimeProvider.System, _stopping.Token);
     }
 
     public VoterHealth Health { get; }
@@ -120,13 +120,14 @@ internal sealed class VoterNode : IAsyncDisposable
 
     private async Task SteerAsync()
     {
+        await _steps.Thread;
         using var views = _observer.Watch(_stopping.Token);
         while (!_stopping.IsCancellationRequested)
         {
             var (changed, pause) = (_observer.Changed.Next, Step.LongPause);
             try
             {
-                pause = (await _steps.RunAsync(Steer, _stopping.Token).ConfigureAwait(false)).Pause;
+                pause = (await _steps.RunAsync(Steer, _stopping.Token).ConfigureAwait(true)).Pause;
             }
             catch (Exception exception) when (_stopping.IsCancellationRequested || exception is ObjectDisposedException)
             {
@@ -137,7 +138,8 @@ internal sealed class VoterNode : IAsyncDisposable
                 _node.Log.LogFailed(exception);
             }
 
-            await changed.WaitAsync(pause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // While the pool is blocked, a change takes effect only after the pause.
+            await changed.WaitAsync(pause, _steps.Thread.Clock, _stopping.Token).ConfigureAwait(WorkThread.StayQuietly);
         }
 
         Step Steer(Situation situation)
@@ -153,7 +155,7 @@ internal sealed class VoterNode : IAsyncDisposable
         IsBlankRequest => _node.Disk is { Origin.IsNone: true, Damage: null } && FoundingPlan.HasNoGroup(_node.Group.Mesh) ? new AcceptedReply() : DeclinedReply.Refused,
         LogEndRequest => await _replica.LogEndAsync(_stopping.Token).ConfigureAwait(false) is { } end ? end : DeclinedReply.Refused,
         LeaveRequest notice => await AnswerLeaveAsync(notice).ConfigureAwait(false),
-        GroupRequest aboutGroup => await DecideAsync(aboutGroup).ConfigureAwait(false),
+        GroupRequest aboutGroup => await DecideAsync(aboutGroup).ConfigureAwait(WorkThread.IsCurrent),
         _ => _replica.Running is { } running ? await _server.AnswerAsync(running, request).ConfigureAwait(WorkThread.IsCurrent) : new NotLeaderReply(),
     };
 
@@ -169,11 +171,11 @@ internal sealed class VoterNode : IAsyncDisposable
         return read is ValueReply ? await DecideAsync(notice).ConfigureAwait(false) : read;
     }
 
-    /// <summary>Runs on the thread pool, because it writes files. A request whose sender no longer waits is dropped.</summary>
+    /// <summary>A request whose sender no longer waits is dropped.</summary>
     private async Task<Reply> DecideAsync(GroupRequest request)
     {
         using var timeout = new CancellationTokenSource(Step.RequestTimeout);
-        return (await Task.Run(() => _steps.RunAsync(situation => _core.Answer(situation, request), timeout.Token)).ConfigureAwait(false)).Reply!;
+        return (await _steps.RunAsync(situation => _core.Answer(situation, request), timeout.Token).ConfigureAwait(WorkThread.IsCurrent)).Reply!;
     }
 
     /// <summary>Lets another voter lead. Pending requests are then answered with its name.</summary>

@@ -159,7 +159,7 @@ internal sealed partial class MeshLoop : IDisposable
     public async Task<T> RunAsync<T>(Func<SwimEngine, MeshInstant, T> command, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var answer = new TaskCompletionSource<T>(WorkThread.CompletionOptions);
         void Run(SwimEngine engine, MeshInstant now)
         {
             try
@@ -176,10 +176,10 @@ internal sealed partial class MeshLoop : IDisposable
         while (!TryPost(Run))
         {
             ObjectDisposedException.ThrowIf(_inbox.IsClosed, typeof(MeshNode));
-            await Task.Delay(_retry, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(_retry, cancellationToken).ConfigureAwait(WorkThread.IsCurrent);
         }
 
-        var first = await Task.WhenAny(answer.Task, _ended.Task).WaitAsync(cancellationToken).ConfigureAwait(false);
+        var first = await Task.WhenAny(answer.Task, _ended.Task).WaitAsync(cancellationToken).ConfigureAwait(WorkThread.IsCurrent);
         ObjectDisposedException.ThrowIf(first != answer.Task, typeof(MeshNode));
         return await answer.Task.ConfigureAwait(false);
     }
