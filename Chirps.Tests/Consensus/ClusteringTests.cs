@@ -3,6 +3,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Consensus;
 
 /// <summary>Orleans clusters that keep their membership table in the mesh, without a database.</summary>
+[Expects(LogEvent.LeaseLost)] // a starting silo holds a lease of half a second, and JIT compilation can pause it for longer
 [Trait("Group", "waits")]
 public sealed class ClusteringTests : IAsyncLifetime
 {

@@ -21,7 +21,7 @@ public sealed class HandoverTests : IAsyncLifetime
     [Expects(LogEvent.LeasesUnavailable, LogEvent.LeaseLost)]
     public async Task A_holder_logs_the_loss_of_its_lease_when_the_other_voters_crash()
     {
-        var lease = await _mesh.Get<ILeases>('a').AcquireAsync("jobs");
+        var lease = await _mesh.Get<ILeases>('a').WithLeaseTime(TimeSpan.FromSeconds(5)).AcquireAsync("jobs");
 
         await _mesh.CrashAsync("bc");
 

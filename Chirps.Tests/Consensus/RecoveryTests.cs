@@ -130,7 +130,7 @@ public sealed class RecoveryTests : IAsyncLifetime
 
     private async Task<long> FenceAsync(char name)
     {
-        await using var lease = await _mesh.Get<ILeases>(name).AcquireAsync("job").WaitAsync(MeshFixture.WaitTimeout);
+        await using var lease = await _mesh.Get<ILeases>(name).WithLeaseTime(ConsensusMesh.LongLease).AcquireAsync("job").WaitAsync(MeshFixture.WaitTimeout);
         return lease.Fence;
     }
 }
