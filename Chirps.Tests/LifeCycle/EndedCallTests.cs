@@ -70,7 +70,6 @@ public sealed class EndedCallTests : IAsyncLifetime
     [InlineData(Ending.Stop)]
     [InlineData(Ending.Dispose)]
     [InlineData(Ending.Leave)]
-    [Expects(LogEvent.LeaseLeftToExpire)]
     public async Task No_call_waits_for_a_node_that_has_ended(Ending ending)
     {
         await PublishAsync(0);

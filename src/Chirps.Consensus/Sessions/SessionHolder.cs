@@ -86,6 +86,7 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
 
     private async Task StopAsync(SessionRenewer[] renewers, CancellationToken cancellationToken)
     {
+        var waits = !cancellationToken.IsCancellationRequested; // not after a leave, or when the host is disposed without a stop
         Lease[] leases;
         lock (_gate)
         {
@@ -96,7 +97,7 @@ internal sealed class SessionHolder(ConsensusClient client, Func<MeshInstant>? c
         Array.ForEach(leases, static lease => lease.Abandon());
         Array.ForEach(leases, lease => client.Node.Log.LogEnding(lease.Name, lease.Fence));
         await Task.WhenAll(leases.Select(static lease => lease.Disposed)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        foreach (var lease in leases.Where(lease => lease.Left > TimeSpan.Zero && !client.Node.Channel.Closed.IsCancellationRequested))
+        foreach (var lease in leases.Where(lease => waits && lease.Left > TimeSpan.Zero))
         {
             client.Node.Log.LogLeftToExpire(lease.Name, lease.Fence);
         }
