@@ -44,7 +44,7 @@ public sealed class ReleasedCommandTests
 
     [Fact]
     [NeedsLinux]
-    [Expects(LogEvent.RevocationApplied, LogEvent.ProgressNotStored)]
+    [Expects(LogEvent.RevocationApplied, LogEvent.ProgressNotStored, LogEvent.LeaseLost)]
     [Trait("Group", "releases")]
     public async Task Every_command_has_the_same_exit_code_and_all_fields_of_its_JSON()
     {

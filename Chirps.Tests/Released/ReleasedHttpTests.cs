@@ -27,7 +27,7 @@ public sealed class ReleasedHttpTests : IAsyncLifetime
 
     /// <summary>A request that several versions recorded under the same file name is sent once.</summary>
     [Fact]
-    [Expects(LogEvent.RevocationApplied, LogEvent.ProgressNotStored)]
+    [Expects(LogEvent.RevocationApplied, LogEvent.ProgressNotStored, LogEvent.LeaseLost)]
     public async Task Every_route_still_exists_and_its_response_has_every_field()
     {
         var problems = ReleasedVersion.All.ToDictionary(version => version, _ => new List<string>());
