@@ -14,7 +14,7 @@ using ZiggyCreatures.Caching.Fusion;
 
 namespace Chirps.Tests.Busy;
 
-/// <summary>The applications of <see cref="BlockedPoolTests"/>. Each needs a process of its own, and prints what happened while its thread pool was blocked.</summary>
+/// <summary>The applications of <see cref="BlockedPoolTests"/>. Each runs in a separate process, and prints what happened while its thread pool was blocked.</summary>
 internal static class BusyProgram
 {
     /// <summary>A voter blocks its pool when this file appears.</summary>

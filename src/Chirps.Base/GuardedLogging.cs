@@ -5,7 +5,7 @@ namespace Chirps.Base;
 /// <summary>
 /// Loggers that never throw. A logging provider is the user's code, and can fail, for example with a full disk. The loops of a node log while they handle errors, and would end.
 /// </summary>
-/// <remarks>They also replace control characters, see <see cref="PrintableLog"/>, and never block a thread of Chirps, see <see cref="LogQueue"/>.</remarks>
+/// <remarks>They also replace control characters, see <see cref="PrintableLog"/>, and limit how long a thread of Chirps waits for the logger, see <see cref="LogQueue"/>.</remarks>
 internal static class GuardedLogging
 {
     /// <summary>Returns a logger that ignores the failures of this one.</summary>
