@@ -1,5 +1,8 @@
 using Chirps.Iggy.Channels;
+using Chirps.Iggy.Client;
+using Chirps.Iggy.Protocol;
 using Chirps.Tests.Iggy;
+using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
 using Chirps.Tests.Quic;
@@ -254,7 +257,27 @@ public sealed class DurableFaultTests
     }
 
     [EmbeddedFact]
-    [Expects(LogEvent.ProgressNotStored)]
+    public async Task Progress_that_is_stored_at_the_second_attempt_causes_no_warning()
+    {
+        await using var cluster = await DurableCluster.StartAsync(isServerKnown: false);
+        await using var proxy = new FaultyServer(cluster.Kit);
+        await using var client = new IggyClient(IggyClientOptions.FromUrl(proxy.Url));
+        var attempts = 0;
+        proxy.Rule = (command, text) => command == IggyCommand.StoreConsumerOffset && text.Contains("billing", StringComparison.Ordinal) && Interlocked.Increment(ref attempts) == 1
+            ? IggyStatus.Unauthorized
+            : IggyStatus.Ok;
+        cluster.Server.Present = new ChannelServer(client, cluster.Server.Stream, 1);
+        await cluster.PublishAsync(0, 1);
+
+        await cluster.SubscribeAsync(DurableToken.Resume("billing"));
+
+        var direct = cluster.Kit.Connect();
+        await MeshFixture.Eventually("it is stored", async () => await direct.GetOffsetAsync(IggyConsumer.Of("billing"), cluster.Server.Stream, DurableCluster.Channel, 0) is not null);
+        Assert.True(attempts > 1);
+        cluster.FindServer();
+    }
+
+    [EmbeddedFact]
     public async Task Reading_resumes_without_loss_when_the_server_returns()
     {
         await using var cluster = await DurableCluster.StartAsync();
