@@ -14,6 +14,8 @@ public sealed class MountTableTests
         @"704 700 254:0 /var/lib/docker/volumes/v/_data /my\040volume rw shared:3 master:1 - ext4 /dev/vda rw",
         "705 700 0:92 / /twice rw - tmpfs tmpfs rw",
         "706 705 0:93 / /twice rw - nfs4 server:/export rw",
+        "707 700 254:0 /var/lib/containerd/io.containerd.grpc.v1.cri/containers/3cfb/volumes/9a1e /containerd rw - ext4 /dev/vda rw",
+        "708 700 254:0 /containers/storage/overlay-containers/77d0/userdata/mounts/51c2 /crio rw - xfs /dev/vda rw",
         "not a mount",
     ];
 
@@ -25,6 +27,8 @@ public sealed class MountTableTests
     [InlineData("/database", DiskKind.Temporary)]
     [InlineData("/data/memory/run", DiskKind.Temporary)]
     [InlineData("/my volume/run", DiskKind.Lasting)]
+    [InlineData("/containerd/run", DiskKind.Temporary)]
+    [InlineData("/crio/run", DiskKind.Temporary)]
     [InlineData("/twice", DiskKind.Lasting)]
     public void The_innermost_mount_of_a_path_decides(string path, DiskKind expected) => Assert.Equal(expected, MountTable.DiskOf(Mount.Of(path, _pod)));
 
