@@ -104,6 +104,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
             throw;
         }
 
+        storage.Reserve.Fill();
         var server = new EmbeddedIggyServer(options, storage, port, time, log);
         LogStarted(log, server.LocalEndPoint, options.DataDirectory);
         DiskSync.WarnIfUnsupported(log);

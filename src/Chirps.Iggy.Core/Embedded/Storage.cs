@@ -18,6 +18,7 @@ internal sealed partial class Storage : IAsyncDisposable
     //   topics/<key>/<partition>/   the segments of a partition, by TopicState.Key and PartitionState.Key
     //   topics.ends                 how far each partition reached: see PartitionEnds
     //   offsets/                    the log of stored offsets
+    //   reserve                     space for a full disk: see SpaceReserve
     //   aside/                      messages that are missing from the catalog
     private const string LockName = "lock";
     public const string OffsetsPath = "offsets";
@@ -76,6 +77,7 @@ internal sealed partial class Storage : IAsyncDisposable
         _started = time.GetTimestamp();
         _log = log;
         _lock = heldLock;
+        Reserve = new SpaceReserve(disk.At(""));
         _committer = new LogCommitter(CommitThreads, counters);
         try
         {
@@ -92,6 +94,8 @@ internal sealed partial class Storage : IAsyncDisposable
     public CatalogState State => _state;
 
     public OffsetStore Offsets { get; }
+
+    public SpaceReserve Reserve { get; }
 
     /// <summary>Counts everything that is stored or changed, except offsets.</summary>
     public ChangeCount Changes { get; } = new();
@@ -218,7 +222,8 @@ internal sealed partial class Storage : IAsyncDisposable
 
             // Written to disk first: a failed write throws here, before the change is visible.
             records = change.Records;
-            await _catalog.AppendAsync(before, records).ConfigureAwait(false);
+            Task WriteAsync() => _catalog.AppendAsync(before, records);
+            await (Array.Exists(records, record => FreesSpace(before, record)) ? Reserve.SpendOnAsync(WriteAsync) : WriteAsync()).ConfigureAwait(false);
             after = records.Aggregate(before, static (state, record) => record.ApplyTo(state));
             foreach (var topic in records.OfType<TopicRecord>())
             {
@@ -235,6 +240,11 @@ internal sealed partial class Storage : IAsyncDisposable
         // The change is complete. The keys of removed items are never reused, so a failed cleanup does no harm.
         await Task.WhenAll(removed.Select(static partition => partition.RemoveAsync())).ConfigureAwait(false);
         await CleanUpAsync(before, records).ConfigureAwait(false);
+        foreach (var shortened in records.OfType<TopicRecord>().Where(record => FreesSpace(before, record) && Reserve.IsDiskLow))
+        {
+            await TrimAtOnceAsync(shortened.Topic).ConfigureAwait(false);
+        }
+
         Changes.Raise();
         return (IggyStatus.Ok, after);
     }
@@ -254,7 +264,8 @@ internal sealed partial class Storage : IAsyncDisposable
         }
 
         await IgnoreFailures(SaveEnds).ConfigureAwait(false);
-        var now = _retention.Read(_time.GetUtcNow(), _time.GetElapsedTime(_started));
+        Reserve.Fill();
+        var now = RetentionNow();
         foreach (var log in OpenLogs)
         {
             await IgnoreFailures(() => log.TrimAsync(now)).ConfigureAwait(false);
@@ -341,6 +352,14 @@ internal sealed partial class Storage : IAsyncDisposable
         }
     }
 
+    /// <summary>Whether a change deletes messages, now or through retention.</summary>
+    private static bool FreesSpace(CatalogState before, CatalogRecord record) => record switch
+    {
+        TopicRecord { Topic: var topic } changed when before.Streams.Find(changed.Stream)?.Topics.Find(topic.Id) is { } old
+            => topic.ExpiryMicroseconds < old.ExpiryMicroseconds || topic.SizeBytesMax < old.SizeBytesMax || old.Partitions.Except(topic.Partitions).Any(),
+        _ => record is TopicRemoval or StreamRemoval,
+    };
+
     private static string PathOf(TopicState topic) => $"{TopicsPath}/{topic.Key}";
 
     public static string PathOf(TopicState topic, uint partition) => $"{PathOf(topic)}/{partition}";
@@ -350,6 +369,24 @@ internal sealed partial class Storage : IAsyncDisposable
         ExpiryMicroseconds = topic.ExpiryMicroseconds,
         SizeBytesMax = topic.SizeBytesMax == IggyLimits.Unlimited ? IggyLimits.Unlimited : topic.SizeBytesMax / (ulong)Math.Max(1, topic.Partitions.Length),
     };
+
+    private RetentionTime RetentionNow()
+    {
+        lock (_retention)
+        {
+            return _retention.Read(_time.GetUtcNow(), _time.GetElapsedTime(_started));
+        }
+    }
+
+    /// <summary>By the next maintenance, other writers would have taken the space that closing a segment may need.</summary>
+    private async Task TrimAtOnceAsync(TopicState topic)
+    {
+        var now = RetentionNow();
+        foreach (var partition in Find(topic)?.Partitions ?? [])
+        {
+            await IgnoreFailures(() => Reserve.SpendOnAsync(() => partition.Extent.SizeBytes > 0 ? partition.Log.TrimAsync(now) : Task.CompletedTask)).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Applies the catalog state of a topic to its runtime state.</summary>
     /// <param name="topic">The catalog state.</param>
