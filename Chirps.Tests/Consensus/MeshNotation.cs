@@ -9,7 +9,7 @@ namespace Chirps.Tests.Consensus;
 /// <remarks>
 /// <c>a#1</c> is node a with disk 1; <c>a</c> has no consensus service. After commas follow its state
 /// (<c>dead=SECONDS</c>, <c>suspect</c>, <c>left</c>, <c>new</c>, <c>starting</c>, <c>legacy</c>, <c>refused</c>,
-/// <c>lasting</c>, <c>temp</c>, <c>failed</c>, <c>damaged</c>, <c>awaits=FOUNDER</c>,
+/// <c>lasting</c>, <c>temp</c>, <c>unstarted</c>, <c>failed</c>, <c>damaged</c>, <c>awaits=FOUNDER</c>,
 /// <c>zone=NAME</c>, <c>signaled</c>, <c>draining</c>, <c>drained</c>), and its group: <c>stores=GROUP</c> with a replica, <c>knows=GROUP</c> without.
 /// <c>7@5:a#1+b#2</c> is the group of rank 7 with its voters at commit 5.
 /// </remarks>
@@ -47,6 +47,7 @@ internal static class MeshNotation
             ["zone", var zone] => known with { Zone = zone },
             ["lasting"] => known with { IsLasting = true },
             ["temp"] => known with { IsTemporary = true },
+            ["unstarted"] => known with { IsApplicationStarting = true },
             ["failed"] => known with { View = known.View! with { Fault = VoterFault.Failed } },
             ["damaged"] => known with { View = VoterView.OfDamaged(id.Node, known.View!.Group) },
             ["awaits", var founder] => known with { View = known.View! with { Founder = MemberId.Parse(founder) } },

@@ -77,6 +77,15 @@ public sealed class VoterPlanTests
     public void No_temporary_member_is_needed_for_a_majority_while_a_lasting_one_can_vote(string voters, string members, string changes) => AssertChanges(voters, members, changes);
 
     [Theory]
+    [InlineData("a#1", "a#1,temp b#2,temp c#3,temp,unstarted", "")] // c would be needed for the majority once a stops
+    [InlineData("a#1", "a#1,temp,drained b#2,temp,unstarted c#3,temp", "+c#3 -a#1")]
+    [InlineData("a#1", "a#1,temp,drained b#2,temp,unstarted", "+b#2 -a#1")] // b may be a silo that needs the voters to start
+    [InlineData("a#1 b#2 c#3", "a#1,temp b#2,temp c#3,temp,drained d#4,temp,unstarted", "")]
+    [InlineData("a#1", "a#1,lasting,drained b#2 c#3,lasting", "+c#3 +b#2")]
+    [InlineData("a#1", "a#1,drained b#2,temp", "+b#2 -a#1")] // a is new, and hands its seat back
+    public void Seats_go_to_qualified_members_and_then_to_those_whose_application_has_started(string voters, string members, string changes) => AssertChanges(voters, members, changes);
+
+    [Theory]
     [InlineData("a#1 b#2 c#3,failed d#4", "-c#3 +d#4")]
     [InlineData("a#1 b#2 c#3,failed", "")] // it counts again as soon as it has restarted
     [InlineData("a#1 b#2 c#3,damaged", "-c#3")]

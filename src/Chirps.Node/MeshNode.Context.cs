@@ -32,7 +32,9 @@ public sealed partial class MeshNode : INodeContext
 
     TlsMaterial INodeContext.Material => Certificates.Material;
 
-    DiskKind INodeContext.Disk => _disk;
+    DiskKind INodeContext.Disk => _standing.Disk;
+
+    MemberStanding INodeContext.Standing => _standing.Current;
 
     // Other members accept the later generation. Without other members, the two processes decide between themselves.
     bool INodeContext.IsSuperseded
@@ -57,6 +59,8 @@ public sealed partial class MeshNode : INodeContext
     CancellationToken INodeContext.Ended => Ended;
 
     ILogger INodeContext.Log => _logger;
+
+    void INodeContext.Qualify() => _standing.Qualify();
 
     Task<bool> INodeContext.KnowsOlderMemberAsync(CancellationToken cancellationToken) => _loop.RunAsync((engine, _) => !engine.OlderMember.IsDefault, cancellationToken);
 

@@ -21,7 +21,9 @@ public sealed partial class MeshNode
     internal ILogger Log => _logger;
 
     /// <inheritdoc cref="StartAsync" />
-    internal static MeshNode Start(MeshOptions options, IBackendFactory? storing, IMeterFactory meters, ILoggerFactory loggers, TimeProvider wallClock, CancellationToken cancellationToken = default)
+    internal static MeshNode Start(
+        MeshOptions options, IBackendFactory? storing, IMeterFactory meters, ILoggerFactory loggers, TimeProvider wallClock,
+        CancellationToken? applicationStarted = null, CancellationToken cancellationToken = default)
     {
         var warmUp = EngineWarmUp.Start();
         loggers = loggers.Guarded();
@@ -40,10 +42,13 @@ public sealed partial class MeshNode
             OtherNodesData.CheckStart(options.Mesh.DataDirectory, credentials.Claim.Self, log);
             NodeFile.Prepare(options.Mesh.DataDirectory, credentials.Claim.Self, log);
             var keys = UdpMembership.LoadKeys(options, wallClock);
+            var beginsMesh = options.Mesh.Seeds.Nodes.Count == 0 && credentials.Issued?.Provider.Signer is null;
+            var standing = new OwnStanding(options, credentials.Claim.Self, beginsMesh, applicationStarted, wallClock);
+            standing.Update();
 
             // Stored before anything is sent: if a generation were used twice, other members would take the new process for the old one.
             var (generation, incarnation) = NodeIdentity.Next(options.Mesh.DataDirectory, credentials.Claim.Self, wallClock.GetUtcNow(), problem => LogGenerationNotKept(log, problem));
-            node = new MeshNode(options, credentials, generation, incarnation, keys, storing, meters, loggers, wallClock);
+            node = new MeshNode(options, credentials, standing, generation, incarnation, keys, storing, meters, loggers, wallClock);
         }
         catch (Exception exception)
         {
@@ -63,6 +68,7 @@ public sealed partial class MeshNode
 
             // A node without a host or a backend has no duties, and by default no key-values.
             node.Begin(loggers, announcesDisk: storing is not null || options.Mesh.Disk != DiskKind.Auto);
+            applicationStarted?.Register(node.PublishStanding);
             return node;
         }
         catch
@@ -101,7 +107,10 @@ public sealed partial class MeshNode
         _loop.TryPost((engine, now) => WriteInitialState(engine, now, _options.State));
         if (announcesDisk)
         {
-            _loop.TryPost((engine, now) => engine.Set(now, MemberDisk.Key, MemberDisk.Encode(_disk)));
+            _publishedStanding = default(MemberStanding);
+            _standing.Qualified += PublishStanding;
+            PublishStanding();
+            _loop.TryPost((engine, now) => engine.Set(now, MemberDisk.Key, MemberDisk.Encode(_standing.Disk)));
             PublishSettings();
         }
 
@@ -124,6 +133,22 @@ public sealed partial class MeshNode
         }
 
         LogStarted(Membership.Self.Id.ToString(), _options.Mesh.Cluster, _endpoint.LocalEndPoint.ToString(), _endpoint.Provider);
+    }
+
+    /// <summary>Any thread. The tick repeats it, in case the loop had no room.</summary>
+    private void PublishStanding()
+    {
+        if (_publishedStanding is not { } published || published == _standing.Current)
+        {
+            return;
+        }
+
+        _loop.TryPost((engine, now) =>
+        {
+            var current = _standing.Current;
+            _publishedStanding = current;
+            _ = current == default ? engine.Delete(now, MemberStanding.Key) : engine.Set(now, MemberStanding.Key, current.Encode());
+        });
     }
 
     private void PublishSettings()

@@ -40,7 +40,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private readonly byte[] _localIds = RandomNumberGenerator.GetBytes(8);
 
     private readonly NodeClaim _claim;
-    private readonly DiskKind _disk;
+    private readonly OwnStanding _standing;
     private readonly DiskWatch _diskWatch;
     private readonly OtherNodesData _otherNodes;
     private readonly Bootstrap _bootstrap;
@@ -51,6 +51,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private readonly SettingsWatch _settings;
     private readonly CancellationTokenSource _ended = new();
     private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private MemberStanding? _publishedStanding; // null if the node announces none
     private AddressWatch? _addresses;
     private SeedRedial? _seedRedial;
     private IncarnationKeeper? _keeper;
@@ -61,6 +62,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private MeshNode(
         MeshOptions options,
         NodeCredentials credentials,
+        OwnStanding standing,
         Generation generation,
         Incarnation incarnation,
         (string Path, KeyFile Keys)? keys,
@@ -72,8 +74,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         var self = credentials.Claim.Self;
         _options = options;
         _claim = credentials.Claim;
-        _disk = MemberDisk.Detect(options.Mesh.Disk, options.Mesh.DataDirectory);
-        _bootstrap = new Bootstrap(options, self, loggers) { Signer = credentials.Issued?.Provider.Signer };
+        _standing = standing;
+        _bootstrap = new Bootstrap(options, self, loggers) { Signer = credentials.Issued?.Provider.Signer, OnOwnSeed = standing.Qualify };
         Certificates = new NodeCertificates(this, options, credentials, wallClock, loggers);
         _logger = loggers.CreateLogger<MeshNode>();
         _diskWatch = new DiskWatch(_claim.Identity, TickDisk, TimeProvider.System, _logger);
@@ -192,7 +194,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <exception cref="MeshConfigurationException">A certificate or an address is invalid; nothing was started.</exception>
     public static Task<MeshNode> StartAsync(
         MeshOptions options, IMeterFactory meters, ILoggerFactory loggers, TimeProvider wallClock, CancellationToken cancellationToken, IBackendFactory? storing = null)
-        => Task.Run(() => Start(options, storing, meters, loggers, wallClock, cancellationToken), cancellationToken);
+        => Task.Run(() => Start(options, storing, meters, loggers, wallClock, applicationStarted: null, cancellationToken), cancellationToken);
 
     /// <inheritdoc />
     public MeshSubscription Subscribe(string topic, int capacity = 0) => _subscribers.Add(topic, capacity);
@@ -377,6 +379,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _metrics.Losses.Log(_logger, MeshLoop.Now() - MeshInstant.Zero);
         _staleSenders.Tick();
         _settings.Tick();
+        PublishStanding();
         _bootstrap.Families.Tick(Membership);
         DiskSync.WarnIfUnsupported(_logger);
         _diskWatch.Tick();
@@ -387,6 +390,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _bootstrap.SaveIfDue(Membership);
         PendingRewrites.Retry();
         _otherNodes.Check(Membership);
+        _standing.Update();
     }
 
     [LoggerMessage(2010, LogLevel.Information, "Node {Node} of cluster {Cluster} listens on {Address} ({Transport})")]

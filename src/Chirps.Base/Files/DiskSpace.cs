@@ -36,6 +36,17 @@ internal static partial class DiskSpace
         }
     }
 
+    /// <summary>Writes and syncs a file that is then deleted. Only this shows the limit of a quota or a thin volume.</summary>
+    /// <exception cref="IOException">The disk is full, or has failed.</exception>
+    public static void Probe(string directory, int bytes)
+    {
+        using var file = new FileStream(
+            Path.Combine(directory, $".try-{Guid.NewGuid():N}"),
+            new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.DeleteOnClose, BufferSize = 0 });
+        file.Write(new byte[bytes]);
+        DiskSync.File(file);
+    }
+
     /// <summary>Stores something. If the disk is full, frees the reserved space for it, and reserves space again from what the new content replaces.</summary>
     /// <param name="reserve">The file that reserves the space.</param>
     /// <param name="write">Writes the data. Called a second time if the disk was full.</param>

@@ -43,8 +43,18 @@ internal sealed partial class ConsensusLog(ILogger logger)
         "The disk of this voter lacks changes that it has confirmed, as after a restore from a backup. Its files were moved to {Directory}, and it copies the data from the other voters")]
     public partial void LogDiskSetBack(string directory);
 
-    [LoggerMessage(6026, LogLevel.Error, "The disk of {Directory} is full. This node uses the other voters, and does not vote until the process is restarted")]
+    [LoggerMessage(6026, LogLevel.Error, "The disk of {Directory} is full. This node uses the other voters, and votes again when it has room")]
     public partial void LogDiskFull(string directory);
+
+    [LoggerMessage(6038, LogLevel.Information, "The disk of {Directory} has room again, so this voter starts from its files")]
+    public partial void LogHasRoom(string directory);
+
+    [LoggerMessage(
+        6039,
+        LogLevel.Warning,
+        "This node stops as the only voter, because the other members have only temporary disks. Leases and the starts of silos pause until it returns. "
+            + "To avoid that, run three lasting nodes, or start this one with --Chirps:Mesh:Disk=Temporary")]
+    public partial void LogOnlyVoterStops();
 
     [LoggerMessage(6019, LogLevel.Warning, "This voter stopped for lack of memory, threads or file descriptors. It starts again from its files, without a restart of the process")]
     public partial void LogRestarting();

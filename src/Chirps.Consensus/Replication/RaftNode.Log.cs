@@ -5,7 +5,7 @@ namespace Chirps.Consensus.Replication;
 /// <content>Log messages.</content>
 public sealed partial class RaftNode<TState>
 {
-    [LoggerMessage(6011, LogLevel.Critical, "The disk failed, or an unexpected error occurred. This replica stops taking part until the process is restarted")]
+    [LoggerMessage(6011, LogLevel.Critical, "The disk failed, or an unexpected error occurred. This replica stops until the process is restarted, or a voter's full disk has room again")]
     private partial void LogDiskFailed(Exception exception);
 
     [LoggerMessage(6012, LogLevel.Warning, "Removed {Bytes} bytes from the end of the log in {Directory}. They follow the last write that is known to be complete")]

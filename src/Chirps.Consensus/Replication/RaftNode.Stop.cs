@@ -10,6 +10,9 @@ public sealed partial class RaftNode<TState>
     /// <summary>Whether the node or a replica has stopped for lack of memory, threads or file descriptors. Its files are then intact.</summary>
     internal bool HasStoppedInShortage => Shortage.Explains(Failure.IsCompleted ? Failure.Result : _stateFailure);
 
+    /// <summary>Whether the node has stopped because its disk was full. Its files then have all that it has confirmed.</summary>
+    internal bool HasStoppedOnFullDisk => Failure.IsCompleted && (DiskSpace.IsFull(Failure.Result) || DiskSpace.IsFull(Failure.Result.GetBaseException()));
+
     /// <summary>Stops a replica. Thread-safe.</summary>
     internal void PostStop(Replica<TState> replica, StateException failure) => Post(replica, _ => Stop(replica, failure));
 

@@ -11,10 +11,15 @@ namespace Chirps.Consensus.Voting;
 /// <summary>Starts and stops the replica on this node's disk. Any thread may read it; changes run one at a time, in <see cref="StepRunner"/>.</summary>
 internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, VoterDisk disk, ConsensusOptions options, TimeProvider time, ConsensusLog log)
 {
+    public const string FullDiskFailure = "the disk is full. This node votes again when it has room";
+
     public static readonly RaftSettings Settings = new() { Heartbeat = TimeSpan.FromMilliseconds(200), Election = TimeSpan.FromMilliseconds(600), InFlight = 8 };
 
     private const string ShortageFailure = "the process lacks memory, threads or file descriptors. This node votes again when it has them";
     private const long RestartMilliseconds = 1000;
+
+    /// <summary>The room with which a replica starts again. With less, it would soon stop once more.</summary>
+    private const int RoomBytes = 1024 * 1024;
 
     private long _restartAt;
     private volatile RunningReplica? _running;
@@ -28,6 +33,9 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
 
     /// <summary>Why the stored replica could not be started, and what to do; <see langword="null"/> if it was, or there is none.</summary>
     public string? StartFailure { get; private set; }
+
+    /// <summary>Whether a full disk has stopped the replica, or kept it from starting.</summary>
+    public bool IsDiskFull => StartFailure == FullDiskFailure || _running is { Raft.HasStoppedOnFullDisk: true };
 
     /// <inheritdoc cref="VoterDisk.Damage" />
     public string? Damage => disk.Damage;
@@ -93,7 +101,7 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
         }
         catch (IOException exception) when (DiskSpace.IsFull(exception))
         {
-            StartFailure = "the disk was full at the start. Free space, and restart the process";
+            StartFailure = FullDiskFailure;
             log.LogDiskFull(disk.Directory);
         }
         catch (Exception exception) when (exception is IOException or InvalidDataException or UnauthorizedAccessException)
@@ -103,17 +111,31 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
         }
     }
 
-    /// <summary>Starts the replica from its files again if a <see cref="Shortage"/> has stopped it. One load can cause that on all voters at once.</summary>
-    public async Task RestartAfterShortageAsync()
+    /// <summary>Starts the replica from its files again if a <see cref="Shortage"/> has stopped it, or a full disk that has room again. Both can happen on all voters at once.</summary>
+    public async Task RestartIfPossibleAsync()
     {
-        var isStopped = StartFailure == ShortageFailure || _running is { Raft.HasStoppedInShortage: true };
-        if (!isStopped || IsSuspended || BootClock.Milliseconds < _restartAt)
+        var isShort = StartFailure == ShortageFailure || _running is { Raft.HasStoppedInShortage: true };
+        if (!(isShort || IsDiskFull) || IsSuspended || BootClock.Milliseconds < _restartAt)
         {
             return;
         }
 
-        (StartFailure, _restartAt) = (ShortageFailure, BootClock.Milliseconds + RestartMilliseconds);
-        log.LogRestarting();
+        _restartAt = BootClock.Milliseconds + RestartMilliseconds;
+        if (isShort)
+        {
+            StartFailure = ShortageFailure;
+            log.LogRestarting();
+        }
+        else if (HasRoom())
+        {
+            StartFailure = FullDiskFailure;
+            log.LogHasRoom(disk.Directory);
+        }
+        else
+        {
+            return;
+        }
+
         await StopAsync().ConfigureAwait(false);
         OpenStored();
     }
@@ -201,6 +223,25 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
         {
             _running = null;
             await running.Raft.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    private bool HasRoom()
+    {
+        try
+        {
+            // Asked first, because a probe would take the last space from others.
+            if (DiskSpace.FreeBytes(disk.Directory) < RoomBytes)
+            {
+                return false;
+            }
+
+            DiskSpace.Probe(disk.Directory, RoomBytes);
+            return true;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return false;
         }
     }
 

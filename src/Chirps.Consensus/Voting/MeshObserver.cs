@@ -80,7 +80,14 @@ internal sealed class MeshObserver(INodeContext mesh, TimeProvider time)
             }
 
             var disk = member.Id == own.Self.Node ? mesh.Disk : MemberDisk.Of(member, state);
-            return WithStop(participant with { Zone = MemberLabels.Of(member, state).Zone, IsLasting = disk == DiskKind.Lasting, IsTemporary = disk == DiskKind.Temporary }, member);
+            var standing = (member.Id == own.Self.Node ? mesh.Standing : MemberStanding.Read(state)).With(disk);
+            return WithStop(participant, member) with
+            {
+                Zone = MemberLabels.Of(member, state).Zone,
+                IsLasting = standing == Standing.Qualified,
+                IsApplicationStarting = standing == Standing.Starting,
+                IsTemporary = disk == DiskKind.Temporary,
+            };
         }));
     }
 

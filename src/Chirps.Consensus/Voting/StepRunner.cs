@@ -53,7 +53,7 @@ internal sealed class StepRunner(ConsensusNode node, VoterCore voter, LocalRepli
         try
         {
             stopping.ThrowIfCancellationRequested();
-            await replica.RestartAfterShortageAsync().ConfigureAwait(true);
+            await replica.RestartIfPossibleAsync().ConfigureAwait(true);
             var situation = await RefreshAsync().ConfigureAwait(true);
             var step = decide(situation);
             if (step.Effect is { } effect)

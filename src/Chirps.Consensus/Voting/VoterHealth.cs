@@ -68,7 +68,8 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
 
         if (replica.Running is { HasFailed: true })
         {
-            return new(CheckName, false, "the disk failed, or an unexpected error occurred. This node does not vote until the process is restarted; see the log");
+            const string Failed = "the disk failed, or an unexpected error occurred. This node does not vote until the process is restarted; see the log";
+            return new(CheckName, false, replica.IsDiskFull ? LocalReplica.FullDiskFailure : Failed);
         }
 
         if (replica.StartFailure is { } startFailure && group.Voters.Contains(group.Self))

@@ -17,6 +17,8 @@ internal sealed class VoterNode : IAsyncDisposable
     private readonly MeshObserver _observer;
     private readonly StepRunner _steps;
     private readonly VoterCore _core;
+    private readonly INodeContext _mesh;
+    private readonly bool _isNamed;
     private readonly LeaseServer _server;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _steering;
@@ -30,6 +32,12 @@ internal sealed class VoterNode : IAsyncDisposable
         (_node, _replica, _observer) = (node, replica, observer);
         _disposal = new(StopAsync);
         var named = node.Options.Voters.Select(MemberId.Parse).ToArray();
+        (_mesh, _isNamed) = (mesh, named.Contains(mesh.Self));
+        if (_isNamed)
+        {
+            mesh.Qualify();
+        }
+
         var seeds = new SeedElectors(mesh.Options.Mesh, Dns.GetHostAddressesAsync, time);
         Electorate FindElectors() => seeds.Find(mesh.Membership, _stopping.Token) with { Signer = observer.Signer };
         _core = new VoterCore(named, node.Options.ReplaceAfter, SessionExpiry.TimeoutFor(node.Options.LeaseTime), FindElectors);
@@ -41,7 +49,7 @@ internal sealed class VoterNode : IAsyncDisposable
         }
 
         replica.OpenStored();
-        Health = new VoterHealth(node.Group, replica, _core.Founding, isNamed: named.Contains(replica.Self.Node), mesh, time, node.Log);
+        Health = new VoterHealth(node.Group, replica, _core.Founding, _isNamed, mesh, time, node.Log);
 
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
         node.Channel.Open(AnswerAsync);
@@ -90,6 +98,10 @@ internal sealed class VoterNode : IAsyncDisposable
         try
         {
             await _steps.RunAsync(_core.Handover.Leave, limit.Token).WaitAsync(limit.Token).ConfigureAwait(false);
+            if (!_isNamed && DiskRules.Abandons(_node.Group.Voters, _observer.Observe(_node.Group.Mesh.Own)))
+            {
+                _node.Log.LogOnlyVoterStops();
+            }
         }
         catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
         {
@@ -106,6 +118,12 @@ internal sealed class VoterNode : IAsyncDisposable
 
     private async Task StopAsync()
     {
+        if (_mesh.Standing.IsStarting && _node.Group.IsVoter)
+        {
+            // A host whose start has failed is disposed without a stop.
+            await HandOverAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+
         _isDisposed = true;
         await ResignAsync().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);

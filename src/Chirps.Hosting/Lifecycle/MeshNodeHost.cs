@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Chirps.Hosting.Http;
 using Chirps.Node;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Hosting;
@@ -28,7 +29,8 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
         IBackendFactory storing,
         IEnumerable<InitialKeyValue> keyValues,
         ManagementServer management,
-        StopPlan stop)
+        StopPlan stop,
+        IHostApplicationLifetime? lifetime = null)
     {
         (_management, _stop) = (management, stop);
         _logger = loggers.CreateLogger<MeshNodeHost>();
@@ -36,7 +38,7 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
         {
             // Not a hosted service: the constructor of any other one can request the node, and wait here for its certificate.
             management.Start();
-            var node = MeshNode.Start(options, storing, meters, loggers, wallClock, _cancelling.Token);
+            var node = MeshNode.Start(options, storing, meters, loggers, wallClock, lifetime?.ApplicationStarted, _cancelling.Token);
             if (MemberLabels.Of(options.Mesh) is { IsEmpty: false } labels)
             {
                 _ = node.SetReservedAsync(MemberLabels.Key, labels.Encode(), CancellationToken.None);

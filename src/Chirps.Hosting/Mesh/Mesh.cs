@@ -138,6 +138,12 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
     {
         _handlers.Dispose();
         await EndConsumersAsync(TimeSpan.Zero, new CancellationToken(canceled: true)).ConfigureAwait(false);
+        if (((INodeContext)_node).Standing.IsStarting && !_node.IsStopped && _durable.Backend is { } backend)
+        {
+            // A host whose start has failed is disposed without a stop. It may have got the store meanwhile.
+            await backend.HandOverAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+
         await _requests.DisposeAsync().ConfigureAwait(false);
     }
 

@@ -38,6 +38,7 @@ internal sealed class ChannelBackend(
     private StoreWatch? _storeWatch;
     private ChannelReader? _reader;
     private ReaderNameWatch? _names;
+    private OrphanedOutboxes? _orphans;
     private StoreNotifications? _notifications;
 
     public string Name => IggyOptions.BackendName;
@@ -160,6 +161,7 @@ internal sealed class ChannelBackend(
         _candidacy = MayHost ? new OwnCandidacy(node) : null;
         node.OnLeaving(HandOverAsync);
         _names = new ReaderNameWatch(names, node, time, loggers.CreateLogger<ReaderNameWatch>());
+        _orphans = new OrphanedOutboxes(node, time, loggers.CreateLogger<Outbox>());
         Lags = new ReaderLagWatch(new MeshChannels(() => this, feeds), node, time, loggers.CreateLogger<ReaderLagWatch>());
         _startedAt = time.GetTimestamp();
         if (MayHost)
@@ -197,6 +199,13 @@ internal sealed class ChannelBackend(
 
     /// <summary>Tells the members that this node stops. A store on its temporary disk then begins to move, while the application finishes its work.</summary>
     internal void BeginStop() => _candidacy?.SetStopping();
+
+    /// <inheritdoc cref="DurableStop.WaitAsync"/>
+    internal Task HandOverAsync(CancellationToken cancellationToken)
+    {
+        BeginStop();
+        return _stop?.WaitAsync(cancellationToken) ?? Task.CompletedTask;
+    }
 
     /// <summary>Starts the backend when this node uses durable messages for the first time.</summary>
     internal void Use()
@@ -284,16 +293,10 @@ internal sealed class ChannelBackend(
 
         // The order matters: readers and sender store their progress, so the server must still be running. The end of the link fails the messages that wait for
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
-        var parts = new IAsyncDisposable?[] { Lags, _names, Cleaner, _reader, _outboxWatch, _storeWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
+        var parts = new IAsyncDisposable?[] { Lags, _names, _orphans, Cleaner, _reader, _outboxWatch, _storeWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
         await Cleanup.RunAsync(loggers.CreateLogger(LogCategory), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
         Deleted.Dispose();
         feeds.Close();
-    }
-
-    private Task HandOverAsync(CancellationToken cancellationToken)
-    {
-        BeginStop();
-        return _stop?.WaitAsync(cancellationToken) ?? Task.CompletedTask;
     }
 
     private string? ExplainSending(OutboxReport outbox)

@@ -10,12 +10,34 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
 
     private TimeSpan _waited; // a node can be told to leave twice: by an operator, and then by its host
     private volatile bool _isEnded;
+    private bool _hasWaited;
 
     private long AtRisk => node.Disk == DiskKind.Temporary ? outbox.Count : 0;
 
     /// <summary>Waits until the store has moved and the outbox is empty, or the time is up. Does not throw, because the node must still leave.</summary>
     /// <param name="cancellationToken">The limit of a host that stops. A leave without one waits for the whole shutdown time.</param>
     public async Task WaitAsync(CancellationToken cancellationToken)
+    {
+        await WaitForOthersAsync(cancellationToken).ConfigureAwait(false);
+        if (!Interlocked.Exchange(ref _hasWaited, true))
+        {
+            host?.WarnIfAbandoning();
+        }
+    }
+
+    /// <summary>Reports the messages that remain in the outbox. The publisher must have stopped.</summary>
+    public ValueTask DisposeAsync()
+    {
+        _isEnded = true;
+        if (AtRisk > 0)
+        {
+            LogLost(log, AtRisk);
+        }
+
+        return ValueTask.CompletedTask;
+    }
+
+    private async Task WaitForOthersAsync(CancellationToken cancellationToken)
     {
         var hasMoved = false;
         while (!_isEnded && !cancellationToken.IsCancellationRequested && (shutdownTimeout < TimeSpan.Zero || _waited < shutdownTimeout))
@@ -34,18 +56,6 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
             await Task.Delay(_pollPause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _waited += time.GetElapsedTime(started);
         }
-    }
-
-    /// <summary>Reports the messages that remain in the outbox. The publisher must have stopped.</summary>
-    public ValueTask DisposeAsync()
-    {
-        _isEnded = true;
-        if (AtRisk > 0)
-        {
-            LogLost(log, AtRisk);
-        }
-
-        return ValueTask.CompletedTask;
     }
 
     [LoggerMessage(3293, LogLevel.Error, "This node stops before a server has taken the messages in its outbox. Durable messages lost with its temporary disk: {Count}")]

@@ -112,8 +112,7 @@ internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds
 
     public async Task RetainAsync(string channel, TimeSpan retention, CancellationToken cancellationToken)
     {
-        CheckName(channel, "channel");
-        CheckNotOwn(channel);
+        CheckMayChange(channel);
         if (retention < TimeSpan.Zero)
         {
             throw new ArgumentException("retention: must not be negative");
@@ -220,6 +219,16 @@ internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds
         }
     }
 
+    /// <summary>Operators decide how long an archive stays.</summary>
+    private static void CheckMayChange(string channel)
+    {
+        CheckName(channel, "channel");
+        if (!DurableChannels.IsArchive(channel))
+        {
+            CheckNotOwn(channel);
+        }
+    }
+
     private static void CheckNotOwn(string channel)
     {
         if (DurableChannels.IsReserved(channel))
@@ -230,8 +239,7 @@ internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds
 
     private async Task ChangeAsync(string channel, Func<IChannelStore, Task> change, CancellationToken cancellationToken)
     {
-        CheckName(channel, "channel");
-        CheckNotOwn(channel);
+        CheckMayChange(channel);
         _ = await DiscoverAndRequestAsync(async (backend, store) =>
         {
             _ = await store.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);

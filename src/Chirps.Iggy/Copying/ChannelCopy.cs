@@ -20,9 +20,6 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
     private readonly IChannelStore _target = target.StoreOf(settings.Stream);
     private MemberId[] _nodes = [];
 
-    /// <summary>The target, if the messages keep their offsets and times there.</summary>
-    private IImportingStore? Importer => settings.AppendsUnread ? null : _target as IImportingStore;
-
     /// <summary>Whether a channel is copied. The claims and retries of groups refer to the offsets of their own server.</summary>
     public static bool IsCopied(string channel) => channel != DurableChannels.GroupLog && !_skippedPrefixes.Any(prefix => channel.StartsWith(prefix, StringComparison.Ordinal));
 
@@ -38,8 +35,7 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
             throw new ChannelException(ChannelFault.Refused, "the source and the target are the same store");
         }
 
-        string[] all = [.. (await _source.ListAsync(cancellationToken).ConfigureAwait(false)).Select(static channel => channel.Name).Where(IsCopied).Order(StringComparer.Ordinal)];
-        _nodes = [.. all.Select(DurableChannels.NodeOf).OfType<MemberId>()];
+        var all = await ListAsync(cancellationToken).ConfigureAwait(false);
         string[] channels = settings.Channels.Count == 0 ? all : [.. settings.Channels.Distinct()];
         if (channels.Except(all).FirstOrDefault() is { } unknown)
         {
@@ -48,7 +44,7 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
 
         foreach (var channel in settings.AppendsUnread ? [] : channels)
         {
-            await FindCopiedAsync(channel, await DescribeSourceAsync(channel, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+            await FindCopiedAsync(channel, channel, await DescribeSourceAsync(channel, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
         }
 
         return channels;
@@ -59,41 +55,154 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
     /// <exception cref="StoreException">A server failed.</exception>
     public async Task<CopyReport> CopyAsync(string channel, CancellationToken cancellationToken)
     {
+        var from = await InspectAsync(channel, cancellationToken).ConfigureAwait(false);
+        var report = await (settings.AppendsUnread ? AppendUnreadAsync() : MirrorAsync(from, channel, from.Ends, cancellationToken)).ConfigureAwait(false);
+        if (channel == DurableChannels.Broadcast)
+        {
+            await MergeIdentityAsync(from, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (settings.AppendsUnread)
+        {
+            return report;
+        }
+
+        await from.Progress.StoreAsync(_target, channel, from.Ends, cancellationToken).ConfigureAwait(false);
+        await MarkCopiedAsync(from, await RegisterMarkAsync(from, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+        var copiedEnds = (await _target.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false))?.Ends() ?? [];
+        return report with { Readers = from.Progress.Readers, HasOtherOffsets = !copiedEnds.SequenceEqual(from.Ends) };
+
+        async Task<CopyReport> AppendUnreadAsync() => await AppendAsync(from, [await RegisterMarkAsync(from, cancellationToken).ConfigureAwait(false)], cancellationToken).ConfigureAwait(false);
+    }
+
+    // The parts of a copy, which a handover combines in another way. All throw like CopyAsync.
+
+    /// <summary>Returns the channels of the source that can be copied.</summary>
+    public async Task<string[]> ListAsync(CancellationToken cancellationToken)
+    {
+        string[] all = [.. (await _source.ListAsync(cancellationToken).ConfigureAwait(false)).Select(static channel => channel.Name).Where(IsCopied).Order(StringComparer.Ordinal)];
+        _nodes = [.. all.Select(DurableChannels.NodeOf).OfType<MemberId>()];
+        return all;
+    }
+
+    /// <summary>Reads the partitions and the progress of a channel in the source.</summary>
+    public async Task<SourceChannel> InspectAsync(string channel, CancellationToken cancellationToken)
+    {
         // The progress is read before the ends, so that it is never ahead of the copied messages.
         var state = await DescribeSourceAsync(channel, cancellationToken).ConfigureAwait(false);
         var progress = await ChannelProgress.LoadAsync(_source, channel, state.Partitions.Count, _nodes, settings.Readers, cancellationToken).ConfigureAwait(false);
-        state = await DescribeSourceAsync(channel, cancellationToken).ConfigureAwait(false);
-        var ends = state.Ends();
+        return new SourceChannel(channel, await DescribeSourceAsync(channel, cancellationToken).ConfigureAwait(false), progress);
+    }
 
-        var copied = settings.AppendsUnread ? null : await FindCopiedAsync(channel, state, cancellationToken).ConfigureAwait(false);
-        var partitions = await CreateAsync(channel, state, cancellationToken).ConfigureAwait(false);
-        var mark = ChannelProgress.CopyMark(await target.CreatedAtAsync(_stream, cancellationToken).ConfigureAwait(false) ?? 0);
-        await _source.RegisterIfNeededAsync(channel, mark, cancellationToken).ConfigureAwait(false);
-        var starts = new ulong[ends.Length];
-        for (var partition = 0u; partition < ends.Length; partition++)
+    /// <summary>Copies the messages before an offset in each partition, into a channel that has nothing but an earlier part of them.</summary>
+    public async Task<CopyReport> MirrorAsync(SourceChannel from, string into, ulong[] ends, CancellationToken cancellationToken)
+    {
+        var copied = await FindCopiedAsync(from.Name, into, from.State, cancellationToken).ConfigureAwait(false);
+        var missing = from.Ends.Length - await EnsureAsync(from, into, cancellationToken).ConfigureAwait(false);
+        if (missing > 0)
         {
-            // A mark after the end is from before the source lost its newest messages.
-            var marked = await _source.LoadProgressAsync(channel, partition, mark, cancellationToken).ConfigureAwait(false) ?? 0;
-            var start = copied?[partition] ?? Math.Max(progress.FirstUnread(partition, ends[partition]), marked <= ends[partition] ? marked : 0);
-            starts[partition] = Math.Clamp(start, await OldestAsync(channel, state.Partitions[(int)partition], cancellationToken).ConfigureAwait(false), ends[partition]);
+            await _target.AddPartitionsAsync(into, missing, cancellationToken).ConfigureAwait(false);
         }
 
+        var starts = await StartsAsync(from, copied, ends, cancellationToken).ConfigureAwait(false);
+        return await CopyRangesAsync(from.Name, new Destination(into, from.Ends.Length, Mark: null), starts, ends, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Appends the messages that some reader has not processed to the channel in the target, whose progress stays as it is.</summary>
+    /// <param name="from">The channel.</param>
+    /// <param name="marks">The readers whose progress in the source says what was appended. The first one that has some applies, and the first one is stored.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public async Task<CopyReport> AppendAsync(SourceChannel from, string[] marks, CancellationToken cancellationToken)
+    {
+        var destination = new Destination(from.Name, await EnsureAsync(from, from.Name, cancellationToken).ConfigureAwait(false), marks[0]);
+        var wanted = from.FirstUnread;
+        for (var partition = 0u; partition < wanted.Length; partition++)
+        {
+            ulong? marked = null;
+            foreach (var mark in marks)
+            {
+                marked ??= await _source.LoadProgressAsync(from.Name, partition, mark, cancellationToken).ConfigureAwait(false);
+            }
+
+            // A mark after the end is from before the source lost its newest messages.
+            wanted[partition] = Math.Max(wanted[partition], marked <= from.Ends[partition] ? marked.Value : 0);
+        }
+
+        var starts = await StartsAsync(from, wanted, from.Ends, cancellationToken).ConfigureAwait(false);
+        var report = await CopyRangesAsync(from.Name, destination, starts, from.Ends, cancellationToken).ConfigureAwait(false);
+        return report with { Repeats = from.Progress.ProcessedIn(starts, from.Ends) };
+    }
+
+    /// <summary>Records in the target that it has the messages of the source. Nodes that change from one to the other then report no loss.</summary>
+    public async Task MergeIdentityAsync(SourceChannel broadcast, CancellationToken cancellationToken)
+    {
+        await EnsureAsync(broadcast, broadcast.Name, cancellationToken).ConfigureAwait(false);
+        var identity = StoreIdentity.Of(await _source.ListReadersAsync(broadcast.Name, cancellationToken).ConfigureAwait(false));
+        await identity.MergeIntoAsync(_target, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Records a complete copy in the source, so that its node does not report the messages as unread, and they are not appended later.</summary>
+    public async Task MarkCopiedAsync(SourceChannel channel, string mark, CancellationToken cancellationToken)
+    {
+        try
+        {
+            foreach (var (partition, end) in channel.Ends.Index().Where(static one => one.Item > 0))
+            {
+                await _source.StoreProgressAsync(channel.Name, (uint)partition, mark, end, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (StoreException refusal) when (refusal.IsRefusal)
+        {
+            // A source with a full disk can still be copied.
+        }
+    }
+
+    private static ChannelException InUse(string channel, string why)
+        => new(ChannelFault.Refused, $"channel {channel} {why}. If nodes already use the target, --unread appends the messages that were not processed");
+
+    private async Task<string> RegisterMarkAsync(SourceChannel channel, CancellationToken cancellationToken)
+    {
+        // The mark names the store of the target, which begins with its first channel.
+        await EnsureAsync(channel, channel.Name, cancellationToken).ConfigureAwait(false);
+        var mark = ChannelProgress.CopyMark(await target.CreatedAtAsync(_stream, cancellationToken).ConfigureAwait(false) ?? 0);
+        await _source.RegisterIfNeededAsync(channel.Name, mark, cancellationToken).ConfigureAwait(false);
+        return mark;
+    }
+
+    /// <summary>Limits the wanted start of each partition to the messages that the source has.</summary>
+    private async Task<ulong[]> StartsAsync(SourceChannel from, ulong[] wanted, ulong[] ends, CancellationToken cancellationToken)
+    {
+        var starts = new ulong[ends.Length];
+        foreach (var (index, partition) in from.State.Partitions.Index())
+        {
+            starts[index] = Math.Min(Math.Max(wanted[index], await OldestAsync(from.Name, partition, cancellationToken).ConfigureAwait(false)), ends[index]);
+        }
+
+        return starts;
+    }
+
+    private async Task<CopyReport> CopyRangesAsync(string channel, Destination destination, ulong[] starts, ulong[] ends, CancellationToken cancellationToken)
+    {
         var report = new CopyReport(channel) { Remaining = ends.Zip(starts).Aggregate(0ul, static (sum, range) => sum + range.First - range.Second) };
         for (var partition = 0u; partition < ends.Length; partition++)
         {
             var reader = new SourcePartition(_source, channel, partition);
-            if (Importer is { } importer && starts[partition] == ends[partition])
+            if (ImporterOf(destination) is { } importer && starts[partition] == ends[partition])
             {
                 // Retention may have removed all messages. The next one still gets the offset after them.
-                await importer.ImportAsync(channel, partition, ends[partition], [], cancellationToken).ConfigureAwait(false);
+                await importer.ImportAsync(destination.Channel, partition, ends[partition], [], cancellationToken).ConfigureAwait(false);
             }
 
             for (var next = starts[partition]; next < ends[partition];)
             {
-                var (after, count, isDamaged) = await CopyBatchAsync(reader, channel, partition, partitions, next, ends[partition], cancellationToken).ConfigureAwait(false);
-                if (settings.AppendsUnread)
+                var (after, count, isDamaged) = await CopyBatchAsync(reader, channel, partition, destination, next, ends[partition], cancellationToken).ConfigureAwait(false);
+                if (isDamaged)
                 {
-                    // Appended messages have no header that tells where to continue.
+                    settings.OnDamage?.Invoke(channel, partition, next, after);
+                }
+
+                if (destination.Mark is { } mark)
+                {
                     await _source.StoreProgressAsync(channel, partition, mark, after, cancellationToken).ConfigureAwait(false);
                 }
 
@@ -103,42 +212,11 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
             }
         }
 
-        if (channel == DurableChannels.Broadcast)
-        {
-            // Nodes that change from the source to the target then report no loss.
-            var identity = StoreIdentity.Of(await _source.ListReadersAsync(channel, cancellationToken).ConfigureAwait(false));
-            await identity.MergeIntoAsync(_target, cancellationToken).ConfigureAwait(false);
-        }
-
-        if (settings.AppendsUnread)
-        {
-            return report;
-        }
-
-        await progress.StoreAsync(_target, ends, cancellationToken).ConfigureAwait(false);
-        await MarkCopiedAsync(channel, mark, ends, cancellationToken).ConfigureAwait(false);
-        var copiedEnds = (await _target.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false))?.Ends() ?? [];
-        return report with { Readers = progress.Readers, HasOtherOffsets = !copiedEnds.SequenceEqual(ends) };
+        return report;
     }
 
-    private static ChannelException InUse(string channel, string why)
-        => new(ChannelFault.Refused, $"channel {channel} {why}. If nodes already use the target, --unread appends the messages that were not processed");
-
-    /// <summary>Records a complete copy in the source, so that its node does not report the messages as unread.</summary>
-    private async Task MarkCopiedAsync(string channel, string mark, ulong[] ends, CancellationToken cancellationToken)
-    {
-        try
-        {
-            foreach (var (partition, end) in ends.Index().Where(static one => one.Item > 0))
-            {
-                await _source.StoreProgressAsync(channel, (uint)partition, mark, end, cancellationToken).ConfigureAwait(false);
-            }
-        }
-        catch (StoreException refusal) when (refusal.IsRefusal)
-        {
-            // A source with a full disk can still be copied.
-        }
-    }
+    /// <summary>Returns the target, if the messages keep their offsets and times there.</summary>
+    private IImportingStore? ImporterOf(Destination destination) => destination.Mark is null ? _target as IImportingStore : null;
 
     /// <summary>Returns the oldest offset that the source returns or counts, so that a wrong count skips nothing.</summary>
     private async Task<ulong> OldestAsync(string channel, PartitionSummary partition, CancellationToken cancellationToken)
@@ -148,10 +226,10 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
         => await _source.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
 
     /// <summary>Returns, for each partition, the offset in the source before which the target has all messages.</summary>
-    private async Task<ulong[]> FindCopiedAsync(string channel, ChannelState state, CancellationToken cancellationToken)
+    private async Task<ulong[]> FindCopiedAsync(string channel, string into, ChannelState state, CancellationToken cancellationToken)
     {
         var copied = new ulong[state.Partitions.Count];
-        var partitions = (await _target.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false))?.Partitions.Count ?? 0;
+        var partitions = (await _target.DescribeAsync(into, ExactEnds.None, cancellationToken).ConfigureAwait(false))?.Partitions.Count ?? 0;
         if (partitions > copied.Length)
         {
             throw InUse(channel, $"has {partitions} partitions in the target, and {copied.Length} in the source");
@@ -159,7 +237,7 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
 
         for (var partition = 0u; partition < partitions; partition++)
         {
-            if (await new TargetPartition(_target, channel, partition).FindLastAsync(cancellationToken).ConfigureAwait(false) is not { } last)
+            if (await new TargetPartition(_target, into, partition).FindLastAsync(cancellationToken).ConfigureAwait(false) is not { } last)
             {
                 continue;
             }
@@ -179,22 +257,12 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
     }
 
     /// <returns>The number of partitions in the target.</returns>
-    private async Task<int> CreateAsync(string channel, ChannelState state, CancellationToken cancellationToken)
-    {
-        var wanted = state.Partitions.Count;
-        var partitions = await _target.EnsureAsync(channel, ChannelLayout.Of(channel, wanted, state.Summary.Retention), cancellationToken).ConfigureAwait(false);
-        if (partitions >= wanted || settings.AppendsUnread)
-        {
-            return partitions;
-        }
-
-        await _target.AddPartitionsAsync(channel, wanted - partitions, cancellationToken).ConfigureAwait(false);
-        return wanted;
-    }
+    private Task<int> EnsureAsync(SourceChannel from, string into, CancellationToken cancellationToken)
+        => _target.EnsureAsync(into, ChannelLayout.Of(into, from.Ends.Length, from.State.Summary.Retention), cancellationToken);
 
     /// <returns>The offset after the batch, the number of copied messages, and whether the batch consisted of damaged messages.</returns>
     private async Task<(ulong Next, ulong Count, bool IsDamaged)> CopyBatchAsync(
-        SourcePartition reader, string channel, uint partition, int partitions, ulong from, ulong end, CancellationToken cancellationToken)
+        SourcePartition reader, string channel, uint partition, Destination destination, ulong from, ulong end, CancellationToken cancellationToken)
     {
         List<StoredMessage> batch;
         try
@@ -217,20 +285,21 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
             return (end, 0, false);
         }
 
-        await StoreAsync(batch, channel, partition, partitions, cancellationToken).ConfigureAwait(false);
+        await StoreAsync(batch, destination, partition, cancellationToken).ConfigureAwait(false);
         return (batch[^1].Offset + 1, (ulong)batch.Count, false);
     }
 
-    private async Task StoreAsync(List<StoredMessage> batch, string channel, uint partition, int partitions, CancellationToken cancellationToken)
+    private async Task StoreAsync(List<StoredMessage> batch, Destination destination, uint partition, CancellationToken cancellationToken)
     {
-        if (Importer is { } importer)
+        var (channel, partitions, mark) = destination;
+        if (ImporterOf(destination) is { } importer)
         {
             var marked = batch.ConvertAll(static one => one with { Message = TargetPartition.WithSourceOffset(one.Message, one.Offset) });
             await importer.ImportAsync(channel, partition, batch[0].Offset, marked, cancellationToken).ConfigureAwait(false);
             return;
         }
 
-        var routed = settings.AppendsUnread
+        var routed = mark is not null
             ? batch.GroupBy(one => CopiedMessages.PartitionOf(channel, one.Message, partition, partitions), static one => one.Message)
             : batch.GroupBy(_ => partition, static one => TargetPartition.WithSourceOffset(one.Message, one.Offset));
         foreach (var messages in routed)
@@ -238,8 +307,22 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
             foreach (var send in CopiedMessages.Split(messages))
             {
                 var result = await new ChannelWriter(new FixedSource(_target, partitions)).WriteAsync(channel, messages.Key, send, cancellationToken).ConfigureAwait(false);
-                result.EnsureStored();
+                if (settings.OnRefusal is not { } skip || result.Failure is not null)
+                {
+                    result.EnsureStored();
+                    continue;
+                }
+
+                foreach (var refusal in result.Parts.Select(static part => part.Refusal).OfType<StoreException>())
+                {
+                    skip(refusal);
+                }
             }
         }
     }
+
+    /// <param name="Channel">The channel in the target.</param>
+    /// <param name="Partitions">The number of its partitions.</param>
+    /// <param name="Mark">For appended messages, which have no header that tells where to continue: the reader whose progress in the source does.</param>
+    private sealed record Destination(string Channel, int Partitions, string? Mark);
 }

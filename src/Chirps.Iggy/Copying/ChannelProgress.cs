@@ -10,18 +10,22 @@ namespace Chirps.Iggy.Copying;
 /// <summary>The progress of all readers and groups of a channel: for each partition, the offset before which everything is processed.</summary>
 internal sealed class ChannelProgress
 {
+    /// <summary>The prefix of the readers whose progress records what a host has handed over.</summary>
+    public const string HandoverPrefix = "chirps.handover";
+
     private const string CopyPrefix = "chirps.copy/";
-    private const string HandoverPrefix = "chirps.handover";
 
     private readonly Dictionary<string, ulong[]> _done = new(StringComparer.Ordinal);
-    private readonly string _channel;
     private readonly ReaderRecord[] _listed;
     private bool _hasReaderAtStart;
 
-    private ChannelProgress(string channel, ReaderRecord[] listed) => (_channel, _listed) = (channel, listed);
+    private ChannelProgress(ReaderRecord[] listed) => _listed = listed;
 
     /// <summary>The number of readers and groups with progress.</summary>
     public int Readers => _done.Keys.Count(ReadsAll);
+
+    /// <summary>Whether it has readers, with or without progress.</summary>
+    public bool HasReaders => Readers > 0 || _hasReaderAtStart;
 
     /// <summary>Returns the reader whose progress in the source records what was copied to a store.</summary>
     /// <param name="created">The result of <see cref="ICopyEndpoint.CreatedAtAsync"/> for the target.</param>
@@ -37,7 +41,7 @@ internal sealed class ChannelProgress
         IChannelStore source, string channel, int partitions, IReadOnlyList<MemberId> nodes, IReadOnlyList<string> named, CancellationToken cancellationToken)
     {
         var records = await source.ListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
-        var progress = new ChannelProgress(channel, [.. records.Where(static record => record.Kind != ReaderKind.Unlisted)]);
+        var progress = new ChannelProgress([.. records.Where(static record => record.Kind != ReaderKind.Unlisted)]);
         HashSet<string> readers = [.. named, .. records.SelectMany(ReadersOf), DurableChannels.Resender, .. nodes.Select(static node => DurableChannels.SiloPrefix + node)];
         var subscribers = nodes.Where(node => channel == DurableChannels.Broadcast || channel == DurableChannels.Inbox(node)).ToArray();
         var ofTopics = new BroadcastOffsets(source);
@@ -52,7 +56,7 @@ internal sealed class ChannelProgress
 
         foreach (var reader in readers.Where(IsReader))
         {
-            var stored = await Task.WhenAll(Enumerable.Range(0, partitions).Select(partition => progress.LoadAsync(source, reader, (uint)partition, cancellationToken))).ConfigureAwait(false);
+            var stored = await Task.WhenAll(Enumerable.Range(0, partitions).Select(partition => LoadAsync(source, channel, reader, (uint)partition, cancellationToken))).ConfigureAwait(false);
             if (stored.Any(static done => done > 0))
             {
                 progress._done[reader] = stored;
@@ -70,31 +74,41 @@ internal sealed class ChannelProgress
     public ulong FirstUnread(uint partition, ulong end)
         => _hasReaderAtStart ? 0 : _done.Where(static reader => ReadsAll(reader.Key)).Select(reader => DoneOf(reader.Value, partition, end)).DefaultIfEmpty().Min();
 
+    /// <summary>Returns the readers that have processed messages in a range of each partition, and how many.</summary>
+    public (string Reader, ulong Count)[] ProcessedIn(ulong[] starts, ulong[] ends)
+    {
+        var counts = _done.Where(static reader => ReadsAll(reader.Key)).Select(reader => (Reader: reader.Key, Count: CountOf(reader.Value)));
+        return [.. counts.Where(static one => one.Count > 0).OrderBy(static one => one.Reader, StringComparer.Ordinal)];
+
+        ulong CountOf(ulong[] done) => starts.Index().Aggregate(0ul, (sum, start) => sum + Math.Max(DoneOf(done, (uint)start.Index, ends[start.Index]), start.Item) - start.Item);
+    }
+
     /// <summary>Stores the progress in the target of a copy. Progress that is already further stays.</summary>
     /// <param name="target">The target.</param>
+    /// <param name="channel">The channel in the target.</param>
     /// <param name="ends">The end of each partition in the source.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    public async Task StoreAsync(IChannelStore target, ulong[] ends, CancellationToken cancellationToken)
+    public async Task StoreAsync(IChannelStore target, string channel, ulong[] ends, CancellationToken cancellationToken)
     {
         foreach (var record in _listed)
         {
-            await target.RegisterAsync(_channel, record, cancellationToken).ConfigureAwait(false);
+            await target.RegisterAsync(channel, record, cancellationToken).ConfigureAwait(false);
         }
 
         foreach (var (reader, done) in _done)
         {
             for (var partition = 0u; partition < ends.Length; partition++)
             {
-                var next = await new TargetPartition(target, _channel, partition).TranslateAsync(DoneOf(done, partition, ends[partition]), cancellationToken).ConfigureAwait(false);
-                if (next > await LoadAsync(target, reader, partition, cancellationToken).ConfigureAwait(false))
+                var next = await new TargetPartition(target, channel, partition).TranslateAsync(DoneOf(done, partition, ends[partition]), cancellationToken).ConfigureAwait(false);
+                if (next > await LoadAsync(target, channel, reader, partition, cancellationToken).ConfigureAwait(false))
                 {
-                    await target.StoreProgressAsync(_channel, partition, reader, next, cancellationToken).ConfigureAwait(false);
+                    await target.StoreProgressAsync(channel, partition, reader, next, cancellationToken).ConfigureAwait(false);
                 }
             }
 
             if (reader.StartsWith(DurableChannels.SiloPrefix, StringComparison.Ordinal) || !ReadsAll(reader))
             {
-                await target.RegisterIfNeededAsync(_channel, reader, cancellationToken).ConfigureAwait(false);
+                await target.RegisterIfNeededAsync(channel, reader, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -110,6 +124,6 @@ internal sealed class ChannelProgress
         return record.Kind == ReaderKind.Group ? names.Append(DurableChannels.ForeignGroupPrefix + record.Name) : names;
     }
 
-    private async Task<ulong> LoadAsync(IChannelStore store, string reader, uint partition, CancellationToken cancellationToken)
-        => await store.LoadProgressAsync(_channel, partition, reader, cancellationToken).ConfigureAwait(false) ?? 0;
+    private static async Task<ulong> LoadAsync(IChannelStore store, string channel, string reader, uint partition, CancellationToken cancellationToken)
+        => await store.LoadProgressAsync(channel, partition, reader, cancellationToken).ConfigureAwait(false) ?? 0;
 }

@@ -1,3 +1,5 @@
+using Chirps.Iggy.Channels;
+
 namespace Chirps.Iggy.Copying;
 
 /// <summary>What <see cref="ChannelCopy"/> copies.</summary>
@@ -12,6 +14,12 @@ internal sealed record CopySettings(string Stream)
 
     /// <summary>Whether to append only unread messages to channels that are in use. No progress is copied then.</summary>
     public bool AppendsUnread { get; init; }
+
+    /// <summary>Called with the channel, the partition and the range of damaged messages that are skipped.</summary>
+    public Action<string, uint, ulong, ulong>? OnDamage { get; init; }
+
+    /// <summary>Called for a message that the target rejects, which is then skipped. Without it, the copy fails.</summary>
+    public Action<StoreException>? OnRefusal { get; init; }
 }
 
 /// <summary>The state of the copy of one channel.</summary>
@@ -29,6 +37,9 @@ internal sealed record CopyReport(string Channel)
 
     /// <summary>The readers and groups whose progress was copied.</summary>
     public int Readers { get; init; }
+
+    /// <summary>The readers that had already processed some of the appended messages, and how many.</summary>
+    public IReadOnlyList<(string Reader, ulong Count)> Repeats { get; init; } = [];
 
     /// <summary>Whether the messages have other offsets in the target, so that positions which applications have stored are invalid.</summary>
     public bool HasOtherOffsets { get; init; }

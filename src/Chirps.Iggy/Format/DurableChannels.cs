@@ -43,11 +43,24 @@ public static class DurableChannels
     /// <summary>The prefix of channels that are being removed. For an inbox, the name of its node follows.</summary>
     internal const string RemovedPrefix = "chirps.removed.";
 
+    private const string ArchivePrefix = "chirps.archive.";
     private const string InboxPrefix = "chirps.inbox.";
     private const string ConsumerPrefix = "chirps.node.";
 
     /// <summary>Whether a name is reserved for Chirps.</summary>
     internal static bool IsReserved(string name) => name.StartsWith(ReservedPrefix, StringComparison.Ordinal);
+
+    /// <summary>Returns the channel with the processed messages that a former host has handed over.</summary>
+    /// <param name="host">That node.</param>
+    /// <param name="number">1, or more for its later stores.</param>
+    /// <param name="channel">The channel that had the messages.</param>
+    internal static string Archive(MemberId host, int number, string channel)
+    {
+        var prefix = number == 1 ? $"{ArchivePrefix}{host}." : $"{ArchivePrefix}{host}~{number}.";
+        return prefix + (Encoding.UTF8.GetByteCount(prefix + channel) <= IggyLimits.NameBytesMax ? channel : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(channel))));
+    }
+
+    internal static bool IsArchive(string channel) => channel.StartsWith(ArchivePrefix, StringComparison.Ordinal);
 
     /// <summary>Returns a unique ordering key for a message that needs no order.</summary>
     internal static string SingleKey(Guid id) => id.ToString("N");

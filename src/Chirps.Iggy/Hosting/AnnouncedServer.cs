@@ -12,7 +12,7 @@ namespace Chirps.Iggy.Backend;
 /// <param name="Address">The address of the server; empty while it opens its store.</param>
 /// <param name="Since">
 /// The rank of the server; the lowest one wins. Initially, when its store was created, in microseconds since 1970;
-/// <see cref="HostElection"/> can assign another one. <see langword="null"/> for nodes of version 0.1.
+/// an election or a take-over can assign another one. <see langword="null"/> for nodes of version 0.1.
 /// </param>
 internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Since)
 {
@@ -27,23 +27,20 @@ internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Sin
     /// <summary>Whether the members may use the server.</summary>
     public bool IsAnnounced { get; init; } = true;
 
-    /// <summary>Whether the host decides with <see cref="HostElection"/>. Earlier versions use <see cref="Choose"/>.</summary>
+    /// <summary>Whether the host decides with <see cref="HostElection"/>. <see cref="EarlyVersions"/> do not.</summary>
     public bool IsOffered { get; init; }
 
     /// <summary>The disk of the store; <see langword="null"/> for version 0.4 and older.</summary>
     public DiskKind? Disk { get; init; }
 
+    /// <inheritdoc cref="HostCandidate.HasCurrentRules"/>
+    public bool HasCurrentRules { get; init; }
+
+    /// <summary>Whether its host has opened the store.</summary>
+    public bool IsOpen => Address.Length > 0;
+
     /// <summary>Returns the servers that live members announce.</summary>
     public static IReadOnlyList<AnnouncedServer> In(INodeContext node) => [.. MeshHosting.StatesOf(node).Select(Read).OfType<AnnouncedServer>().Where(static server => server.IsAnnounced)];
-
-    /// <summary>
-    /// Returns the server that nodes of version 0.2.0 choose if several are announced: the oldest one. Nodes of version 0.1 do not publish the age of their store and choose the lowest
-    /// node name. While one of them hosts a server, all nodes follow that rule.
-    /// </summary>
-    public static AnnouncedServer? Choose(IReadOnlyList<AnnouncedServer> announced)
-        => announced.Any(server => server.Since is null)
-            ? announced.MinBy(server => server.Host)
-            : announced.OrderBy(server => server.Since).ThenBy(server => server.Host).FirstOrDefault();
 
     /// <summary>Reads the server of a member from its key-values; <see langword="null"/> if it hosts none.</summary>
     public static AnnouncedServer? Read(NodeStateView state)
@@ -54,7 +51,15 @@ internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Sin
             && TryParse(begun, out var store)
             && (offered.Length == 0 || IPEndPoint.TryParse(offered, out _)))
         {
-            return new AnnouncedServer(state.Owner, offered, since) { Store = store, IsAnnounced = announced is not null, IsOffered = true, Disk = HostCandidate.Read(state)?.Disk };
+            var host = HostCandidate.Read(state);
+            return new AnnouncedServer(state.Owner, offered, since)
+            {
+                Store = store,
+                IsAnnounced = announced is not null,
+                IsOffered = true,
+                Disk = host?.Disk,
+                HasCurrentRules = host is { HasCurrentRules: true },
+            };
         }
 
         ulong? age = TextOf(state, ReservedKeys.IggyStore) is { } text && TryParse(text, out var created) ? created : null;

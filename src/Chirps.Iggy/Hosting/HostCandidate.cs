@@ -10,7 +10,7 @@ namespace Chirps.Iggy.Backend;
 /// <param name="Disk">The disk of its store, which may differ from that of its data directory.</param>
 internal sealed record HostCandidate(MemberId Member, DiskKind Disk)
 {
-    /// <summary>The key. Its value is words separated by spaces: <c>lasting</c> or <c>temporary</c>, then <c>first</c> and <c>stopping</c> if they apply.</summary>
+    /// <summary>The key. Its value is words separated by spaces: <c>lasting</c> or <c>temporary</c>, then <c>first</c>, <c>stopping</c> and <c>rules2</c> if they apply.</summary>
     public const string Key = "chirps/iggy/candidate";
 
     /// <summary>Whether it knows no server, and the seeds choose it to create the store: it has none, or is the first one.</summary>
@@ -18,6 +18,12 @@ internal sealed record HostCandidate(MemberId Member, DiskKind Disk)
 
     /// <summary>Whether its process is about to end.</summary>
     public bool IsStopping { get; init; }
+
+    /// <summary>Whether it knows standings and the order of take-overs, as nodes do since version 0.6.</summary>
+    public bool HasCurrentRules { get; init; }
+
+    /// <summary>Its standing with that disk. It is published in <see cref="MemberStanding.Key"/>.</summary>
+    public Standing Standing { get; init; } = Standing.Started;
 
     /// <summary>The generation of its process, which grows with the time of the start.</summary>
     public ulong Generation { get; init; }
@@ -31,8 +37,11 @@ internal sealed record HostCandidate(MemberId Member, DiskKind Disk)
             return null;
         }
 
-        return new HostCandidate(state.Owner, words[0] == "lasting" ? DiskKind.Lasting : DiskKind.Temporary)
+        var disk = words[0] == "lasting" ? DiskKind.Lasting : DiskKind.Temporary;
+        return new HostCandidate(state.Owner, disk)
         {
+            HasCurrentRules = words.Contains("rules2"),
+            Standing = MemberStanding.Read(state).With(disk),
             IsFirst = words.Contains("first"),
             IsStopping = words.Contains("stopping"),
             Generation = state.Generation.Value,
@@ -43,6 +52,7 @@ internal sealed record HostCandidate(MemberId Member, DiskKind Disk)
     {
         var first = IsFirst ? " first"u8 : [];
         var stopping = IsStopping ? " stopping"u8 : [];
-        return [.. MemberDisk.Encode(Disk), .. first, .. stopping];
+        var rules = HasCurrentRules ? " rules2"u8 : [];
+        return [.. MemberDisk.Encode(Disk), .. first, .. stopping, .. rules];
     }
 }

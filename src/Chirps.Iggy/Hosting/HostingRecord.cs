@@ -37,9 +37,26 @@ internal sealed record HostingRecord(ulong? Rank = null, MemberId Host = default
 
     public static string PathIn(string directory) => Path.Combine(directory, Name);
 
+    /// <summary>Whether the receiver has got the files of a store, and not a copy of its messages. A confirmed move leaves no store behind.</summary>
+    public bool IsOfMove(ulong? store) => Store == store;
+
     /// <summary>Writes the file.</summary>
     /// <exception cref="IOException">The disk is full or has failed. The file has its old or its new content.</exception>
     public void Write(string directory) => CheckedFile.Write(PathIn(directory), string.Create(CultureInfo.InvariantCulture, $"{Rank}{(Host.IsDefault ? "" : $" {Host} {Store}")}"));
+
+    /// <summary>Writes the file, or deletes it if this record says nothing.</summary>
+    /// <inheritdoc cref="Write" path="/exception"/>
+    public void Replace(string directory)
+    {
+        if (Rank is null)
+        {
+            Delete(directory);
+        }
+        else
+        {
+            Write(directory);
+        }
+    }
 
     /// <summary>Deletes the file, for a store that replaces the one that it describes.</summary>
     public static void Delete(string directory)

@@ -14,6 +14,9 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
     /// <summary>The other members that may host, as far as they publish that.</summary>
     public IReadOnlyList<HostCandidate> Candidates { get; init; } = [];
 
+    /// <summary>Whether a member has offered a server.</summary>
+    public bool HasServerOn(MemberId member) => Servers.Any(server => server.Host == member);
+
     /// <summary>Returns what a node currently knows about the other members.</summary>
     public static MeshHosting Of(INodeContext node)
     {

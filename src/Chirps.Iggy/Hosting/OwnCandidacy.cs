@@ -12,11 +12,11 @@ internal sealed class OwnCandidacy
     public OwnCandidacy(INodeContext node)
     {
         _node = node;
-        _current = new HostCandidate(node.Self, MemberDisk.Detect(node.Options.Mesh.Disk, IggyHost.DirectoryOf(node)));
+        _current = new HostCandidate(node.Self, MemberDisk.Detect(node.Options.Mesh, IggyHost.DirectoryOf(node))) { HasCurrentRules = true };
         _ = PublishAsync();
     }
 
-    public HostCandidate Current => _current;
+    public HostCandidate Current => _current with { Standing = _node.Standing.With(_current.Disk) };
 
     public void SetFirst(bool isFirst) => Change(candidate => candidate with { IsFirst = isFirst });
 

@@ -1,172 +1,161 @@
 using System.Globalization;
-using System.Runtime.ExceptionServices;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Copying;
-using Chirps.Iggy.Embedded;
-using Chirps.Iggy.Embedded.Catalog;
-using Chirps.Iggy.Embedded.Log;
-using Chirps.Iggy.Protocol;
-using Chirps.Iggy.Protocol.Messages;
+using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Backend;
 
-/// <summary>
-/// Copies the messages in this node's store to the server that won the election: all messages in channels created by users, and in the channels of the nodes only what some reader has not
-/// processed. Delivers at least once, in the order of each partition. The progress is saved in the store, which is not changed otherwise.
-/// </summary>
+/// <summary>Copies the messages in this node's store to the server that won the election, so that its readers repeat as little as possible. Can be repeated after a failure.</summary>
+/// <remarks>
+/// A channel that the winner has gets the messages from the slowest reader's position on, and the earlier ones go to an archive. Any other channel is copied completely, with its progress.
+/// It has the name of an archive meanwhile, because a reader that found it before the progress would start at the beginning. The source only gains offsets that record what was copied.
+/// </remarks>
 /// <param name="node">The node that owns the store.</param>
+/// <param name="stream">The stream of the mesh.</param>
 /// <param name="target">The connection to the other server.</param>
 /// <param name="winner">The other server.</param>
 /// <param name="log">The logger.</param>
-internal sealed partial class StoreHandover(INodeContext node, StoreLink target, AnnouncedServer winner, ILogger log)
+internal sealed partial class StoreHandover(INodeContext node, string stream, CopyEndpoint target, AnnouncedServer winner, ILogger log)
 {
-    private const int BatchMessages = 512;
-    private const int BatchBytes = 1024 * 1024;
-
-    /// <summary>The maximum number of rounds while the store is still in use. Each round copies only what was stored during the previous one.</summary>
+    /// <summary>The maximum number of rounds while the store is still in use. Each round copies only what was stored or processed during the previous one.</summary>
     private const int RoundsMax = 10;
 
-    /// <summary>The name under which version 0.2.0 stored its progress, regardless of the receiver.</summary>
-    private static readonly IggyConsumer _former = IggyConsumer.Of("chirps.handover");
+    /// <summary>A round with fewer messages is the last one.</summary>
+    private const int FewMessages = 512;
 
-    private readonly IggyConsumer _consumer = IggyConsumer.Of(string.Create(CultureInfo.InvariantCulture, $"chirps.handover/{winner.Store}"));
-    private readonly ChannelWriter _writer = new(target);
+    /// <summary>The readers whose progress records what was appended. Version 0.2.0 has used the second one for every receiver.</summary>
+    private readonly string[] _marks = [string.Create(CultureInfo.InvariantCulture, $"{ChannelProgress.HandoverPrefix}/{winner.Store}"), ChannelProgress.HandoverPrefix];
 
-    /// <summary>Copies most messages of channels created by users, while new ones are still being stored. The nodes' own channels are short and still being read, so they are copied last.</summary>
-    /// <exception cref="StoreException">The other server cannot be reached or refused a request.</exception>
-    public async Task MoveChannelsAsync(Storage store, CancellationToken cancellationToken)
+    private readonly IggyStore _target = target.StoreOf(stream);
+    private ulong _copied;
+
+    /// <summary>Copies most messages that no reader waits for, while the store is still in use. Unread ones stay, because its readers may still process them.</summary>
+    /// <exception cref="StoreException">A server cannot be reached or refused a request.</exception>
+    /// <exception cref="ChannelException">A channel has changed during its copy.</exception>
+    public async Task CopyHistoryAsync(CopyEndpoint source, CancellationToken cancellationToken)
     {
-        for (var round = 0; round < RoundsMax && await MoveAsync(store, static topic => !DurableChannels.IsReserved(topic.Name), cancellationToken).ConfigureAwait(false) > BatchMessages; round++)
+        var copy = CopyFrom(source);
+        for (var round = 0; round < RoundsMax; round++)
         {
-        }
-    }
-
-    /// <summary>Copies all remaining messages, except the claims of groups, which apply only to this store. No message may be stored in the meantime.</summary>
-    /// <exception cref="StoreException">The other server cannot be reached or refused a request.</exception>
-    public async Task MoveAllAsync(Storage store, CancellationToken cancellationToken)
-    {
-        // Recorded first, because a member that has lost this server changes to the other one before the end.
-        var broadcast = store.State.Find(target.Stream)?.Topics.Values.FirstOrDefault(static topic => topic.Name == DurableChannels.Broadcast);
-        if (StoreIdentity.Of([.. broadcast?.Groups.Select(static group => ReaderRecords.RecordOf(group.Name)) ?? []]) is { Name: not null } identity)
-        {
-            await target.PartitionsAsync(DurableChannels.Broadcast, cancellationToken).ConfigureAwait(false);
-            await identity.MergeIntoAsync(target.Required(), cancellationToken).ConfigureAwait(false);
-        }
-
-        await MoveAsync(store, static topic => topic.Name != DurableChannels.GroupLog, cancellationToken).ConfigureAwait(false);
-    }
-
-    private async Task<long> MoveAsync(Storage store, Func<TopicState, bool> isWanted, CancellationToken cancellationToken)
-    {
-        var moved = 0L;
-        foreach (var topic in store.State.Find(target.Stream)?.Topics.Values.Where(isWanted) ?? [])
-        {
-            foreach (var partition in store.Find(topic)?.Partitions ?? [])
+            var before = _copied;
+            foreach (var name in (await copy.ListAsync(cancellationToken).ConfigureAwait(false)).Where(HasHistory))
             {
-                moved += await MoveAsync(store, topic, partition, cancellationToken).ConfigureAwait(false);
+                var channel = await copy.InspectAsync(name, cancellationToken).ConfigureAwait(false);
+                var isNew = await IsNewAsync(name, cancellationToken).ConfigureAwait(false);
+                await ArchiveAsync(copy, channel, isNew, cancellationToken).ConfigureAwait(false);
+                if (!isNew && !channel.Progress.HasReaders)
+                {
+                    await AppendAsync(copy, channel, cancellationToken).ConfigureAwait(false);
+                }
+            }
+
+            if (_copied - before < FewMessages)
+            {
+                return;
+            }
+        }
+    }
+
+    /// <summary>Copies all remaining messages. No other client may use the source.</summary>
+    /// <inheritdoc cref="CopyHistoryAsync" path="/exception"/>
+    public async Task CopyRestAsync(CopyEndpoint source, CancellationToken cancellationToken)
+    {
+        var copy = CopyFrom(source);
+        var names = await copy.ListAsync(cancellationToken).ConfigureAwait(false);
+
+        // Recorded first, because a member that has lost this server changes to the other one before the end.
+        if (names.Contains(DurableChannels.Broadcast))
+        {
+            await copy.MergeIdentityAsync(await copy.InspectAsync(DurableChannels.Broadcast, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+        }
+
+        foreach (var name in names)
+        {
+            var channel = await copy.InspectAsync(name, cancellationToken).ConfigureAwait(false);
+            if (!HasHistory(name) || !await TryMoveWholeAsync(copy, channel, cancellationToken).ConfigureAwait(false))
+            {
+                await AppendAsync(copy, channel, cancellationToken).ConfigureAwait(false);
             }
         }
 
-        if (moved > 0)
+        if (_copied > 0)
         {
-            LogMoved(log, moved, winner.Host.ToString());
+            LogMoved(log, (long)_copied, winner.Host.ToString());
         }
-
-        return moved;
     }
 
-    private async Task<long> MoveAsync(Storage store, TopicState topic, ServerPartition partition, CancellationToken cancellationToken)
+    /// <summary>Whether processed messages are kept. Those of inboxes and broadcasts are not, and only their nodes may store progress there.</summary>
+    private static bool HasHistory(string channel) => !DurableChannels.IsReserved(channel) || DurableChannels.IsArchive(channel);
+
+    private ChannelCopy CopyFrom(CopyEndpoint source)
+        => new(source, target, new CopySettings(stream) { OnDamage = ReportDamage, OnRefusal = refusal => LogNotMoved(log, refusal.Message) }, static _ => { });
+
+    private async Task<bool> IsNewAsync(string channel, CancellationToken cancellationToken)
+        => await _target.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false) is null;
+
+    /// <returns><see langword="false"/> if the winner has the channel. The processed messages are in an archive then.</returns>
+    private async Task<bool> TryMoveWholeAsync(ChannelCopy copy, SourceChannel channel, CancellationToken cancellationToken)
     {
-        var place = new OffsetKey(topic.Key, partition.Key, _consumer);
-        var next = Math.Max(store.Offsets.Find(place) is null ? NextOf(store, place with { Consumer = _former }) : NextOf(store, place), FirstUnfinished(store, topic, partition.Key));
-        var moved = 0L;
-        while (next < partition.Extent.NextOffset)
+        var isNew = await IsNewAsync(channel.Name, cancellationToken).ConfigureAwait(false);
+        if (await ArchiveAsync(copy, channel, isNew, cancellationToken).ConfigureAwait(false) is not { } archive)
         {
-            using var buffer = new WireBuffer();
-            LogRead read;
+            return false;
+        }
+
+        if (!isNew)
+        {
+            LogArchived(log, channel.Name, archive);
+            return false;
+        }
+
+        // If a node creates the channel just now, the server refuses the name, and the next attempt appends. So the mark must not be stored before.
+        await channel.Progress.StoreAsync(_target, archive, channel.Ends, cancellationToken).ConfigureAwait(false);
+        await _target.RenameAsync(archive, channel.Name, cancellationToken).ConfigureAwait(false);
+        await copy.MarkCopiedAsync(channel, _marks[0], cancellationToken).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <returns>The archive; <see langword="null"/> if none is needed.</returns>
+    private async Task<string?> ArchiveAsync(ChannelCopy copy, SourceChannel channel, bool isWhole, CancellationToken cancellationToken)
+    {
+        for (var number = 1; isWhole || channel.HasProcessed; number++)
+        {
+            var archive = DurableChannels.Archive(node.Self, number, channel.Name);
             try
             {
-                read = partition.Log.Read(next, BatchMessages, BatchBytes, buffer);
+                _copied += (await copy.MirrorAsync(channel, archive, isWhole ? channel.Ends : channel.FirstUnread, cancellationToken).ConfigureAwait(false)).Copied;
+                return archive;
             }
-            catch (LogCorruptException damage)
+            catch (ChannelException inUse) when (inUse.Fault == ChannelFault.Refused)
             {
-                node.Losses.Count(LossCause.Gap, Losses.Between(next, damage.NextOffset));
-                LogPassedOver(log, next, damage.NextOffset, topic.Name, partition.Id);
-                next = damage.NextOffset;
-                continue;
+                // It has the messages of an earlier store of this node.
             }
-
-            if (read.Count == 0)
-            {
-                break;
-            }
-
-            await SendAsync(topic, partition.Id, buffer.Memory, cancellationToken).ConfigureAwait(false);
-
-            // Store the progress only after the other server has the messages. After a crash in between, a batch is sent twice, which is harmless because of the ids.
-            await store.Offsets.StoreAsync(place, read.LastOffset).ConfigureAwait(false);
-            next = read.LastOffset + 1;
-            moved += read.Count;
         }
 
-        return moved;
+        return null;
     }
 
-    /// <summary>Returns the first offset that some member may not have processed. 0 for channels created by users, which can be read repeatedly.</summary>
-    private ulong FirstUnfinished(Storage store, TopicState topic, uint partition)
+    private async Task AppendAsync(ChannelCopy copy, SourceChannel channel, CancellationToken cancellationToken)
     {
-        if (DurableChannels.NodeOf(topic.Name) is { } owner)
+        if (channel.State.Summary.Messages == 0)
         {
-            return NextOf(store, new OffsetKey(topic.Key, partition, DurableChannels.Reader(owner)));
+            return;
         }
 
-        return topic.Name == DurableChannels.Broadcast
-            ? node.Membership.Members.Min(member => NextOf(store, new OffsetKey(topic.Key, partition, DurableChannels.Reader(member.Id))))
-            : 0;
-    }
-
-    private static ulong NextOf(Storage store, OffsetKey place) => store.Offsets.Find(place) is { } stored ? stored + 1 : 0;
-
-    private async Task SendAsync(TopicState topic, uint partition, ReadOnlyMemory<byte> stored, CancellationToken cancellationToken)
-    {
-        // An inbox keeps the retention that its owner has set here.
-        var channel = topic.Name;
-        var partitions = await target.PartitionsAsync(channel, DurableChannels.IsInbox(channel) ? IggyStore.RetentionOf(topic.ExpiryMicroseconds) : null, cancellationToken).ConfigureAwait(false);
-        foreach (var group in Decode(stored).GroupBy(message => CopiedMessages.PartitionOf(channel, message, partition, partitions)))
+        var report = await copy.AppendAsync(channel, _marks, cancellationToken).ConfigureAwait(false);
+        _copied += report.Copied;
+        if (report.Repeats.Count > 0)
         {
-            foreach (var send in CopiedMessages.Split(group))
-            {
-                var result = await _writer.WriteAsync(channel, group.Key, send, cancellationToken).ConfigureAwait(false);
-                foreach (var refusal in result.Parts.Select(part => part.Refusal).OfType<StoreException>())
-                {
-                    LogNotMoved(log, refusal.Message);
-                }
-
-                if (result.Failure is { } failure)
-                {
-                    ExceptionDispatchInfo.Throw(failure);
-                }
-            }
+            LogRepeated(log, channel.Name, string.Join(", ", report.Repeats.Select(static repeat => $"{repeat.Count} for {repeat.Reader}")));
         }
     }
 
-    private static List<IggyMessage> Decode(ReadOnlyMemory<byte> stored)
+    private void ReportDamage(string channel, uint partition, ulong offset, ulong next)
     {
-        var messages = new List<IggyMessage>();
-        for (var at = 0; ClassicMessage.TryRead(stored.Span[at..], out var size, out var view) == IggyStatus.Ok; at += size)
-        {
-            var payloadAt = at + ClassicMessage.HeaderBytes;
-            messages.Add(new IggyMessage(stored.Slice(payloadAt, view.Payload.Length))
-            {
-                Id = view.Id,
-                UserHeaders = stored.Slice(payloadAt + view.Payload.Length, view.UserHeaders.Length),
-                OriginMicroseconds = view.OriginMicroseconds,
-            });
-        }
-
-        return messages;
+        node.Losses.Count(LossCause.Gap, Losses.Between(offset, next));
+        LogPassedOver(log, offset, next, channel, partition);
     }
 
     [LoggerMessage(3214, LogLevel.Information, "Handed over {Count} stored durable messages to the server on {Host}")]
@@ -177,4 +166,10 @@ internal sealed partial class StoreHandover(INodeContext node, StoreLink target,
 
     [LoggerMessage(3216, LogLevel.Error, "Messages from offset {Offset} up to, not including, {NextOffset} of channel {Channel}, partition {Partition}, are damaged on disk and were not handed over")]
     private static partial void LogPassedOver(ILogger logger, ulong offset, ulong nextOffset, string channel, uint partition);
+
+    [LoggerMessage(3297, LogLevel.Warning, "Readers of channel {Channel} get messages again, because the handover begins at its slowest reader: {Repeats}")]
+    private static partial void LogRepeated(ILogger logger, string channel, string repeats);
+
+    [LoggerMessage(3298, LogLevel.Warning, "The processed messages of channel {Channel} on this node were handed over to the channel {Archive}, so that no reader gets them again")]
+    private static partial void LogArchived(ILogger logger, string channel, string archive);
 }

@@ -57,15 +57,12 @@ internal sealed class StoreMove : IAsyncDisposable
     }
 
     /// <summary>Returns the request of a host to this node; <see langword="null"/> if there is none.</summary>
-    public static string? FindRequest(INodeContext node, MemberId host)
+    public static MoveRequest? FindRequest(INodeContext node, MemberId host)
     {
         var entry = MeshHosting.StatesOf(node).FirstOrDefault(state => state.Owner == host)?.Find(Key);
         var request = entry is { } found ? Encoding.UTF8.GetString(found.Value.Span) : "";
-        return request.StartsWith($"{node.Self} ", StringComparison.Ordinal) ? request : null;
+        return request.StartsWith($"{node.Self} ", StringComparison.Ordinal) ? new MoveRequest(host, request, request.EndsWith(AutomaticSuffix, StringComparison.Ordinal)) : null;
     }
-
-    /// <summary>Returns whether the host has made a request by itself, and not for an operator.</summary>
-    public static bool IsAutomatic(string request) => request.EndsWith(AutomaticSuffix, StringComparison.Ordinal);
 
     /// <summary>On the target: receives the store and installs it.</summary>
     /// <exception cref="IOException">The transfer failed, or the host has kept its store.</exception>

@@ -56,8 +56,7 @@ internal static partial class UnusedStore
         var store = await Storage.OpenAsync(new EmbeddedIggyOptions { DataDirectory = directory, Password = "" }, new ServerDisk(directory), null, time, log).ConfigureAwait(false);
         await using var closed = store.ConfigureAwait(false);
 
-        // The record of a move names this store itself, which is retired as soon as the target has confirmed.
-        if (HostingRecord.Read(directory) is { Host.IsDefault: false } record && record.Store != store.State.SinceMicroseconds)
+        if (HostingRecord.Read(directory) is { Host.IsDefault: false } record && !record.IsOfMove(store.State.SinceMicroseconds))
         {
             return default;
         }

@@ -33,7 +33,7 @@ internal sealed class ChannelRemoval(IggyStore store)
         }
 
         var removed = DurableChannels.RemovedPrefix + (owner?.ToString() ?? ChannelMark + channel);
-        await RenameAsync(channel, removed, cancellationToken).WithStoreErrors().ConfigureAwait(false);
+        await store.RenameAsync(channel, removed, cancellationToken).ConfigureAwait(false);
         await FinishAsync(channel, removed, partition.End, cancellationToken).ConfigureAwait(false);
         return true;
     }
@@ -53,14 +53,6 @@ internal sealed class ChannelRemoval(IggyStore store)
 
     /// <summary>An empty poll does not prove the opposite: after a full disk, Iggy 0.8 counts messages and returns none.</summary>
     private static bool HasMessagesFrom(PartitionSummary partition, ulong offset) => partition.Messages > 0 && partition.End > offset;
-
-    private async Task RenameAsync(string channel, string name, CancellationToken cancellationToken)
-    {
-        if (await store.Client.GetTopicAsync(store.Stream, channel, cancellationToken).ConfigureAwait(false) is { Topic.Settings: var settings })
-        {
-            await store.Client.UpdateTopicAsync(store.Stream, channel, name, settings with { Options = default }, cancellationToken).ConfigureAwait(false);
-        }
-    }
 
     /// <summary>Moves the messages from an offset on back, and deletes the renamed channel. After a failure it remains, for the next attempt.</summary>
     private async Task FinishAsync(string channel, string removed, ulong next, CancellationToken cancellationToken)

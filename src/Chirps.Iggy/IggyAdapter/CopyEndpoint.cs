@@ -6,6 +6,7 @@ using Chirps.Iggy.Checking;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Embedded;
 using Chirps.Iggy.Protocol;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Iggy.Copying;
@@ -13,9 +14,12 @@ namespace Chirps.Iggy.Copying;
 /// <summary>The source or the target of a copy: an Iggy server, or the directory of an embedded store, which is served on loopback meanwhile.</summary>
 internal sealed class CopyEndpoint : ICopyEndpoint
 {
-    private readonly EmbeddedIggyServer? _server;
+    private readonly Storage? _storage;
+    private EmbeddedIggyServer? _server;
 
-    private CopyEndpoint(IggyClientOptions options, EmbeddedIggyServer? server) => (Client, _server) = (new IggyClient(options), server);
+    /// <param name="options">How to connect to the server.</param>
+    /// <param name="storage">Its data, if it runs in this process.</param>
+    public CopyEndpoint(IggyClientOptions options, Storage? storage = null) => (Client, _storage) = (new IggyClient(options), storage);
 
     public IggyClient Client { get; }
 
@@ -29,10 +33,10 @@ internal sealed class CopyEndpoint : ICopyEndpoint
     /// <exception cref="StoreException">The server cannot be reached, or rejects the login.</exception>
     public static async Task<CopyEndpoint> OpenAsync(string location, bool isSource, CancellationToken cancellationToken)
     {
-        var endpoint = location.Contains("://", StringComparison.Ordinal) ? new CopyEndpoint(CommandUrl.Parse(location), null) : await ServeAsync(location, isSource).ConfigureAwait(false);
+        var endpoint = location.Contains("://", StringComparison.Ordinal) ? new CopyEndpoint(CommandUrl.Parse(location)) : await ServeAsync(location, isSource).ConfigureAwait(false);
         try
         {
-            await endpoint.Client.WithTimeout(TimeSpan.FromSeconds(10)).ConnectAsync(cancellationToken).AsTask().WithStoreErrors().ConfigureAwait(false);
+            await endpoint.ConnectAsync(TimeSpan.FromSeconds(10), cancellationToken).ConfigureAwait(false);
             return endpoint;
         }
         catch
@@ -42,7 +46,22 @@ internal sealed class CopyEndpoint : ICopyEndpoint
         }
     }
 
-    public IChannelStore StoreOf(string stream) => new IggyStore(Client, stream, new IggyStoreSettings { StoredReaders = channel => StoredReaders(stream, channel) });
+    /// <summary>Opens a store with a server that no other client can use.</summary>
+    /// <exception cref="IOException">A server uses the directory, or the disk has failed.</exception>
+    public static async Task<CopyEndpoint> ServeAsync(EmbeddedIggyOptions store, ILoggerFactory loggers)
+    {
+        var options = store with { Endpoint = new IPEndPoint(IPAddress.Loopback, 0), Password = Guid.NewGuid().ToString("N"), Tls = null, Ownership = null };
+        var server = await EmbeddedIggyServer.StartAsync(options, TimeProvider.System, loggers).ConfigureAwait(false);
+        var client = new IggyClientOptions { Port = server.LocalEndPoint.Port, Password = options.Password, Dialect = IggyDialect.Vsr, IsEmbedded = true };
+        return new CopyEndpoint(client, server.Storage) { _server = server };
+    }
+
+    /// <exception cref="StoreException">The server cannot be reached, or rejects the login.</exception>
+    public Task ConnectAsync(TimeSpan timeout, CancellationToken cancellationToken) => Client.WithTimeout(timeout).ConnectAsync(cancellationToken).AsTask().WithStoreErrors();
+
+    public IggyStore StoreOf(string stream) => new(Client, stream, new IggyStoreSettings { StoredReaders = channel => StoredReaders(stream, channel) });
+
+    IChannelStore ICopyEndpoint.StoreOf(string stream) => StoreOf(stream);
 
     public async Task<ulong?> CreatedAtAsync(string stream, CancellationToken cancellationToken)
         => (await Client.GetStreamAsync(stream, cancellationToken).AsTask().WithStoreErrors().ConfigureAwait(false))?.Stream.CreatedMicroseconds;
@@ -59,12 +78,12 @@ internal sealed class CopyEndpoint : ICopyEndpoint
     /// <summary>Returns the single consumers with stored offsets in a channel. Only a directory can list them.</summary>
     private IEnumerable<string> StoredReaders(string stream, string channel)
     {
-        var topic = _server?.Storage.State.Find(stream)?.Topics.Values.FirstOrDefault(one => one.Name == channel);
-        var keys = topic is null ? [] : _server!.Storage.Offsets.All().Select(static offset => offset.Key).Where(key => key.TopicKey == topic.Key && !key.Consumer.IsGroup);
+        var topic = _storage?.State.Find(stream)?.Topics.Values.FirstOrDefault(one => one.Name == channel);
+        var keys = topic is null ? [] : _storage!.Offsets.All().Select(static offset => offset.Key).Where(key => key.TopicKey == topic.Key && !key.Consumer.IsGroup);
         return keys.Select(static key => key.Consumer.Id.Name).OfType<string>().Distinct();
     }
 
-    private static async Task<CopyEndpoint> ServeAsync(string directory, bool isSource)
+    private static Task<CopyEndpoint> ServeAsync(string directory, bool isSource)
     {
         StoreFiles.CheckDirectory(directory);
         if (!StoreFiles.HasStore(directory))
@@ -78,8 +97,6 @@ internal sealed class CopyEndpoint : ICopyEndpoint
             HostingRecord.Delete(directory);
         }
 
-        var options = new EmbeddedIggyOptions { DataDirectory = directory, Endpoint = new IPEndPoint(IPAddress.Loopback, 0), Password = Guid.NewGuid().ToString("N") };
-        var server = await EmbeddedIggyServer.StartAsync(options, TimeProvider.System, NullLoggerFactory.Instance).ConfigureAwait(false);
-        return new CopyEndpoint(new IggyClientOptions { Port = server.LocalEndPoint.Port, Password = options.Password, Dialect = IggyDialect.Vsr, IsEmbedded = true }, server);
+        return ServeAsync(new EmbeddedIggyOptions { DataDirectory = directory, Password = "" }, NullLoggerFactory.Instance);
     }
 }

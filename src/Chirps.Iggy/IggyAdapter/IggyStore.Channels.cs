@@ -40,6 +40,16 @@ internal sealed partial class IggyStore
         }
     }
 
+    /// <summary>Gives a channel another name, with its messages and progress. Does nothing if the channel does not exist.</summary>
+    /// <exception cref="StoreException">The server failed, or the name is in use.</exception>
+    public async Task RenameAsync(string channel, string name, CancellationToken cancellationToken)
+    {
+        if (await Client.GetTopicAsync(Stream, channel, cancellationToken).AsTask().WithStoreErrors().ConfigureAwait(false) is { Topic.Settings: var settings })
+        {
+            await Client.UpdateTopicAsync(Stream, channel, name, settings with { Options = default }, cancellationToken).AsTask().WithStoreErrors().ConfigureAwait(false);
+        }
+    }
+
     public Task ConfigureAsync(string channel, TimeSpan retention, CancellationToken cancellationToken)
         => ChannelMaker.RetainAsync(Client, Stream, channel, ExpiryOf(retention), cancellationToken).WithStoreErrors();
 

@@ -48,7 +48,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
 
     public override bool IsConfigured => Options.Url.Length > 0;
 
-    public override bool MayRepeatUnknown => IsMoving;
+    public override bool MayRepeatUnknown => IsMoving || (AwaitsFirstMessage && Options.DeduplicationWindow > 0);
 
     /// <summary>Whether this node's store moves to another host.</summary>
     public bool IsMoving => _isHeld && _own is not null;
@@ -149,8 +149,27 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
         Changed.Raise();
     }
 
-    /// <summary>Connects to a server without looking for others.</summary>
-    public void Connect(AnnouncedServer server) => UseServer(ServerOf(server));
+    /// <summary>Returns how to connect to a hosted server.</summary>
+    public IggyClientOptions ClientOptionsOf(AnnouncedServer server)
+    {
+        var endpoint = IPEndPoint.Parse(server.Address);
+        var listening = Node.LocalEndPoint.Address;
+        return new IggyClientOptions
+        {
+            Host = endpoint.Address.ToString(),
+            Port = endpoint.Port,
+            // Use the same local address as the node's other traffic, unless it listens on all addresses.
+            LocalAddress = listening.AddressFamily == endpoint.AddressFamily && !listening.Equals(IPAddress.Any) && !listening.Equals(IPAddress.IPv6Any) ? listening : null,
+            UseTls = true,
+            Tls = () => StreamTls.ForClient(Node.Material, endpoint.Address.ToString(), server.Host.ToString()),
+            Password = HostedPassword,
+            // Servers of version 0.1 support only the older protocol. The newer one reports new messages, which avoids polling.
+            Dialect = EarlyVersions.IsFirst(server) ? IggyDialect.Classic : IggyDialect.Vsr,
+            IsEmbedded = true,
+            ReconnectDelayMax = _reconnectMax,
+            Time = Time,
+        };
+    }
 
     /// <summary>Tells hosts that this node uses no server, so that they need not wait for that information. Call it before the start.</summary>
     public void PublishNoUse() => _watching = PublishUseAsync(ServerUser.None);
@@ -323,24 +342,18 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
         }
     }
 
-    /// <summary>
-    /// Chooses the server. Keeps the current host, even while no host is announced, because it may return at the same address. While several are announced, their hosts decide which one
-    /// remains, and the others withdraw; until then, this node does not switch.
-    /// </summary>
+    /// <summary>Chooses the server. Keeps the current host, even while no host is announced, because it may return at the same address.</summary>
     /// <param name="isLost">Whether the current server has been unreachable for a long time.</param>
     /// <returns>Whether another server could be used instead.</returns>
     private async Task<bool> FollowAsync(bool isLost)
     {
         var former = _server;
         AnnouncedServer[] announced = [.. AnnouncedServer.In(Node).Where(server => server.Host != Node.Membership.Self.Id)];
-        var present = announced.FirstOrDefault(server => server.Host == former?.Host);
-        var others = announced.Where(server => server != present).ToArray();
-        var next = isLost && others.Length > 0 ? AnnouncedServer.Choose(others) : present;
-        var chosen = present is null || announced.Any(static server => server.Since is null) ? AnnouncedServer.Choose(announced) : next;
-        var found = _own ?? (_isHeld ? null : chosen);
+        var isContested = announced.Any(server => server.Host != former?.Host);
+        var found = _own ?? (_isHeld ? null : HostRanking.ToUse(announced, former?.Host ?? default, isLost));
         if (found is null || (former is not null && former.Host == found.Host && former.Address == found.Address))
         {
-            return others.Length > 0;
+            return isContested;
         }
 
         UseServer(ServerOf(found));
@@ -352,29 +365,15 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
             await former.Client.DisposeAsync().ConfigureAwait(false);
         }
 
-        return others.Length > 0;
+        return isContested;
     }
 
     private Server ServerOf(AnnouncedServer found)
     {
-        var endpoint = IPEndPoint.Parse(found.Address);
-        var listening = Node.LocalEndPoint.Address;
-        var client = new IggyClient(new IggyClientOptions
+        var client = new IggyClient(ClientOptionsOf(found) with
         {
-            Host = endpoint.Address.ToString(),
-            Port = endpoint.Port,
-            // Use the same local address as the node's other traffic, unless it listens on all addresses.
-            LocalAddress = listening.AddressFamily == endpoint.AddressFamily && !listening.Equals(IPAddress.Any) && !listening.Equals(IPAddress.IPv6Any) ? listening : null,
-            UseTls = true,
-            Tls = () => StreamTls.ForClient(Node.Material, endpoint.Address.ToString(), found.Host.ToString()),
-            Password = HostedPassword,
-            // Servers of version 0.1 support only the older protocol. The newer one reports new messages, which avoids polling.
-            Dialect = found.Since is null ? IggyDialect.Classic : IggyDialect.Vsr,
-            IsEmbedded = true,
             MayBePlannedOutage = duration => duration < _plannedOutageMax && !HasCrashed(found.Host),
-            ReconnectDelayMax = _reconnectMax,
             ConnectionChanged = Changed.Raise,
-            Time = Time,
             Logger = Log,
         });
         return new Server(found.Host, found.Address, client) { Store = found.Store };

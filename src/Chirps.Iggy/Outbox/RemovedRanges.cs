@@ -32,6 +32,9 @@ internal sealed class RemovedRanges
         return to <= _ranges[low].To;
     }
 
+    /// <summary>Returns how many positions before the end of the log are not in the set.</summary>
+    public ulong CountOthersBefore(ulong end) => _ranges.Aggregate(end, static (others, range) => others - (range.To - range.From));
+
     /// <summary>Returns a set with additional positions.</summary>
     /// <param name="more">The additional ranges in ascending order.</param>
     public RemovedRanges With(IReadOnlyList<(ulong From, ulong To)> more)

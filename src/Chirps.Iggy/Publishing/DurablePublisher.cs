@@ -50,6 +50,9 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         _batcher = new PublishBatcher(link, new ChannelWriter(link, new AppendWait(_timeout)), this, _timeout, time);
     }
 
+    /// <summary>While a hosted server starts, a sender waits for the result of all steps, each of which has the timeout. The message is then stored or queued.</summary>
+    private TimeSpan DefaultDeadline => _node.Options.Backends.Iggy.SendTimeout + (_link.AwaitsFirstMessage ? StoreLink.StartTimeout : TimeSpan.Zero);
+
     /// <summary>Counts a result, and returns it. Sends to inboxes and broadcasts pass through the node, which counts them itself.</summary>
     public static SendResult Count(INodeContext node, string channel, SendResult result) => DurableChannels.IsReserved(channel) ? result : node.CountDurableResult(result);
 
@@ -62,7 +65,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
     /// <param name="cancellationToken">Stops waiting. The message may still be stored.</param>
     /// <exception cref="ArgumentException">The key is empty or too long.</exception>
     public ValueTask<SendResult> PublishAsync(string channel, MemberId target, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings, CancellationToken cancellationToken)
-        => SendAsync(Create(channel, target, payload, topic, settings), settings.Deadline ?? _node.Options.Backends.Iggy.SendTimeout, cancellationToken);
+        => SendAsync(Create(channel, target, payload, topic, settings), settings.Deadline ?? DefaultDeadline, cancellationToken);
 
     /// <summary>Returns a new message of this node, and counts it as sent. The payload is copied.</summary>
     /// <exception cref="ArgumentException">The key is empty or too long.</exception>
@@ -88,7 +91,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
     public ValueTask<SendResult> RepublishAsync(string channel, in DurableHeader header, ReadOnlyMemory<byte> payload)
     {
         var message = new OutgoingMessage(channel, header with { Timestamp = _clock.Next() }, payload.ToArray()) { HasChosenId = true };
-        return SendAsync(message, _node.Options.Backends.Iggy.SendTimeout, CancellationToken.None);
+        return SendAsync(message, DefaultDeadline, CancellationToken.None);
     }
 
     /// <summary>Rejects new messages, and waits until the others have their result. Dispose the link first, which ends their requests, and the outbox afterwards.</summary>

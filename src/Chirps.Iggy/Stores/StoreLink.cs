@@ -24,6 +24,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
 
     private volatile KnownStore? _known;
     private volatile bool _hasConnected;
+    private volatile bool _hasStored;
     private long? _begunAt;
     private bool _isLate;
 
@@ -64,6 +65,9 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
 
     /// <summary>Whether this node has only just started to use durable messages. The store may have to start first, so messages wait for it instead of going to the outbox.</summary>
     public bool IsBeginning => (_isLate || IsOnFirstAttempt) && _begunAt is { } begun && !_hasConnected && !IsStopped && time.GetElapsedTime(begun) < StartTimeout;
+
+    /// <summary>Whether a hosted server has only just been needed, and has not stored a message of this node yet. Its start and its first channels can take longer than a send may.</summary>
+    public bool AwaitsFirstMessage => !_hasStored && !IsConfigured && _begunAt is { } begun && time.GetElapsedTime(begun) < StartTimeout;
 
     /// <summary>Why the store cannot be used, as text for operators; <see langword="null"/> while it can.</summary>
     public string? Problem => ConnectionProblem ?? _known?.Refusals.Explain(Address);
@@ -120,7 +124,11 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     public ChannelLayout LayoutOf(string channel) => Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.Partitions, Options.Retention);
 
     /// <summary>Called after messages were stored in a channel.</summary>
-    public void Stored(string channel) => _known?.Refusals.Clear(channel);
+    public void Stored(string channel)
+    {
+        _hasStored = true;
+        _known?.Refusals.Clear(channel);
+    }
 
     /// <summary>Records that the store has not accepted messages to a channel.</summary>
     public void NotStored(string channel, Exception failure)

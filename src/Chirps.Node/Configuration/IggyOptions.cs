@@ -99,7 +99,8 @@ public sealed class IggyOptions
     public bool SkipEarlierBroadcasts { get; set; }
 
     /// <summary>How long a Durable send waits for the server's answer if the caller sets no deadline.</summary>
-    /// <remarks>After that, the outcome is <c>Unknown</c>. A longer time tolerates a slower server, a shorter one reports problems sooner.</remarks>
+    /// <remarks>After that, the outcome is <c>Unknown</c>. A longer time tolerates a slower server, a shorter one reports problems sooner. The first message
+    /// waits up to 10 s longer while the embedded server starts.</remarks>
     /// <value>5 seconds by default; 1 millisecond to 1 day.</value>
     [Between("1ms", "1d")]
     public TimeSpan SendTimeout { get; set; } = TimeSpan.FromSeconds(5);

@@ -47,10 +47,16 @@ public sealed class NodeOptions
     public string DataDirectory { get; set; } = "run";
 
     /// <summary>Whether this node finds <see cref="DataDirectory"/> again after its process, container or pod was replaced.</summary>
-    /// <remarks>Lasting nodes host the durable messages and vote, so that temporary ones can disappear. <c>Auto</c> takes a container's own layer, <c>tmpfs</c> and an <c>emptyDir</c>
-    /// of Kubernetes as temporary, and everything else as lasting.</remarks>
+    /// <remarks>Lasting nodes host the durable messages and vote, so that temporary ones can disappear. <c>Auto</c> takes a container's own layer, <c>tmpfs</c>, and in Kubernetes an
+    /// <c>emptyDir</c> or the <c>VOLUME</c> of an image as temporary, and everything else as lasting.</remarks>
     /// <value><c>Auto</c> by default; <c>Lasting</c> or <c>Temporary</c>.</value>
     public DiskKind Disk { get; set; }
+
+    /// <summary>How long a new node with a lasting disk must run before the store and the votes of temporary nodes move to it.</summary>
+    /// <remarks>This keeps them away from a maintenance job. Seeds, named voters and nodes whose <see cref="Disk"/> is set to <c>Lasting</c> do not wait.</remarks>
+    /// <value>5 minutes by default; up to 1 day.</value>
+    [Between("0s", "1d")]
+    public TimeSpan QualifyAfter { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>The kinds of work that this node does, such as <c>web</c> or <c>cache</c>.</summary>
     /// <remarks>Programs select members and owners by role.</remarks>
@@ -71,6 +77,9 @@ public sealed class NodeOptions
 
     /// <summary>The members through which this node joins the cluster.</summary>
     public SeedOptions Seeds { get; set; } = new();
+
+    /// <summary>What the mount table says about the disk, for tests of <see cref="DiskKind.Auto"/>.</summary>
+    internal DiskKind? MountedDisk { get; set; }
 
     /// <summary>Whether the address is configured. If so, the node must not choose another port.</summary>
     internal bool HasListenAddress => _listenAddress is not null;

@@ -29,6 +29,12 @@ internal interface INodeContext : IMeshNode
     /// <summary>Whether the data directory lasts; never <see cref="DiskKind.Auto"/>. <see cref="MemberDisk"/> has that of other members.</summary>
     DiskKind Disk { get; }
 
+    /// <summary>How fit this node is to host the store or to vote.</summary>
+    MemberStanding Standing { get; }
+
+    /// <inheritdoc cref="OwnStanding.Qualify" />
+    void Qualify();
+
     /// <summary>Whether another running process has this node's name and takes precedence. This one must then neither vote nor serve a store.</summary>
     bool IsSuperseded { get; }
 

@@ -18,7 +18,7 @@ internal static class ReservedKeys
     public const string FailingShards = "chirps/failing-shards/";
 
     public static bool Contains(string key)
-        => key is MeshNode.QuicAddressKey or MemberLabels.Key or MemberDisk.Key or Voter or Iggy
+        => key is MeshNode.QuicAddressKey or MemberLabels.Key or MemberDisk.Key or MemberStanding.Key or Voter or Iggy
             || key.StartsWith(Iggy + "/", StringComparison.Ordinal)
             || key.StartsWith(FailingShards, StringComparison.Ordinal)
             || key.StartsWith(SharedSettings.Prefix, StringComparison.Ordinal)

@@ -19,11 +19,7 @@ internal static class DataDirectory
         try
         {
             DiskSync.MakeDirectory(full);
-            using var file = new FileStream(
-                Path.Combine(full, $".try-{Guid.NewGuid():N}"),
-                new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.DeleteOnClose, BufferSize = 0 });
-            file.Write(new byte[BytesNeeded]);
-            DiskSync.File(file);
+            DiskSpace.Probe(full, BytesNeeded);
             return true;
         }
         catch (IOException exception) when (DiskSpace.IsFull(exception) && NodeIdentity.IsKnown(full))

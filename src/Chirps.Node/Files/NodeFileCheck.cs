@@ -66,6 +66,7 @@ internal static class NodeFileCheck
             KeyFile.DefaultName => OfKeys(path),
             _ when GeneratedName.IsFile(path) => GeneratedName.Resolve(path, SmallFile.ReadText(path).Trim()).Finding,
             _ when StoredCredentials.IsFile(path) => StoredCredentials.Check(path),
+            _ when name.StartsWith(OwnStanding.FilePrefix, StringComparison.Ordinal) && new FileInfo(path).Length == 0 => FileFinding.Intact(path),
 
             // Any content will do.
             _ when IsLock(path) || name.StartsWith(NodeIdentity.ReservePrefix, StringComparison.Ordinal) => FileFinding.Intact(path),

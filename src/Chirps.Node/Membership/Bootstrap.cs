@@ -22,6 +22,9 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     /// <summary>The member that has just signed this node's certificate. The seeds may lead only to other new nodes, which would form a second mesh.</summary>
     public SignerContact? Signer { get; init; }
 
+    /// <summary>Called when a seed turns out to be this node.</summary>
+    public Action? OnOwnSeed { get; init; }
+
     /// <inheritdoc cref="AddressFamilies" />
     public AddressFamilies Families { get; } = new(ListenAddress.Of(options).Address, loggers.CreateLogger<AddressFamilies>());
 
@@ -58,6 +61,11 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
         bool TryJoin(IReadOnlyList<MemberAddress> addresses)
         {
             Families.CheckSeeds(addresses);
+            if (addresses.Any(address => Endpoints.IsOwn(address.ToIPEndPoint(), loop.View.Self.Address.ToIPEndPoint(), options.Mesh.AdvertiseAddress)))
+            {
+                OnOwnSeed?.Invoke();
+            }
+
             if (addresses.Count > 0 && addresses.All(address => address == loop.View.Self.Address))
             {
                 // This node is its only seed. It has not joined while the members that it knew may still run.

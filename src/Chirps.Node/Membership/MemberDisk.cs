@@ -13,15 +13,18 @@ internal static class MemberDisk
     private const string Variable = "CHIRPS_AUTO_DISK";
 
     /// <summary>Returns the kind of disk that a directory of this node is on; never <see cref="DiskKind.Auto"/>.</summary>
-    public static DiskKind Detect(DiskKind configured, string directory)
+    public static DiskKind Detect(NodeOptions options, string directory) => Declared(options) ?? options.MountedDisk ?? MountTable.DiskOf(directory);
+
+    /// <summary>Returns the kind of disk that the user has named; <see langword="null"/> if the mount table decides.</summary>
+    public static DiskKind? Declared(NodeOptions options)
     {
-        if (configured != DiskKind.Auto)
+        if (options.Disk != DiskKind.Auto)
         {
-            return configured;
+            return options.Disk;
         }
 
         var isSet = Enum.TryParse<DiskKind>(Environment.GetEnvironmentVariable(Variable), ignoreCase: true, out var assumed);
-        return isSet && assumed is DiskKind.Lasting or DiskKind.Temporary ? assumed : MountTable.DiskOf(directory);
+        return isSet && options.MountedDisk is null && assumed is DiskKind.Lasting or DiskKind.Temporary ? assumed : null;
     }
 
     /// <summary>Returns the disk of a member's current process; <see langword="null"/> if it announces none, or its key-values have not arrived.</summary>

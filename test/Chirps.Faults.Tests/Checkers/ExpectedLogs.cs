@@ -55,7 +55,8 @@ internal static partial class ExpectedLogs
     private static int[] Listed(FaultKind kind) => kind switch
     {
         FaultKind.Join => [LogEvent.RevocationApplied, LogEvent.IdleConsumers], // a new node learns of the revocation, and a fifth consumer gets none of four partitions
-        FaultKind.Stop => [LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.NoDurableServer], // the host of the embedded server is away
+        FaultKind.Stop => // the host of the embedded server is away, and the only lasting node says what pauses with it
+            [LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.NoDurableServer, LogEvent.HostAbandonsStore, LogEvent.OnlyVoterStops],
         FaultKind.Revocation => [LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer],
         FaultKind.DiskFull =>
         [

@@ -90,6 +90,7 @@ internal static class LogEvent
     public const int OutboxCloseFailed = 3223;
     public const int OutboxPositionIgnored = 3225;
     public const int OutboxSegmentsMissing = 3226;
+    public const int OutboxOrphaned = 3229;
     public const int MessagesRejected = 3230;
     public const int OutboxMessageRejected = 3244;
     public const int DurableReadingFailed = 3251;
@@ -113,6 +114,9 @@ internal static class LogEvent
     public const int HostSuperseded = 3294;
     public const int HostingRecordDamaged = 3295;
     public const int StoreMayBeLostAtStop = 3296;
+    public const int HandoverRepeats = 3297;
+    public const int HandoverArchived = 3298;
+    public const int HostAbandonsStore = 3299;
     public const int PostgresUnavailable = 3301;
     public const int PendingMessagesLate = 3302;
     public const int StreamSubscriberTooSlow = 4010;
@@ -153,6 +157,7 @@ internal static class LogEvent
     public const int VoterSuperseded = 6033;
     public const int VoterNotOpened = 6035;
     public const int LeaseLeftToExpire = 6037;
+    public const int OnlyVoterStops = 6039;
     public const int ScheduledRunFailed = 6101;
     public const int ScheduleInFuture = 6103;
     public const int ScheduledRunCrashed = 6104;

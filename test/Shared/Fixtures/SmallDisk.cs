@@ -2,6 +2,21 @@ using System.Diagnostics;
 
 namespace Chirps.Tests.Fakes;
 
+/// <summary>The test needs a <see cref="SmallDisk"/>.</summary>
+public sealed class NeedsSmallDiskAttribute : RequirementAttribute
+{
+    private static readonly Lazy<bool> _canMount = new(() =>
+    {
+        var path = Directory.CreateTempSubdirectory("chirps-mount-").FullName;
+        var disk = SmallDisk.Mount(path, megabytes: 1);
+        disk?.Dispose();
+        Directory.Delete(path);
+        return disk is not null;
+    });
+
+    public override string? Missing => _canMount.Value ? null : "It mounts a file system, which needs root on Linux.";
+}
+
 /// <summary>A directory on a separate file system that is small enough to fill. Only root can mount one.</summary>
 internal sealed class SmallDisk : IDisposable
 {

@@ -13,6 +13,13 @@ internal static class DiskRules
     public static bool AreAnchored(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
         => voters.Any(voter => IsLasting(voter, mesh)) && voters.Count(voter => IsTemporary(voter, mesh)) <= voters.Count / 2;
 
+    /// <summary>Whether this node stops as the only voter, and leaves members behind that are all temporary.</summary>
+    public static bool Abandons(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
+    {
+        var staying = mesh.Members.Where(member => member != mesh.Self && member is { MayRunService: true, Stop: StopPhase.None }).ToArray();
+        return voters is [var only] && only == mesh.Own.Self && mesh.Self.IsLasting && staying.Length > 0 && Array.TrueForAll(staying, static member => member.IsTemporary);
+    }
+
     /// <summary>Returns what an operator should know about a group that works; <see langword="null"/> if the disks do not limit it.</summary>
     public static string? Advise(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
     {

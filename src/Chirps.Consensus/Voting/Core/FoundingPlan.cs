@@ -125,7 +125,7 @@ internal static class FoundingPlan
         return next == mesh.Self;
     }
 
-    /// <summary>The founder is the first voter, so a temporary member leaves it to a lasting one.</summary>
+    /// <summary>The founder is the first voter, so a temporary member leaves it to a qualified one.</summary>
     private static Participant? Founder(MeshSnapshot mesh, Electorate electorate)
     {
         var first = FirstCandidate(mesh, electorate);

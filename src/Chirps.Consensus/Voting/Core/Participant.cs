@@ -35,8 +35,11 @@ internal sealed record Participant(MemberId Node, MemberStatus Status, TimeSpan 
     /// <summary>Its zone; empty for none.</summary>
     public string Zone { get; init; } = "";
 
-    /// <summary>Whether its disk is known to outlive its container. The disk of a node before 0.5.0 is neither lasting nor temporary.</summary>
+    /// <summary>Whether it is <see cref="Chirps.Node.Standing.Qualified"/>. A new node with a lasting disk is neither lasting nor temporary, like a node before 0.5.0.</summary>
     public bool IsLasting { get; init; }
+
+    /// <summary>Whether it is <see cref="Chirps.Node.Standing.Starting"/>.</summary>
+    public bool IsApplicationStarting { get; init; }
 
     /// <summary>Whether its disk is known to end with its container.</summary>
     public bool IsTemporary { get; init; }

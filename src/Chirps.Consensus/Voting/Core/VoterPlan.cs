@@ -81,7 +81,7 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
             && Staying(voters, mesh) <= voters.Count / 2
             && Wanted(voters, mesh) is null
             && mesh.Members.Any(member => member is { MayRunService: true, Stop: StopPhase.None, View: null or { Fault: VoterFault.None } }
-                && !(member.IsTemporary && AvoidsTemporary(voters, mesh)));
+                && !(member.IsTemporary && AvoidsTemporary(voters, mesh)) && !IsPassedOver(member, mesh));
 
     /// <summary>Whether a lasting member has the data or can get it, so that the majority need not depend on temporary ones.</summary>
     private static bool AvoidsTemporary(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
@@ -105,6 +105,10 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
             && voters.DistinctBy(voter => mesh.Find(voter.Node)!.Zone).Count() < voters.Count;
 
     private static bool IsAvailable(Participant member) => member is { IsAlive: true, View.Fault: VoterFault.None, Stop: StopPhase.None, HasRefusedToJoin: false };
+
+    /// <summary>A member whose application has not started may be a release that fails. It gets a seat only if no other member stays.</summary>
+    private static bool IsPassedOver(Participant member, MeshSnapshot mesh)
+        => member.IsApplicationStarting && mesh.Members.Any(static other => IsAvailable(other) && !other.IsApplicationStarting);
 
     /// <summary>Selects the voter that is missed least: absent ones, stopping ones, temporary ones, those that share a zone, and the leader after others of its kind.</summary>
     private static VoterChange RemoveOne(IReadOnlyList<VoterId> voters, MeshSnapshot mesh)
@@ -133,8 +137,9 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
 
         // Nodes of 0.3.0 come last, because they cannot hand the seat on.
         var free = mesh.Members
-            .Where(member => IsAvailable(member) && !voters.Any(voter => voter.Node == member.Node) && (named.Count == 0 || named.Contains(member.Node)))
+            .Where(member => IsAvailable(member) && !voters.Any(voter => voter.Node == member.Node) && (named.Count == 0 ? !IsPassedOver(member, mesh) : named.Contains(member.Node)))
             .OrderBy(static member => member.View!.IsLegacy)
+            .ThenByDescending(static member => member.IsLasting)
             .ThenBy(member => StayingIn(member.Zone, voters, mesh))
             .ThenBy(static member => member.Zone.Length == 0)
             .ToArray();
@@ -213,7 +218,7 @@ internal sealed class VoterPlan(IReadOnlyList<MemberId> named, TimeSpan replaceA
             return isAnyLeaving && staying > 0 && staying <= voters.Count / 2 ? RemoveOne(voters, mesh) : null;
         }
 
-        var wanted = voters.Count > 1 || mesh.Members.Count(IsAvailable) >= VotersWanted ? VotersWanted : 1;
+        var wanted = voters.Count > 1 || mesh.Members.Count(member => IsAvailable(member) && !IsPassedOver(member, mesh)) >= VotersWanted ? VotersWanted : 1;
         if (voters.Count < wanted)
         {
             return add;

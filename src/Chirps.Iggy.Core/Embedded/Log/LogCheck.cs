@@ -29,6 +29,8 @@ internal sealed class LogCheck
 
     public bool HasSegments => _segments.Count > 0;
 
+    public ulong StartOffset => _list.StartOffset;
+
     public ulong NextOffset { get; private set; }
 
     /// <summary>The confirmed messages that cannot be read, with the segment in or after which they were.</summary>

@@ -6,8 +6,10 @@ namespace Chirps.Iggy.Backend;
 /// <summary>Decides when a node without stored messages, or that has handed them over, starts to host durable messages: when no other node does. Does no I/O.</summary>
 /// <param name="former">The host that received this node's messages.</param>
 /// <param name="timeout">How long there must be no host.</param>
-internal sealed class HostVacancy(HostingRecord former, TimeSpan timeout)
+/// <param name="isMoveUnconfirmed">See <see cref="HostDisk.IsMoveUnconfirmed"/>.</param>
+internal sealed class HostVacancy(HostingRecord former, TimeSpan timeout, bool isMoveUnconfirmed = false)
 {
+    private bool _mayBeOnlyCopy = isMoveUnconfirmed;
     private MemberId _host = former.Host;
     private MeshInstant? _since;
 
@@ -20,12 +22,19 @@ internal sealed class HostVacancy(HostingRecord former, TimeSpan timeout)
     public bool ShouldHost(MeshInstant now, MeshHosting others, Func<MemberId, MemberStatus?> statusOf, bool mayHost = true)
     {
         // The host that received this node's messages has lost its disk, so only this node still has them.
-        if (others.Servers.Any(server => server.Host == former.Host && server.Address.Length > 0 && server.Store != former.Store))
+        if (others.Servers.Any(server => server.Host == former.Host && server.IsOpen && server.Store != former.Store))
         {
             return mayHost;
         }
 
-        if (AnnouncedServer.Choose(others.Servers) is { } present)
+        // The mesh has gone on with another store, and the target of the move may never have got this one.
+        _mayBeOnlyCopy &= !others.Servers.Any(server => server.Store == former.Store);
+        if (_mayBeOnlyCopy && !others.HasServerOn(former.Host) && others.Servers.Any(static server => server.IsAnnounced))
+        {
+            return mayHost;
+        }
+
+        if (EarlyVersions.Choose(others.Servers) is { } present)
         {
             (_host, _since) = (present.Host, null);
             return false;

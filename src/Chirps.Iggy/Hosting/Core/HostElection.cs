@@ -9,9 +9,8 @@ namespace Chirps.Iggy.Backend;
 /// reach the same result. Does no I/O.
 /// </summary>
 /// <remarks>
-/// A store on a temporary disk never wins against one on a lasting disk.
-/// Otherwise, the server that others use wins. Among equals, the one with the lowest rank wins, which is the older store. The result is announced only when it is known whether the other members use
-/// a server, because nodes of version 0.2.0 follow the oldest announced server, even if no other member uses it.
+/// <see cref="HostRanking"/> has the order, but a store on a lasting disk never goes to a temporary one. The result is announced only when it is known whether the other members use
+/// a server, because <see cref="EarlyVersions"/> follow the oldest announced one.
 /// </remarks>
 internal sealed class HostElection
 {
@@ -19,12 +18,10 @@ internal sealed class HostElection
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     private readonly Dictionary<MemberId, MeshInstant> _unclearSince = [];
+    private readonly EarlyVersions _early = new();
 
     /// <summary>The winner that would replace an announced host, and since when; <see langword="null"/> while there is none.</summary>
     private (MemberId Host, MeshInstant Since)? _challenger;
-
-    /// <summary>Members of earlier versions that used this node's server before another one was announced.</summary>
-    private HashSet<MemberId> _formerUsers = [];
 
     /// <summary>The current role of this node.</summary>
     public HostRole Role { get; private set; } = HostRole.ServesItself;
@@ -41,23 +38,18 @@ internal sealed class HostElection
     /// <returns>The rank with which to announce the server.</returns>
     public ulong Decide(MeshInstant now, AnnouncedServer own, MeshHosting others, Func<AnnouncedServer, bool> answers, Func<MemberId, MemberStatus?> statusOf)
     {
-        var announced = others.Servers.Where(static server => server.IsAnnounced).ToArray();
         var unclear = FindUnclear(now, own, others, statusOf);
-        var silent = others.Users.Where(user => !user.HasPublished && !unclear.Contains(user.Member)).Select(static user => user.Member).ToHashSet();
-        if (announced.Length == 0)
-        {
-            _formerUsers = own.IsAnnounced ? silent : [];
-        }
-
-        if (own.IsAnnounced && announced.Any(static server => !server.IsOffered) && others.Users.Any(user => !user.HasPublished && unclear.Contains(user.Member)))
+        _early.Observe(own, others, unclear);
+        if (own.IsAnnounced && _early.HasHost && others.Users.Any(user => !user.HasPublished && unclear.Contains(user.Member)))
         {
             // These members may use that server. Change nothing until that is known.
             (Role, Winner) = (HostRole.ServesMesh, null);
             return own.Since!.Value;
         }
 
-        var best = Best(own, others, [.. others.Servers.Where(server => server.Address.Length > 0 && answers(server))], announced, silent);
-        var isChange = own.IsAnnounced ? best != own : best == own && announced.Length > 0;
+        AnnouncedServer[] rivals = [.. others.Servers.Where(server => server.IsOpen && answers(server))];
+        var best = EarlyVersions.Overrule(own, rivals) ?? HostRanking.Best([.. rivals, own], server => others.Users.Any(user => user.Uses(server)) || _early.Use(server, own));
+        var isChange = own.IsAnnounced ? best != own : best == own && others.Servers.Any(static server => server.IsAnnounced);
         if (!isChange || _challenger?.Host != best.Host)
         {
             _challenger = isChange ? (best.Host, now) : null;
@@ -81,33 +73,7 @@ internal sealed class HostElection
         var isUnrivaled = others.Users.Count > 0 && unclear.Count == 0 && !others.Users.Any(user => IsBound(user, own, others, statusOf));
         var serving = own.IsAnnounced || others.Users.Any(user => user.Uses(own)) || isUnrivaled ? HostRole.ServesMesh : HostRole.ServesItself;
         Role = best == own ? serving : HostRole.Yields;
-
-        // A host of version 0.2.0 yields only to a lower rank.
-        var rank = own.Since!.Value;
-        return Role == HostRole.ServesMesh && announced.Where(static server => !server.IsOffered).Min(static server => server.Since) is ulong released and > 0 && released <= rank
-            ? released - 1
-            : rank;
-    }
-
-    private AnnouncedServer Best(AnnouncedServer own, MeshHosting others, AnnouncedServer[] rivals, AnnouncedServer[] announced, HashSet<MemberId> silent)
-    {
-        // A host of version 0.1 never yields, and the other nodes of its version choose the lowest name.
-        if (rivals.Any(static server => server.Since is null))
-        {
-            return rivals.Where(static server => server.IsAnnounced).Append(own).MinBy(static server => server.Host)!;
-        }
-
-        var oldest = AnnouncedServer.Choose(announced);
-
-        // Hosts of earlier versions ignore disks. While one takes part, all must use its order, or two hosts could yield to each other.
-        AnnouncedServer[] all = [.. rivals, own];
-        var comparesDisks = all.All(static server => server.Disk is not null);
-        return all.OrderBy(server => comparesDisks && server.Disk == DiskKind.Temporary)
-            .ThenBy(server => IsUsed(server) ? 0 : 1).ThenBy(static server => server.Since).ThenBy(static server => server.Host).First();
-
-        bool IsUsed(AnnouncedServer server)
-            => others.Users.Any(user => user.Uses(server))
-                || (server == own ? silent.Overlaps(_formerUsers) : server == oldest && silent.Any(member => member != server.Host && !_formerUsers.Contains(member)));
+        return Role == HostRole.ServesMesh ? _early.RankToWin(own.Since!.Value) : own.Since!.Value;
     }
 
     /// <summary>Returns the members that have not published which server they use, or will soon use another one. After <see cref="Timeout"/>, they are no longer waited for.</summary>
@@ -137,7 +103,7 @@ internal sealed class HostElection
 
     private static bool IsOther(ServerUser user, AnnouncedServer own) => !user.Host.IsDefault && user.Host != own.Host && user.Host != user.Member;
 
-    private static bool IsOpening(MemberId member, MeshHosting others) => others.Servers.Any(server => server.Host == member && server.Address.Length == 0);
+    private static bool IsOpening(MemberId member, MeshHosting others) => others.Servers.Any(server => server.Host == member && !server.IsOpen);
 }
 
 /// <summary>What a node does with its stored messages.</summary>

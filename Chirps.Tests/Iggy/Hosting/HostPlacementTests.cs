@@ -3,11 +3,11 @@ using Chirps.Engine.Time;
 using Chirps.Iggy.Backend;
 using Chirps.Node;
 
-namespace Chirps.Tests.Iggy.Backend;
+namespace Chirps.Tests.Iggy.Hosting;
 
 /// <summary>
-/// Which member has the store. The words of a case are the members a, b, c in the order of their starts: <c>L</c> is lasting, <c>T</c> temporary, <c>?</c> of a released version,
-/// <c>1</c> the first seed, and <c>-</c> stopping.
+/// Which member has the store. The words of a case are the members a, b, c in the order of their starts: <c>L</c> is qualified, <c>N</c> new with a lasting disk, <c>T</c> temporary,
+/// <c>S</c> temporary and starting, <c>?</c> of version 0.4, <c>5</c> of version 0.5, <c>1</c> the first seed, and <c>-</c> stopping.
 /// </summary>
 public sealed class HostPlacementTests
 {
@@ -20,6 +20,9 @@ public sealed class HostPlacementTests
     [InlineData("T1 L- L", "c")]
     [InlineData("T1 ? T", "a")]
     [InlineData("T L L", "")]
+    [InlineData("T1 N L", "c")]
+    [InlineData("T1 N T", "a")]
+    [InlineData("T51 N T", "b")]
     public void The_first_seed_creates_the_store_or_a_lasting_member_in_its_place(string members, string expected)
     {
         var all = Parse(members);
@@ -28,19 +31,25 @@ public sealed class HostPlacementTests
     }
 
     [Theory]
-    [InlineData("L L T", false, "")]
-    [InlineData("L- L T", false, "")]
-    [InlineData("T T ?", false, "")]
-    [InlineData("T T L L", false, "cd")]
-    [InlineData("T L-", false, "")]
-    [InlineData("T L", true, "")]
-    [InlineData("T- L", true, "b")]
-    [InlineData("T- T L T T- ?", false, "cdb")]
-    public void A_temporary_host_moves_to_a_lasting_member_and_at_its_stop_to_any_that_stays(string members, bool isPinned, string expected)
+    [InlineData("L L T", "Placed", "")]
+    [InlineData("L- L T", "Placed", "")]
+    [InlineData("T T ?", "Own", "")]
+    [InlineData("T T L L", "Own", "cd")]
+    [InlineData("T L-", "Own", "")]
+    [InlineData("T L", "Pinned", "")]
+    [InlineData("T- L", "Pinned", "b")]
+    [InlineData("T- T L T T- ?", "Own", "cdb")]
+    [InlineData("T N", "Own", "")]
+    [InlineData("T- T N L S", "Own", "dcbe")]
+    [InlineData("N L", "Placed", "")]
+    [InlineData("N- T L", "Placed", "cb")]
+    [InlineData("N- T L", "Pinned", "")]
+    [InlineData("N- T L", "Own", "")]
+    public void A_store_moves_to_a_qualified_member_and_at_a_stop_to_any_that_stays(string members, string origin, string expected)
     {
         var all = Parse(members);
 
-        Assert.Equal(expected, string.Concat(HostPlacement.Targets(all[0], isPinned, Others(all, all[0]))));
+        Assert.Equal(expected, string.Concat(HostPlacement.Targets(all[0], Enum.Parse<StoreOrigin>(origin), Others(all, all[0]))));
     }
 
     [Fact]
@@ -50,6 +59,45 @@ public sealed class HostPlacementTests
         var meetings = from a in disks from b in disks from c in disks from used in Enumerable.Range(0, 8) select (Disks: new[] { a, b, c }, Used: used);
 
         Assert.All(meetings, static meeting => Meet(meeting.Disks, meeting.Used));
+    }
+
+    [Theory]
+    [InlineData(true, "b")]
+    [InlineData(false, "a")]
+    public void A_take_over_wins_against_a_used_store_unless_that_host_ranks_as_version_0_5_does(bool isCurrent, string expected)
+    {
+        var used = new AnnouncedServer(Name(0), "127.0.0.1:1", 1_800_000_000_000_000) { Disk = DiskKind.Lasting, HasCurrentRules = isCurrent };
+        var chosen = used with { Host = Name(1), Since = HostRanking.OfTakeOver(DateTimeOffset.UnixEpoch.AddYears(60), ulong.MaxValue), HasCurrentRules = true };
+
+        Assert.Equal(expected, HostRanking.Best([used, chosen], server => server == used).Host.ToString());
+    }
+
+    [Fact]
+    public void A_take_over_ranks_before_a_known_one_although_its_clock_is_behind()
+    {
+        var earlier = HostRanking.OfTakeOver(DateTimeOffset.UnixEpoch.AddYears(60), ulong.MaxValue);
+
+        Assert.True(HostRanking.OfTakeOver(DateTimeOffset.UnixEpoch.AddYears(59), earlier) < earlier);
+    }
+
+    [Theory]
+    [InlineData("b", 7, "Receiving")] // the target has got the store, and moves it back
+    [InlineData("b", 8, "Opening")]
+    [InlineData("c", 8, "Opening")]
+    public void After_an_unconfirmed_move_a_node_serves_its_copy_instead_of_replacing_it_by_another_store(string host, ulong store, string expected)
+    {
+        var server = new AnnouncedServer(MemberId.Parse(host), "127.0.0.1:1", store);
+        var core = new HostCore(Name(0), hasSeeds: true, isVacant: false, TimeSpan.FromHours(1));
+
+        core.Next(new HostSituation(new(1), DateTimeOffset.UnixEpoch, Parse(0, "L"), new MeshHosting([server], []))
+        {
+            ReadDisk = static () => new HostDisk(HasStore: true, new HostingRecord(8, Name(1), 7), IsMoveUnconfirmed: true),
+            Find = static _ => new KnownHost(MemberStatus.Alive, DiskKind.Temporary),
+            IsFirstSeed = static () => false,
+            Request = new MoveRequest(server.Host, "1", IsAutomatic: true),
+        });
+
+        Assert.Equal(expected, core.State.ToString());
     }
 
     [Fact]
@@ -92,5 +140,15 @@ public sealed class HostPlacementTests
     private static HostCandidate[] Parse(string members) => [.. members.Split(' ').Index().Where(static one => one.Item != "?").Select(static one => Parse(one.Index, one.Item))];
 
     private static HostCandidate Parse(int index, string word)
-        => new(Name(index), word[0] == 'L' ? DiskKind.Lasting : DiskKind.Temporary) { IsFirst = word[^1] == '1', IsStopping = word[^1] == '-', Generation = (ulong)index };
+    {
+        var disk = word[0] is 'L' or 'N' ? DiskKind.Lasting : DiskKind.Temporary;
+        return new HostCandidate(Name(index), disk)
+        {
+            IsFirst = word[^1] == '1',
+            IsStopping = word[^1] == '-',
+            Generation = (ulong)index,
+            HasCurrentRules = !word.Contains('5', StringComparison.Ordinal),
+            Standing = new MemberStanding(IsNew: word[0] == 'N', IsStarting: word[0] == 'S').With(disk),
+        };
+    }
 }

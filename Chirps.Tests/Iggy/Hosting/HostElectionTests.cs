@@ -2,7 +2,7 @@ using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
 using Chirps.Iggy.Backend;
 
-namespace Chirps.Tests.Iggy.Backend;
+namespace Chirps.Tests.Iggy.Hosting;
 
 /// <summary>The choice between several hosts of durable messages. All members decide independently until the result is stable, in every combination.</summary>
 public sealed class HostElectionTests
@@ -157,9 +157,9 @@ public sealed class HostElectionTests
     {
         var (old, young, former) = (Server("z", 1), Server("a", 2), Server("m", null));
 
-        Assert.Equal(young, AnnouncedServer.Choose([young, old, former]));
-        Assert.Equal(former, AnnouncedServer.Choose([old, former]));
-        Assert.Equal(old, AnnouncedServer.Choose([young, old]));
+        Assert.Equal(young, EarlyVersions.Choose([young, old, former]));
+        Assert.Equal(former, EarlyVersions.Choose([old, former]));
+        Assert.Equal(old, EarlyVersions.Choose([young, old]));
     }
 
     [Theory]
@@ -233,7 +233,7 @@ public sealed class HostElectionTests
             if (isReleased)
             {
                 // The rule of 0.2.0 for hosts and their users: the oldest announced store wins.
-                var oldest = AnnouncedServer.Choose([.. all.Where(node => node.IsAnnounced || (node == this && Since is not null)).Select(static node => node.Server)]);
+                var oldest = EarlyVersions.Choose([.. all.Where(node => node.IsAnnounced || (node == this && Since is not null)).Select(static node => node.Server)]);
                 Uses = all.FirstOrDefault(node => node.Id == oldest?.Host) ?? Uses;
                 IsAnnounced = Since is not null && Uses == this;
                 return;

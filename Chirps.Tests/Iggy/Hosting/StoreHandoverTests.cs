@@ -1,0 +1,137 @@
+using System.Text;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+using Chirps.Iggy.Durable;
+using Chirps.Node;
+using Chirps.Tests.Iggy.Backend;
+using Chirps.Tests.Node;
+
+namespace Chirps.Tests.Iggy.Hosting;
+
+/// <summary>What readers get after one host has handed its messages over to another.</summary>
+[Trait("Group", "waits")]
+public sealed class StoreHandoverTests : IAsyncLifetime
+{
+    private const string Billing = "chirps.group/billing";
+    private const string Audit = "chirps.group/audit";
+
+    private readonly DurableMesh _mesh = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.StoreTakenOver, LogEvent.StoreReplaced, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
+    [Expects(LogEvent.HandoverRepeats, LogEvent.HandoverArchived)]
+    public async Task A_host_that_returns_after_a_take_over_adds_only_its_unread_messages_and_archives_the_others()
+    {
+        var options = MeshFixture.Reserved(Options("a"));
+        var lost = await _mesh.StartAsync(options);
+        var other = await _mesh.StartAsync(Options("b", lost));
+        await _mesh.AllUseAsync("a", lost, other);
+        await _mesh.Channels(lost).RetainAsync("orders", TimeSpan.FromDays(3));
+        await PublishAsync(lost, "orders", 0, 5);
+        await ProgressAsync(lost, "orders", (Billing, 3), (Audit, 4));
+        await lost.DisposeAsync();
+        await MeshFixture.Eventually("the host is gone", () => AnnouncedServer.In(other).Count == 0);
+        await _mesh.Host(other).TakeOverAsync(CancellationToken.None);
+        await _mesh.AllUseAsync("b", other);
+        await PublishAsync(other, "orders", 10, 2);
+        await ProgressAsync(other, "orders", (Billing, 2));
+        await other.DisposeAsync();
+
+        var returned = await _mesh.StartAsync(options);
+        other = await _mesh.StartAsync(Options("b", returned));
+
+        await _mesh.AllUseAsync("b", returned, other);
+        Assert.Equal("10 11 3 4", await ReadAsync(other, "orders"));
+        Assert.Equal((2ul, null), (await ProgressOfAsync(other, "orders", Billing), await ProgressOfAsync(other, "orders", Audit)));
+        Assert.Equal("0 1 2", await ReadAsync(other, "chirps.archive.a.orders"));
+        Assert.Equal(TimeSpan.FromDays(3), (await Store(other).DescribeAsync("chirps.archive.a.orders", ExactEnds.None, default))!.Summary.Retention);
+        Assert.Single(_mesh.Warnings.Texts, static text => text.EndsWith($"slowest reader: 1 for {Audit}", StringComparison.Ordinal));
+        Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("to the channel chirps.archive.a.orders", StringComparison.Ordinal));
+        await _mesh.Channels(other).DeleteAsync("chirps.archive.a.orders");
+    }
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
+    public async Task A_channel_that_the_winner_does_not_have_moves_with_its_history_and_progress()
+    {
+        var (winner, late) = await StartApartAsync();
+        await PublishAsync(late, "refunds", 0, 5);
+        await ProgressAsync(late, "refunds", (Billing, 3), (Audit, 5));
+
+        await JoinAsync(late, winner);
+
+        Assert.Equal("0 1 2 3 4", await ReadAsync(winner, "refunds"));
+        Assert.Equal((3ul, 5ul), (await ProgressOfAsync(winner, "refunds", Billing), await ProgressOfAsync(winner, "refunds", Audit)));
+        Assert.DoesNotContain(await _mesh.Channels(winner).ListAsync(), static channel => DurableChannels.IsArchive(channel.Name));
+    }
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen, LogEvent.HandoverArchived)]
+    public async Task The_archive_of_an_earlier_store_of_the_node_stays_as_it_is()
+    {
+        var (winner, late) = await StartApartAsync();
+        await PublishAsync(winner, "orders", 10, 1);
+        await Store(winner).EnsureAsync("chirps.archive.a.orders", new ChannelLayout(1, TimeSpan.Zero), default);
+        await Store(winner).AppendAsync("chirps.archive.a.orders", 0, new[] { Embedded.ServerKit.Message(7) }, default, default);
+        await PublishAsync(late, "orders", 0, 2);
+        await ProgressAsync(late, "orders", (Billing, 2));
+
+        await JoinAsync(late, winner);
+
+        Assert.Equal(("10", "0 1"), (await ReadAsync(winner, "orders"), await ReadAsync(winner, "chirps.archive.a~2.orders")));
+        Assert.Equal(1ul, (await Store(winner).DescribeAsync("chirps.archive.a.orders", ExactEnds.None, default))!.Summary.Messages);
+    }
+
+    private MeshOptions Options(string name, params MeshNode[] seeds)
+    {
+        var options = _mesh.Options(name, seeds);
+        options.Backends.Iggy.Partitions = 1;
+        return options;
+    }
+
+    private async Task<(MeshNode Winner, MeshNode Late)> StartApartAsync()
+    {
+        var winner = await _mesh.StartAsync(Options("b"));
+        await _mesh.ReachesServer(winner);
+        var late = await _mesh.StartAsync(Options("a"));
+        await _mesh.ReachesServer(late);
+        return (winner, late);
+    }
+
+    private async Task JoinAsync(MeshNode late, MeshNode winner)
+    {
+        await late.JoinAsync([winner.Membership.Self.Address.ToString()]);
+        await _mesh.AllUseAsync("b", late, winner);
+    }
+
+    private IChannelStore Store(MeshNode node) => _mesh.Link(node).Store!;
+
+    private async Task PublishAsync(MeshNode node, string channel, int first, int count)
+    {
+        foreach (var number in Enumerable.Range(first, count))
+        {
+            var settings = new PublishSettings { Deadline = MeshFixture.WaitTimeout };
+            Assert.Equal(Outcome.Persisted, (await _mesh.Channels(node).PublishAsync(channel, Encoding.UTF8.GetBytes($"{number}"), settings)).Outcome);
+        }
+    }
+
+    private async Task ProgressAsync(MeshNode node, string channel, params (string Reader, ulong Done)[] readers)
+    {
+        foreach (var (reader, done) in readers)
+        {
+            await Store(node).StoreProgressAsync(channel, 0, reader, done, CancellationToken.None);
+        }
+    }
+
+    private Task<ulong?> ProgressOfAsync(MeshNode node, string channel, string reader) => Store(node).LoadProgressAsync(channel, 0, reader, CancellationToken.None);
+
+    private async Task<string> ReadAsync(MeshNode node, string channel)
+    {
+        var items = await _mesh.Channels(node).ReplayAsync(channel, new ReplaySettings(), CancellationToken.None);
+        return string.Join(' ', await items.Select(static item => Encoding.UTF8.GetString(item.Payload)).ToListAsync());
+    }
+}
