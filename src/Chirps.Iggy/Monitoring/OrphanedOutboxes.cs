@@ -11,14 +11,12 @@ internal sealed partial class OrphanedOutboxes : IAsyncDisposable
     /// <summary>Nodes that share a directory are usually started together, within this time.</summary>
     public static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(10);
 
+    /// <summary>The pause between checks. A member that has been away for less may only be restarting.</summary>
     private static readonly TimeSpan _period = TimeSpan.FromMinutes(1);
 
     private readonly INodeContext _node;
     private readonly ILogger _log;
     private readonly GuardedLoop _loop;
-
-    /// <summary>The nodes that were members at the last check. One that is missing now may only be restarting.</summary>
-    private readonly HashSet<MemberId> _present = [];
 
     /// <summary>The missing nodes whose outboxes were read.</summary>
     private readonly HashSet<MemberId> _examined = [];
@@ -31,7 +29,7 @@ internal sealed partial class OrphanedOutboxes : IAsyncDisposable
             for (var pause = FirstPause; ; pause = _period)
             {
                 await Task.Delay(pause, time, stopping).ConfigureAwait(false);
-                Check();
+                Check(time.GetUtcNow());
             }
         }, log, time);
     }
@@ -44,19 +42,18 @@ internal sealed partial class OrphanedOutboxes : IAsyncDisposable
         return new OutboxCheckpoint(directory, log.NextOffset).Left.With([(0, log.StartOffset)]).CountOthersBefore(log.NextOffset);
     }
 
-    private void Check()
+    private void Check(DateTimeOffset now)
     {
-        var data = _node.Options.Mesh.DataDirectory;
+        var (data, members) = (_node.Options.Mesh.DataDirectory, _node.Membership);
         try
         {
             foreach (var other in NodeFile.Generation.NodesIn(data).Where(other => other != _node.Self))
             {
-                if (_node.Membership.TryGet(other, out var member) && member.IsPresent)
+                if (members.TryGet(other, out var member) && (member.IsPresent || now - members.Since(member) < _period))
                 {
-                    _present.Add(other);
                     _examined.Remove(other);
                 }
-                else if (!_present.Remove(other) && _examined.Add(other))
+                else if (_examined.Add(other))
                 {
                     Examine(other, DataDirectory.FolderOf(data, "outbox", other));
                 }
@@ -70,7 +67,8 @@ internal sealed partial class OrphanedOutboxes : IAsyncDisposable
 
     private void Examine(MemberId other, string directory)
     {
-        if (Directory.Exists(directory) && CountIn(directory) is > 0 and var count)
+        // A node that holds its lock runs, perhaps in another mesh.
+        if (Directory.Exists(directory) && CountIn(directory) is > 0 and var count && !NodeFileCheck.LocksAbove(directory).All(LockFile.IsHeld))
         {
             LogOrphaned(_log, Path.GetFullPath(directory), count, other.ToString());
         }
