@@ -224,6 +224,25 @@ public sealed class GroupSimulationTests
     });
 
     [Fact]
+    public void Temporary_members_keep_the_group_when_a_new_node_with_a_lasting_disk_stops_during_their_rollout() => Each(30, areNamed: false, static world =>
+    {
+        var visitor = world.KeepLasting(1)[0];
+        visitor.IsNew = true;
+        world.Settle();
+        foreach (var member in world.Shuffle(world.Members.Except([visitor])).Take(3))
+        {
+            member.Stop(work: TimeSpan.Zero);
+            world.RunFor(TimeSpan.FromSeconds(3));
+        }
+
+        visitor.Stop(work: TimeSpan.Zero);
+        world.RunFor(TimeSpan.FromSeconds(13));
+
+        Assert.True(world.Serves());
+        Assert.Single(world.Groups);
+    });
+
+    [Fact]
     public void A_seed_repeats_its_history()
     {
         GroupWorld[] worlds = [new(seed: 7, areNamed: false), new(seed: 7, areNamed: false)];

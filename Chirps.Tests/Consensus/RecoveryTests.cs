@@ -128,6 +128,20 @@ public sealed class RecoveryTests : IAsyncLifetime
         Assert.Equal("kept", await _mesh.ReadAsync('d'));
     }
 
+    [Fact]
+    [Expects(LogEvent.OnlyVoterStops, LogEvent.LeasesUnavailable)]
+    public async Task The_only_voter_warns_when_it_stops_while_temporary_members_stay()
+    {
+        (_mesh.Seeds, _mesh.TemporaryDisks) = ("a", "b");
+        await _mesh.StartAsync("ab");
+        await _mesh.VoteAsync("a");
+        await MeshFixture.Eventually("a knows b", () => _mesh.Voter('a').Mesh.Members is [_, { IsTemporary: true, View: not null }]);
+
+        await _mesh.StopAsync("a");
+
+        Assert.Single(_mesh.Log, static line => line.Contains($"[{LogEvent.OnlyVoterStops}]", StringComparison.Ordinal));
+    }
+
     private async Task<long> FenceAsync(char name)
     {
         await using var lease = await _mesh.Get<ILeases>(name).WithLeaseTime(ConsensusMesh.LongLease).AcquireAsync("job").WaitAsync(MeshFixture.WaitTimeout);

@@ -58,8 +58,14 @@ internal sealed class SimulatedGossip(GroupWorld world)
     private Participant Member(VoterView view, Generation generation, MemberStatus status, MeshInstant since)
     {
         var (phase, beganAt) = _stops.GetValueOrDefault((view.Self.Node, generation), (StopPhase.None, world.Now));
-        var isTemporary = world.Find(view.Self.Node).IsTemporary;
-        return new Participant(view.Self.Node, status, world.Now - since, view) { Stop = phase, StoppingFor = world.Now - beganAt, IsTemporary = isTemporary, IsLasting = !isTemporary };
+        var member = world.Find(view.Self.Node);
+        return new Participant(view.Self.Node, status, world.Now - since, view)
+        {
+            Stop = phase,
+            StoppingFor = world.Now - beganAt,
+            IsTemporary = member.IsTemporary,
+            IsLasting = member is { IsTemporary: false, IsNew: false },
+        };
     }
 
     public sealed record News(long Version, Generation Generation, VoterView View, bool HasLeft);

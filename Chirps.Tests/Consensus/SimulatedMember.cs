@@ -29,6 +29,9 @@ internal sealed partial class SimulatedMember(GroupWorld world, int number, Elec
     /// <summary>Whether the disk ends with the process.</summary>
     public bool IsTemporary { get; set; }
 
+    /// <summary>Whether it has not qualified.</summary>
+    public bool IsNew { get; set; }
+
     /// <summary>Whether this process knows that another one has its name, and must yield.</summary>
     public bool IsSuperseded { get; set; }
 

@@ -86,6 +86,31 @@ public sealed class StoreHandoverTests : IAsyncLifetime
         Assert.Equal(1ul, (await Store(winner).DescribeAsync("chirps.archive.a.orders", ExactEnds.None, default))!.Summary.Messages);
     }
 
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.StoreTakenOver, LogEvent.StoreReplaced, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
+    [Expects(LogEvent.HandoverArchived, LogEvent.HandoverUnread)]
+    public async Task A_group_that_began_after_a_take_over_is_named_and_the_status_no_longer_misses_messages()
+    {
+        var options = MeshFixture.Reserved(Options("a"));
+        var lost = await _mesh.StartAsync(options);
+        var other = await _mesh.StartAsync(Options("b", lost));
+        await MeshFixture.Eventually("the store has a name", () => _mesh.Backend(other).StoreName is not null);
+        await PublishAsync(lost, "orders", 0, 2);
+        await ProgressAsync(lost, "orders", (Billing, 2));
+        await lost.DisposeAsync();
+        await MeshFixture.Eventually("the host is gone", () => AnnouncedServer.In(other).Count == 0);
+        await _mesh.Host(other).TakeOverAsync(CancellationToken.None);
+        await MeshFixture.Eventually("messages are missed", () => _mesh.Channels(other).Status.Problem?.Contains("are missing", StringComparison.Ordinal) == true);
+        await PublishAsync(other, "orders", 10, 1);
+        await Store(other).RegisterAsync("orders", new ReaderRecord(ReaderKind.Group, "billing"), default);
+        await Store(other).RegisterAsync("orders", new ReaderRecord(ReaderKind.Group, "audit"), default);
+
+        await JoinAsync(await _mesh.StartAsync(options), other);
+
+        Assert.Single(_mesh.Warnings.Texts, static text => text.EndsWith("have not had the messages in chirps.archive.a.orders: audit", StringComparison.Ordinal));
+        await MeshFixture.Eventually("no message is missed", () => _mesh.Channels(other).Status.Problem is null);
+    }
+
     private MeshOptions Options(string name, params MeshNode[] seeds)
     {
         var options = _mesh.Options(name, seeds);

@@ -207,7 +207,7 @@ internal sealed partial class Mesh
             throw new ArgumentException($"The names of the channel and the group must not exceed {NamesBytesMax} bytes of UTF-8 together.", nameof(channel));
         }
 
-        if (DurableChannels.IsReserved(channel) || DurableChannels.IsReserved(group))
+        if ((DurableChannels.IsReserved(channel) && !DurableChannels.IsArchive(channel)) || DurableChannels.IsReserved(group))
         {
             throw new ArgumentException($"Names that start with {DurableChannels.ReservedPrefix} are reserved.", nameof(channel));
         }

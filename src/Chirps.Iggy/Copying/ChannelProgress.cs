@@ -63,10 +63,13 @@ internal sealed class ChannelProgress
             }
         }
 
-        progress._hasReaderAtStart = progress._listed.Any(record => !ReadersOf(record).Any(progress._done.ContainsKey))
+        progress._hasReaderAtStart = progress._listed.Any(record => !progress.Has(record))
             || subscribers.Any(node => !progress._done.ContainsKey(DurableChannels.ReaderOf(node)));
         return progress;
     }
+
+    /// <summary>Whether a reader has progress.</summary>
+    public bool Has(ReaderRecord reader) => ReadersOf(reader).Any(_done.ContainsKey);
 
     /// <summary>Returns the first offset of a partition that some reader has not processed. 0 if the channel has no reader.</summary>
     /// <param name="partition">The partition.</param>

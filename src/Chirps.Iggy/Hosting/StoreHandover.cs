@@ -107,6 +107,12 @@ internal sealed partial class StoreHandover(INodeContext node, string stream, Co
         if (!isNew)
         {
             LogArchived(log, channel.Name, archive);
+            var readers = await _target.ListReadersAsync(channel.Name, cancellationToken).ConfigureAwait(false);
+            if (readers.Where(reader => reader.Kind != ReaderKind.Unlisted && !channel.Progress.Has(reader)).Select(static reader => reader.Name).ToArray() is [_, ..] others)
+            {
+                LogNotRead(log, string.Join(", ", others), channel.Name, archive);
+            }
+
             return false;
         }
 
@@ -166,6 +172,9 @@ internal sealed partial class StoreHandover(INodeContext node, string stream, Co
 
     [LoggerMessage(3216, LogLevel.Error, "Messages from offset {Offset} up to, not including, {NextOffset} of channel {Channel}, partition {Partition}, are damaged on disk and were not handed over")]
     private static partial void LogPassedOver(ILogger logger, ulong offset, ulong nextOffset, string channel, uint partition);
+
+    [LoggerMessage(3289, LogLevel.Warning, "These readers of channel {Channel} exist only in the remaining store, so they have not had the messages in {Archive}: {Readers}")]
+    private static partial void LogNotRead(ILogger logger, string readers, string channel, string archive);
 
     [LoggerMessage(3297, LogLevel.Warning, "Readers of channel {Channel} get messages again, because the handover begins at its slowest reader: {Repeats}")]
     private static partial void LogRepeated(ILogger logger, string channel, string repeats);

@@ -10,6 +10,10 @@ internal sealed partial class StoreWatch : IAsyncDisposable
     private static readonly TimeSpan _shownFor = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan _period = TimeSpan.FromMinutes(1);
+
+    /// <summary>The period while a replacement is shown. The former host may hand over its messages at any moment.</summary>
+    private static readonly TimeSpan _replacedPeriod = TimeSpan.FromSeconds(5);
+
     private static readonly TimeSpan _retryPause = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
@@ -58,6 +62,7 @@ internal sealed partial class StoreWatch : IAsyncDisposable
                 if (_link.IsConnected && _link.Store is { } store)
                 {
                     Compare(await _link.IdentifyAsync(store, isFresh, stopping).ConfigureAwait(false));
+                    pause = Problem is null ? _period : _replacedPeriod;
                 }
             }
             catch (StoreException)

@@ -107,6 +107,7 @@ internal static class LogEvent
     public const int IdleConsumers = 3273;
     public const int DurableHeldUp = 3276;
     public const int ClaimTimeoutProlonged = 3279;
+    public const int HandoverUnread = 3289;
     public const int StoreOnTemporaryDisk = 3290;
     public const int StoreTooLargeToMove = 3291;
     public const int StoreLostAtStop = 3292;

@@ -252,7 +252,7 @@ internal sealed class HostCore(MemberId self, bool hasSeeds, bool isVacant, Time
     {
         var servers = situation.Others.Servers;
         _rivals.IntersectWith(servers.Select(static server => server.Host));
-        var rivals = servers.Where(server => own.IsAnnounced && server.IsOpen && _rivals.Add(server.Host));
+        var rivals = servers.Where(server => own.IsAnnounced && !_election.IsChallenged && server.IsOpen && _rivals.Add(server.Host));
         return [.. rivals.Select(rival => (rival.Host, HostRanking.ExplainLoser(rival, own, Answers(rival, situation.Now))))];
     }
 

@@ -29,6 +29,9 @@ internal sealed class HostElection
     /// <summary>The server that this node hands its messages over to; <see langword="null"/> for other roles.</summary>
     public AnnouncedServer? Winner { get; private set; }
 
+    /// <summary>Whether the winner is about to change.</summary>
+    public bool IsChallenged => _challenger is not null;
+
     /// <summary>Decides again with the latest information.</summary>
     /// <param name="now">The current instant.</param>
     /// <param name="own">This node's server.</param>
