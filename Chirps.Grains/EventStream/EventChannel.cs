@@ -15,11 +15,9 @@ namespace Chirps.Grains.EventStream;
 /// </summary>
 internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
-    private const string Group = "orleans";
-
     private static readonly TimeSpan _defaultRetention = TimeSpan.FromDays(7);
 
-    /// <summary>All streams of a moving partition wait for its slowest subscriber, so this is short. The next owner asks that subscriber how far it came.</summary>
+    /// <summary>All streams of a stopping silo wait for its slowest subscriber, so this is short. The next owner asks that subscriber how far it came.</summary>
     private static readonly TimeSpan _handoverTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How long reading waits for the startup tasks of the silo. One of them may itself wait for an event.</summary>
@@ -45,7 +43,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
 
         (_services, _backends, _durable) = (services, backends, durable);
         _options = services.GetOptionsByName<ChirpsStreamProviderOptions>(provider);
-        _name = $"orleans/{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}/{provider}";
+        _name = $"{DurableChannels.ProviderPrefix}{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}/{provider}";
         backends.Layouts[_name] = new ChannelLayout(_options.Partitions, _options.Retention ?? _defaultRetention, ReplacesRetention: _options.Retention is not null);
         _writer = new DurableWriter(durable);
         Adapter = new EventStreamAdapter(provider, services.GetRequiredService<Serializer>(), StoreAsync);
@@ -89,7 +87,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
 
     private async Task StartAsync(Task startupTasks)
     {
-        var retry = _options.Retry?.ToRule() ?? _durable.RetryRule;
+        var retry = _options.Retry?.ToRule(_backends.Reading.Log) ?? _durable.RetryRule;
         var classes = new ImplicitClasses(Adapter.Name, retry.Duration, _services);
         classes.WatchAsync(_stopping.Token).Ignore();
         _backends.Backend?.Use(); // the server starts meanwhile, and a startup task may wait for it
@@ -98,7 +96,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
         var reader = new EventReader(new DeliveryServices(Adapter.Name, _name, _options, retry, classes, _services));
 
         // No limit of concurrency, because slow grains would use it up. Each partition limits its open messages.
-        var settings = new ConsumerSettings(_name, Group, int.MaxValue, retry, (message, _, stop) => reader.HandleAsync(message, stop), reader.GivenUp)
+        var settings = new ConsumerSettings(_name, DurableChannels.ProviderGroup, int.MaxValue, retry, (message, _, stop) => reader.HandleAsync(message, stop), reader.GivenUp)
         {
             HandoverTimeout = _handoverTimeout,
             PartitionChanged = reader.Forget,

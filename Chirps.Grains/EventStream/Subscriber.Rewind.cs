@@ -58,8 +58,9 @@ internal sealed partial class Subscriber
             }
             catch (Exception exception) when (!cancellationToken.IsCancellationRequested && !(exception is ClientNotAvailableException && Grain.IsClient()))
             {
-                _failingSince ??= Services.Time.GetTimestamp();
-                if (Services.Retry.PauseAfter(attempt, Services.Time.GetElapsedTime(_failingSince.Value), Random.Shared.NextDouble()) is { } pause)
+                var choice = Services.Retry.Choose(exception);
+                _failingSince ??= choice.IsFinal ? null : Services.Time.GetTimestamp();
+                if (Services.Retry.PauseAfter(attempt, Services.Time.GetElapsedTime(_failingSince ?? 0), Random.Shared.NextDouble(), choice) is { } pause)
                 {
                     LogRewindRetry(Services.Log, Grain, stream.Id, message.Offset, pause, exception);
                     await Task.Delay(pause, Services.Time, cancellationToken);

@@ -50,6 +50,7 @@ internal static class CommandTree
         ["replay"] = ReplayCommand.Make,
         ["channels"] = ChannelsCommand.Make,
         ["lag"] = LagCommand.Make,
+        ["groups"] = GroupsCommand.Make,
         ["lock"] = LockCommand.Make,
         ["leases"] = LeasesCommand.Make,
         ["config"] = static _ => ConfigCommand.Make(),

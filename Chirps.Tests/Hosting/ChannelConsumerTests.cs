@@ -210,7 +210,7 @@ public class ChannelConsumerTests : IAsyncLifetime
             handled.Enqueue($"sound {job} from {message.From}");
             return default;
         });
-        await using var subscription = mesh.Subscribe<int>("news", (job, _, _) => HandleAsync($"subscriber {job}"));
+        await using var subscription = mesh.Subscribe<int>("news", (job, _, _) => HandleAsync($"subscriber {job}"), new SubscribeOptions { Retry = new RetryOptions { AttemptsMax = 1 } });
         await mesh.PublishAsync("jobs", 1);
         await mesh.SendToAsync(mesh.Self.Id, 2, MessageProfile.Durable, "news");
         await mesh.PublishAsync("jobs", 4);
@@ -271,7 +271,7 @@ public class ChannelConsumerTests : IAsyncLifetime
 
         await MeshFixture.Eventually(
             "there is a warning",
-            () => _warnings.Texts.Any(static text => text.Contains("receive no messages of channel jobs", StringComparison.Ordinal) && text.Contains("Iggy:Partitions", StringComparison.Ordinal)));
+            () => _warnings.Texts.Any(static text => text.Contains("receive no messages of channel jobs", StringComparison.Ordinal) && text.Contains("--partitions", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -6,6 +6,7 @@ using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
@@ -271,6 +272,49 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         Assert.InRange(_handled.Count, 2, 4);
     }
 
+    [Fact]
+    [Trait("Group", "waits")]
+    public async Task A_moving_partition_serves_other_keys_until_its_long_handler_has_ended()
+    {
+        var (a, b) = (await StartAsync("a", partitions: 2), await StartAsync("b", partitions: 2));
+        var (started, ended) = (0, new TaskCompletionSource());
+        using var first = a.Mesh.Consume<int>("jobs", "workers", async (job, message, stop) =>
+        {
+            Interlocked.Increment(ref started);
+            await (job < 8 ? ended.Task.WaitAsync(stop) : Task.CompletedTask);
+            await Record(a.Mesh, job, message);
+        }, new ConsumeOptions { Concurrency = 16 });
+        await PublishAsync(0);
+        await MeshFixture.Eventually("long handlers run in both partitions", () => Volatile.Read(ref started) == 8);
+        await using var second = Work(b.Mesh);
+        var session = PrivateField.Get<GroupSession>(a.Host.Services.GetRequiredService<IggyBackendFactory>().Reading, "_session");
+        await MeshFixture.Eventually("a partition is requested", () => session.Read(static protocol => protocol.Members[0].Grants.Values.Any(static grant => grant.IsRevoked)));
+
+        await PublishAsync(8);
+
+        await MeshFixture.Eventually("the short ones are handled", () => _handled.Count == 8);
+        ended.SetResult();
+        await MeshFixture.Eventually("it has moved", async () => (await b.Channels.LagAsync("jobs"))[0] is { Lag: 0 } lag && lag.Partitions.Any(static one => one.Owner == "b"));
+        Assert.Equal(Enumerable.Range(0, 16).Select(static job => ("a", job, 1)), _handled.Order());
+
+        Task PublishAsync(int from) => Task.WhenAll(Enumerable.Range(from, 8).Select(job => a.Mesh.PublishAsync("jobs", job, new SendOptions(OrderingKey: $"key-{job}")).AsTask()));
+    }
+
+    [Fact]
+    [Trait("Group", "waits")]
+    public async Task A_pause_reaches_a_member_that_gets_no_notice()
+    {
+        var (a, b) = (await StartAsync("a"), await StartAsync("b"));
+        await using var consumer = Work(a.Mesh);
+        await a.Mesh.PublishAsync("jobs", 1);
+        await MeshFixture.Eventually("it runs", () => !_handled.IsEmpty);
+
+        Assert.True(await b.Channels.PauseGroupAsync("jobs", "workers"));
+        await a.Mesh.PublishAsync("jobs", 2);
+
+        Assert.Equal(1ul, (await b.Channels.MoveGroupAsync("jobs", "workers", ReplayStart.Now)).Skipped);
+    }
+
     private IMeshSubscription Work(IMesh mesh) => mesh.Consume<int>("jobs", "workers", (job, message, _) => Record(mesh, job, message));
 
     private ValueTask Record(IMesh mesh, int job, MeshMessage<int> message)
@@ -293,16 +337,6 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         var member = new Member(host, host.Services.GetRequiredService<IMesh>(), host.Services.GetRequiredService<IDurableChannels>(), proxy);
         await MeshFixture.Eventually("the server is reached", () => member.Channels.Status.IsConnected);
         return member;
-    }
-
-    /// <summary>The system's clock, except that a test can skip time.</summary>
-    private sealed class FastClock : TimeProvider
-    {
-        private long _skipped;
-
-        public void Skip(TimeSpan time) => Interlocked.Add(ref _skipped, (long)(time.TotalSeconds * TimestampFrequency));
-
-        public override long GetTimestamp() => base.GetTimestamp() + Interlocked.Read(ref _skipped);
     }
 
     private sealed record Member(IHost Host, IMesh Mesh, IDurableChannels Channels, FaultyServer Proxy);

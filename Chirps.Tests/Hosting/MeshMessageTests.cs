@@ -258,27 +258,32 @@ public sealed class MeshMessageTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.HandlerFailed, LogEvent.DurableHandlerFailed, LogEvent.DurableMessageGivenUp)]
-    public async Task A_failed_durable_message_is_retried_and_then_becomes_a_dead_letter()
+    [Trait("Group", "waits")]
+    public async Task Durable_messages_are_retried_for_30_seconds_from_the_first_failure_and_then_become_dead_letters()
     {
-        var host = await _hosts.StartHostAsync("a");
+        var clock = new Fakes.FastClock();
+        var host = await _hosts.StartHostAsync("a", services => services.AddSingleton<TimeProvider>(clock));
         var mesh = host.Services.GetRequiredService<IMesh>();
         var attempts = new Dictionary<string, int>();
         var errors = Channel.CreateUnbounded<MeshMessage>();
         await using var subscription = mesh.Subscribe<string>("jobs", (job, _, _) =>
         {
             attempts[job] = attempts.GetValueOrDefault(job) + 1;
-            return job == "never" || attempts[job] < 3 ? throw new InvalidOperationException(job) : default;
+            clock.Skip(TimeSpan.FromSeconds(attempts[job] == 10 ? 30 : 0));
+            return job != "third time" || attempts[job] < 3 ? throw new InvalidOperationException(job) : default;
         }, new SubscribeOptions { OnError = (message, _) => errors.Writer.TryWrite(message) });
         await mesh.Joined;
 
         await SendAsync("third time");
         await SendAsync("never");
+        await SendAsync("nor this");
 
         var dead = await errors.Reader.ReadAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout);
         Assert.Equal("never", Encoding.UTF8.GetString(dead.Payload.Span));
-        Assert.Equal((3, 8), (attempts["third time"], attempts["never"]));
+        await errors.Reader.ReadAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout);
+        Assert.Equal((3, 10, 8), (attempts["third time"], attempts["never"], attempts["nor this"]));
         var channels = host.Services.GetRequiredService<Chirps.Iggy.Durable.IDurableChannels>();
-        Assert.Equal(1ul, (await channels.FindAsync("jobs.dead"))!.Messages);
+        Assert.Equal(2ul, (await channels.FindAsync("jobs.dead"))!.Messages);
 
         async Task SendAsync(string job)
         {

@@ -91,3 +91,15 @@ public sealed class PostgresConsumerTests(SharedServer shared) : ChannelConsumer
 {
     public override async Task InitializeAsync() => Hosts.Postgres = await shared.NewStoreAsync();
 }
+
+[Collection(SharedServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class PostgresSteeringTests(SharedServer shared) : SteeringTests
+{
+    public override async Task InitializeAsync()
+    {
+        Hosts.Postgres = await shared.NewStoreAsync();
+        await base.InitializeAsync();
+    }
+}

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Chirps.Iggy.Durable;
 using Chirps.Postgres;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Node;
@@ -173,6 +174,33 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
         {
             _ = Task.Run(() => result.TrySetResult(message));
             return default;
+        }
+    }
+
+    [Fact]
+    public async Task A_move_clears_the_marks_of_its_own_group_only_on_request()
+    {
+        var services = (await _hosts.StartHostAsync("a")).Services;
+        var (mesh, channels) = (services.GetRequiredService<IMesh>(), services.GetRequiredService<IDurableChannels>());
+        await mesh.PublishAsync("orders", 1);
+        Assert.True(await MarkAsync("billing") && await MarkAsync("audit"));
+
+        await channels.MoveGroupAsync("orders", "billing", ReplayStart.Beginning, new GroupMoveSettings { ClearHandled = true });
+        await channels.MoveGroupAsync("orders", "audit", ReplayStart.Beginning);
+
+        Assert.Equal((true, false), (await MarkAsync("billing"), await MarkAsync("audit")));
+
+        async Task<bool> MarkAsync(string group)
+        {
+            var isNew = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+            await using var consumer = mesh.Consume<int>("orders", group, async (_, message, stop) =>
+            {
+                await using var connection = await _server.OpenAsync();
+                await using var transaction = await connection.BeginTransactionAsync(stop);
+                isNew.SetResult(await message.TryMarkHandledAsync(transaction, stop));
+                await transaction.CommitAsync(stop);
+            });
+            return await isNew.Task.WaitAsync(MeshFixture.WaitTimeout);
         }
     }
 

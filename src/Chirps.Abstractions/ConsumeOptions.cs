@@ -13,6 +13,10 @@ public sealed record ConsumeOptions
     /// </summary>
     public TimeSpan? Timeout { get; init; }
 
+    /// <summary>After how long a running handler is logged. While such handlers use all of <see cref="Concurrency"/> and messages wait, health is degraded.</summary>
+    /// <value>1 minute.</value>
+    public TimeSpan WarnAfter { get; init; } = TimeSpan.FromMinutes(1);
+
     /// <summary>How long running handlers may delay the handover of their partition to another member. Then their tokens are canceled, and the next member handles their messages again.</summary>
     /// <value>5 minutes.</value>
     public TimeSpan HandoverTimeout { get; init; } = TimeSpan.FromMinutes(5);
@@ -20,6 +24,14 @@ public sealed record ConsumeOptions
     /// <summary>How a message is retried after its handler has thrown. Messages with other keys are handled in the meantime.</summary>
     /// <value>Retries for 10 minutes.</value>
     public RetryOptions Retry { get; init; } = new();
+
+    /// <summary>By how much an outage may extend the retries of a key. In an outage, at least ten keys fail and none succeeds. With zero, retries continue as usual.</summary>
+    /// <value><see langword="null"/>: 1 hour, or zero if <see cref="Retry"/> sets a duration or a number of attempts.</value>
+    public TimeSpan? OutageExtension { get; init; }
+
+    /// <summary>Where the group begins if it is new. A group that has run before ignores it.</summary>
+    /// <value>The oldest message.</value>
+    public ConsumeStart Start { get; init; }
 
     /// <summary>Called for each message that is no longer retried. The message is already in the dead-letter channel, and the error is logged and counted.</summary>
     public Action<MeshMessage, Exception>? OnError { get; init; }

@@ -20,10 +20,14 @@ public sealed record SubscribeOptions
     /// <remarks>A handler of requests is also canceled at the deadline of the caller.</remarks>
     public TimeSpan? Timeout { get; init; }
 
+    /// <summary>After how long a running handler is logged. While such handlers use all of <see cref="Concurrency"/> and messages wait, health is degraded.</summary>
+    /// <value>1 minute.</value>
+    public TimeSpan WarnAfter { get; init; } = TimeSpan.FromMinutes(1);
+
     /// <summary>
     /// How a <see cref="MessageProfile.Durable"/> message is retried after its handler has thrown. Later messages wait in the meantime, unless <see cref="Concurrency"/> allows more.
     /// </summary>
-    /// <value><see langword="null"/>: 8 attempts in slightly more than a second.</value>
+    /// <value><see langword="null"/>: for 30 seconds from the first of consecutive failures. Then each message gets 8 attempts, until one succeeds.</value>
     public RetryOptions? Retry { get; init; }
 
     /// <summary>Called for each message that could not be deserialized, or whose handler threw and that is not retried again. The error is already logged and counted.</summary>

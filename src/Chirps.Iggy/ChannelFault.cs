@@ -17,4 +17,10 @@ public enum ChannelFault
 
     /// <summary>The request was refused. The message contains the reason, or the server's error code.</summary>
     Refused,
+
+    /// <summary>The channel has no such group.</summary>
+    UnknownGroup,
+
+    /// <summary>The state of the channel or the group does not allow the change. Nothing was changed, and the message says what to do.</summary>
+    Conflict,
 }

@@ -64,6 +64,41 @@ public interface IDurableChannels
     /// <exception cref="ChannelException">The server is not available, or refused the request.</exception>
     Task RetainAsync(string channel, TimeSpan retention, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
+    /// <summary>Creates a channel with a number of partitions, or adds partitions until it has that many. Returns when the nodes know the number.</summary>
+    /// <param name="channel">The channel. Those of Chirps itself and of <c>AddChirpsStreams</c> are not allowed.</param>
+    /// <param name="count">The number, from 1 to 1,000.</param>
+    /// <param name="force">Adds them although messages of one key may then be handled out of order.</param>
+    /// <param name="cancellationToken">Stops waiting. The partitions may still be added.</param>
+    /// <exception cref="ChannelException">
+    /// The server failed, or the channel has more partitions. Unless forced, also if a reader lags, an outbox holds messages, or a message was published in the last 20 seconds.
+    /// </exception>
+    Task<PartitionChange> SetPartitionsAsync(string channel, int count, bool force = false, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <summary>Pauses a group on all nodes until it is resumed, also across restarts. Waits about 20 seconds for its running handlers.</summary>
+    /// <param name="channel">The channel.</param>
+    /// <param name="group">The group.</param>
+    /// <param name="cancellationToken">Stops waiting. The group may still be paused.</param>
+    /// <returns>Whether all handlers have ended. If not, the group is paused too, and another call waits again.</returns>
+    /// <exception cref="ChannelException">The server failed, the group does not exist, or a member has an older version.</exception>
+    Task<bool> PauseGroupAsync(string channel, string group, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <summary>Lets a paused group continue. Has no effect on another one.</summary>
+    /// <param name="channel">The channel.</param>
+    /// <param name="group">The group.</param>
+    /// <param name="cancellationToken">Stops waiting. The group may still be resumed.</param>
+    /// <exception cref="ChannelException">The server failed, or the group does not exist.</exception>
+    Task ResumeGroupAsync(string channel, string group, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <summary>Sets the position of a paused or stopped group in all partitions. A paused group stays paused.</summary>
+    /// <param name="channel">The channel.</param>
+    /// <param name="group">The group.</param>
+    /// <param name="position">The beginning, a past instant, or <see cref="ReplayStart.Now"/> for the end.</param>
+    /// <param name="settings">Further options.</param>
+    /// <param name="cancellationToken">Stops waiting, unless the move has begun.</param>
+    /// <exception cref="ChannelException">The server failed, or the group does not exist, is running, or belongs to <c>AddChirpsStreams</c>.</exception>
+    Task<GroupMove> MoveGroupAsync(string channel, string group, ReplayStart position, GroupMoveSettings settings = default, CancellationToken cancellationToken = default)
+        => throw new NotSupportedException();
+
     /// <summary>Deletes the progress of a group or reader that no longer runs, so that it has no lag any longer. Offsets of other programs are never deleted.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="reader">The name, as <see cref="LagAsync"/> reports it. Stop the reader first. A group that runs is refused.</param>

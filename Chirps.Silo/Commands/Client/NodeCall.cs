@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using Chirps.Silo.Commands.Shell;
 
 namespace Chirps.Silo.Commands.Client;
 
@@ -47,5 +48,33 @@ internal sealed class NodeCall(ParseResult parsed, NodeClient node, bool json)
     {
         Output.WriteLine(line);
         Output.Flush();
+    }
+
+    /// <summary>Writes a result as JSON if that was requested, and otherwise as a line of text.</summary>
+    public void WriteResult<T>(T value, string line)
+    {
+        if (json)
+        {
+            WriteJson(value);
+        }
+        else
+        {
+            WriteLine(line);
+        }
+    }
+
+    /// <summary>Asks for a confirmation at the terminal, and ends the command without one.</summary>
+    public async Task ConfirmAsync(string effect, CancellationToken cancellationToken)
+    {
+        if (Console.IsInputRedirected)
+        {
+            throw new CommandException(ExitCode.Usage, $"nothing was changed: add --yes to confirm without a terminal. {effect}");
+        }
+
+        Error.Write($"{effect} Type yes to confirm: ");
+        if (await CommandInput.ReadLineAsync(cancellationToken) != "yes")
+        {
+            throw new CommandException(ExitCode.Negative, "nothing was changed");
+        }
     }
 }

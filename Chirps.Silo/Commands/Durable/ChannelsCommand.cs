@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Chirps.Hosting.Http;
+using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
@@ -19,15 +20,20 @@ internal static class ChannelsCommand
         var empty = new Option<bool>("--empty") { Description = "Delete all messages of the channel, after a confirmation" };
         var delete = new Option<bool>("--delete") { Description = "Delete the channel, after a confirmation" };
         var retain = new DurationOption("--retain", "Set how long the channel keeps its messages: 30d, 12h; 0s for no limit") { RefusesCapitalM = true };
+        var partitions = new Option<int?>("--partitions") { Description = "Create the channel with this many partitions, or add the missing ones", HelpName = "n" };
+        var force = new Option<bool>("--force") { Description = "Add partitions although messages of one key may be handled out of order" };
         var resend = new Option<bool>("--resend") { Description = "Resend each dead letter, once, to the consumer that failed to process it" };
         var limit = StreamOptions.Count("resent messages");
         var reader = new Option<string?>("--remove-reader") { Description = "Delete the progress of a group or reader that no longer runs", HelpName = "name" };
         var accept = new Option<bool>("--accept-server") { Description = "Accept an Iggy server that was replaced by another version and has no messages of this mesh" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation" };
-        var command = new Command("channels", "Show the durable channels, the server and the outbox") { name, retain, resend, limit, reader, empty, delete, accept, yes, CopyCommand.Make() };
+        var command = new Command("channels", "Show the durable channels, the server and the outbox")
+        {
+            name, retain, partitions, force, resend, limit, reader, empty, delete, accept, yes, CopyCommand.Make(),
+        };
         return access.Serve(command, async (call, cancellationToken) =>
         {
-            Option[] byPrecedence = [accept, retain, resend, reader, delete, empty];
+            Option[] byPrecedence = [accept, partitions, retain, resend, reader, delete, empty];
             var actions = Array.FindAll(byPrecedence, call.IsGiven);
             foreach (var ignored in actions.Skip(1))
             {
@@ -38,6 +44,12 @@ internal static class ChannelsCommand
             if (call.Get(accept))
             {
                 await call.Node.PostAsync<object?>("/api/channels/accept-server", null, cancellationToken);
+                return ExitCode.Ok;
+            }
+
+            if (call.Get(partitions) is { } total)
+            {
+                await SetPartitionsAsync(call, wanted ?? throw new CommandException(ExitCode.Usage, "specify the channel"), total, call.Get(force), cancellationToken);
                 return ExitCode.Ok;
             }
 
@@ -52,15 +64,7 @@ internal static class ChannelsCommand
                 var letters = Uri.EscapeDataString(wanted ?? throw new CommandException(ExitCode.Usage, "specify the channel of dead letters"));
                 var count = call.Get(limit) is { } most ? $"&limit={most}" : "";
                 var resent = await call.Node.PostAsync<ResendReply>($"/api/channels/resend?name={letters}{count}", null, cancellationToken);
-                if (call.Json)
-                {
-                    call.WriteJson(resent);
-                }
-                else
-                {
-                    call.WriteLine($"Resent {DisplayFormat.Count(resent.Messages, "message")}.");
-                }
-
+                call.WriteResult(resent, $"Resent {DisplayFormat.Count(resent.Messages, "message")}.");
                 return ExitCode.Ok;
             }
 
@@ -84,6 +88,17 @@ internal static class ChannelsCommand
             await ShowAsync(call, wanted, cancellationToken);
             return ExitCode.Ok;
         });
+    }
+
+    private static async Task SetPartitionsAsync(NodeCall call, string channel, int count, bool isForced, CancellationToken cancellationToken)
+    {
+        var change = await call.Node.PostAsync<PartitionChange>($"/api/channels/partitions?name={Uri.EscapeDataString(channel)}&count={count}&force={isForced}", null, cancellationToken);
+        if (change.Risk is { } risk)
+        {
+            call.Error.Warn($"messages of one key may be handled out of order: {risk}");
+        }
+
+        call.WriteResult(change, $"{DisplayFormat.Line(channel)} {(change.Before == 0 ? "was created with" : "has")} {DisplayFormat.Count(change.Partitions, "partition")}.");
     }
 
     private static async Task RetainAsync(NodeCall call, string channel, TimeSpan time, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Chirps.Hosting.Http;
+using Chirps.Iggy.Durable;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
 
@@ -41,13 +42,23 @@ internal static class LagCommand
 
     private static void Print(TextWriter output, LagReply answer)
     {
-        var table = new TextTable(new("READER"), new("PARTITION", IsNumber: true), new("READ TO", IsNumber: true), new("NEXT", IsNumber: true), new("LAG", IsNumber: true));
+        TextTable.Column[] columns =
+        [
+            new("READER"), new("PARTITION", IsNumber: true), new("READ TO", IsNumber: true), new("NEXT", IsNumber: true), new("LAG", IsNumber: true), new("OWNER"), new("OLDEST RUNNING"),
+        ];
+        var shown = answer.Consumers.Any(static consumer => consumer.Group) ? Range.All : ..^2;
+        var table = new TextTable(columns[shown]);
         foreach (var consumer in answer.Consumers)
         {
             foreach (var one in consumer.Partitions)
             {
                 var stored = one.StoredOffset is { } offset ? Number(offset) : "-";
-                table.Add((consumer.Consumer, null), (Number(one.Partition), null), (stored, null), (Number(one.NextOffset), null), (Number(one.Lag), one.Lag > 0 ? "yellow" : "green"));
+                (string, string?)[] cells =
+                [
+                    (consumer.Consumer, null), (Number(one.Partition), null), (stored, null), (Number(one.NextOffset), null), (Number(one.Lag), one.Lag > 0 ? "yellow" : "green"),
+                    (one.Owner ?? "-", null), (Running(one), null),
+                ];
+                table.Add(cells[shown]);
             }
         }
 
@@ -56,7 +67,19 @@ internal static class LagCommand
         output.WriteLine(answer.Consumers.Count == 0
             ? $"No reader has stored its progress in {DisplayFormat.Line(answer.Channel)}."
             : $"{DisplayFormat.Line(answer.Channel)}: {readers}, the furthest behind by {DisplayFormat.Count(answer.Consumers.Max(one => one.Lag), "message")}.");
+        foreach (var paused in answer.Consumers.Where(static consumer => consumer.Paused))
+        {
+            output.WriteLine($"{DisplayFormat.Line(paused.Consumer)} is paused, until you run chirps groups resume.");
+        }
     }
+
+    private static string Running(PartitionLag partition) => partition switch
+    {
+        { IsOwnerSilent: true } => "no answer",
+        { Running: { Key: { } key } running } => $"{DisplayFormat.Age(running.Duration)}, offset {running.Offset}, key {key}",
+        { Running: { } running } => $"{DisplayFormat.Age(running.Duration)}, offset {running.Offset}",
+        _ => "-",
+    };
 
     private static string Number<T>(T number)
         where T : IFormattable => number.ToString(null, CultureInfo.InvariantCulture);

@@ -2,7 +2,6 @@ using System.CommandLine;
 using Chirps.Hosting.Http;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
-using Chirps.Silo.Commands.Shell;
 
 namespace Chirps.Silo.Commands.Iggy;
 
@@ -15,15 +14,7 @@ internal static class HostCommands
         return access.Serve(new Command("move", "Move the durable messages from the node that hosts them to another one") { target }, async (call, cancellationToken) =>
         {
             var moved = await call.Node.PostAsync<StoreMovedReply>($"/api/store/move?to={Uri.EscapeDataString(call.Get(target))}", null, cancellationToken);
-            if (call.Json)
-            {
-                call.WriteJson(moved);
-            }
-            else
-            {
-                call.WriteLine(DisplayFormat.Line($"{moved.Host} hosts the durable messages. The former host no longer needs its copy in {moved.FormerDirectory}."));
-            }
-
+            call.WriteResult(moved, DisplayFormat.Line($"{moved.Host} hosts the durable messages. The former host no longer needs its copy in {moved.FormerDirectory}."));
             return ExitCode.Ok;
         });
     }
@@ -35,7 +26,7 @@ internal static class HostCommands
         {
             if (!call.Get(yes))
             {
-                await ConfirmAsync(call, cancellationToken);
+                await call.ConfirmAsync("The mesh continues without the messages of the lost host, unless you have restored a backup on this node.", cancellationToken);
             }
 
             await call.Node.PostAsync<object?>("/api/store/take-over", null, cancellationToken);
@@ -46,19 +37,5 @@ internal static class HostCommands
 
             return ExitCode.Ok;
         });
-    }
-
-    private static async Task ConfirmAsync(NodeCall call, CancellationToken cancellationToken)
-    {
-        if (Console.IsInputRedirected)
-        {
-            throw new CommandException(ExitCode.Usage, "nothing was changed: add --yes to confirm without a terminal");
-        }
-
-        call.Error.Write("The mesh continues without the messages of the lost host, unless you have restored a backup on this node. Type yes to confirm: ");
-        if (await CommandInput.ReadLineAsync(cancellationToken) != "yes")
-        {
-            throw new CommandException(ExitCode.Negative, "nothing was changed");
-        }
     }
 }

@@ -125,7 +125,7 @@ public sealed class PartitionWorkTests
         var running = work.TryStart(0)!;
 
         work.Begin(0, 0);
-        work.Add(0, [Message(0, "a")], 1);
+        work.Add(0, 0, [Message(0, "a")], 1);
         work.Finish(running);
 
         Assert.Equal(0ul, work.Done);
@@ -136,16 +136,16 @@ public sealed class PartitionWorkTests
     public void Reading_pauses_at_the_maximum_until_an_eighth_of_the_messages_is_finished()
     {
         var work = Begun();
-        while (work.TakeReadOffset() is { } offset)
+        while (work.TakeReadOffset(0) is { } offset)
         {
-            work.Add(offset, [Message(offset, "a")], offset + 1);
+            work.Add(0, offset, [Message(offset, "a")], offset + 1);
         }
 
         Assert.Equal(PartitionWork.OpenMax, work.InMemory);
         Run(work, now: 0, count: PartitionWork.OpenMax / 8 - 1);
-        Assert.Null(work.TakeReadOffset());
+        Assert.Null(work.TakeReadOffset(0));
         Run(work, now: 0, count: 2);
-        Assert.NotNull(work.TakeReadOffset());
+        Assert.NotNull(work.TakeReadOffset(0));
     }
 
     [Theory]
@@ -205,21 +205,70 @@ public sealed class PartitionWorkTests
         static string KeyOf(ulong offset) => $"{offset * 7 % 5}";
     }
 
+    [Fact]
+    public void A_handover_starts_other_keys_until_the_earlier_handlers_have_ended_but_no_second_slow_message()
+    {
+        string[] keys = ["slow", "slower", "slow", "c", "d"];
+        var work = Begun((0, keys[0]), (1, keys[1]));
+        var (slow, slower) = (work.TryStart(0)!, work.TryStart(0)!);
+        work.Block(slow);
+
+        work.ServeUntilEnded([slow, slower]);
+        work.Finish(slow);
+        Read(work, end: 5, offset => keys[offset]);
+
+        Assert.Equal([3ul], Run(work, now: 0, count: 1));
+        work.Finish(slower);
+        Assert.Null(work.TryStart(0));
+        Assert.Equal(2ul, work.Done);
+    }
+
+    [Fact]
+    public void An_outage_extends_the_retries_of_a_key_up_to_the_limit_and_the_next_owner_keeps_that()
+    {
+        const long Minute = 60_000;
+        var work = Begun((0, "a"));
+        var item = work.TryStart(0)!;
+        PartitionWork.Fail(item, _rule, now: 0, chance: 0.5);
+
+        work.ExtendRetries(now: 40 * Minute, time: 40 * Minute, totalMax: 60 * Minute);
+        work.ExtendRetries(now: 69 * Minute, time: 29 * Minute, totalMax: 60 * Minute);
+
+        Assert.Equal(9 * Minute, work.Progress(69 * Minute)!.Keys[0].FailingFor);
+        Assert.NotNull(PartitionWork.Fail(item, _rule, 69 * Minute, chance: 0.5));
+        Assert.Null(PartitionWork.Fail(item, _rule, 70 * Minute, chance: 0.5));
+    }
+
+    [Theory]
+    [InlineData(9, 5000, false, false)]
+    [InlineData(10, 4999, false, false)]
+    [InlineData(10, 5000, true, true)]
+    [InlineData(10, 60_000, true, false)]
+    public void An_outage_needs_ten_keys_for_five_seconds_and_is_probed_until_its_extension_is_over(int keys, long time, bool isActive, bool isProbing)
+    {
+        var outage = new Outage(extension: 60_000);
+
+        outage.Observe(0, keys);
+        outage.Observe(time, keys);
+
+        Assert.Equal((isActive, isProbing), (outage.IsActive, outage.IsProbing));
+    }
+
     private static PartitionWork Begun(params (ulong Offset, string Key)[] messages)
     {
         var work = new PartitionWork();
         work.Begin(0, 0);
-        work.Add(0, messages.Select(static one => Message(one.Offset, one.Key)), (ulong)messages.Length);
+        work.Add(0, 0, messages.Select(static one => Message(one.Offset, one.Key)), (ulong)messages.Length);
         return work;
     }
 
     /// <summary>Reads one batch from a partition that ends at an offset.</summary>
     private static void Read(PartitionWork work, ulong end, Func<ulong, string> keyOf, int count = 256)
     {
-        if (work.TakeReadOffset() is { } from)
+        if (work.TakeReadOffset(0) is { } from)
         {
             var to = Math.Min(end, from + (ulong)count);
-            work.Add(from, Enumerable.Range((int)from, (int)(to - from)).Select(offset => Message((ulong)offset, keyOf((ulong)offset))), to);
+            work.Add(0, from, Enumerable.Range((int)from, (int)(to - from)).Select(offset => Message((ulong)offset, keyOf((ulong)offset))), to);
         }
     }
 

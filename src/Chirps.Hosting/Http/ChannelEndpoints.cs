@@ -8,7 +8,7 @@ using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting.Http;
 
-/// <summary>Durable channels: <c>/api/channels</c>, <c>/api/publish</c>, <c>/api/replay</c>, <c>/api/lag</c>.</summary>
+/// <summary>Durable channels: <c>/api/channels</c>, <c>/api/groups</c>, <c>/api/publish</c>, <c>/api/replay</c>, <c>/api/lag</c>.</summary>
 internal static class ChannelEndpoints
 {
     public static void MapChannels(this IEndpointRouteBuilder api)
@@ -24,10 +24,25 @@ internal static class ChannelEndpoints
             : new ResendReply(await channels.ResendAsync(name, limit, cancellationToken)));
         routes.MapPost("/channels/remove-reader", RemoveReader);
         routes.MapPost("/channels/accept-server", (IDurableChannels channels) => channels.AcceptServer());
+        MapSteering(routes.MapGroup("").WithMetadata(IgnoredParameters.Refused));
         routes.MapPost("/publish", Publish);
         routes.MapGet("/replay", Replay).AsStream();
         routes.MapGet("/lag", async (string channel, IDurableChannels channels, CancellationToken cancellationToken, string[]? consumer = null) =>
             new LagReply(channel, [.. (await channels.LagAsync(channel, consumer, cancellationToken)).Select(ConsumerLagReply.Of)]));
+    }
+
+    private static void MapSteering(RouteGroupBuilder routes)
+    {
+        routes.MapPost("/channels/partitions", (string name, int count, IDurableChannels channels, CancellationToken cancellationToken, bool force = false)
+            => channels.SetPartitionsAsync(name, count, force, cancellationToken));
+        routes.MapPost("/groups/pause", async (string channel, string group, IDurableChannels channels, CancellationToken cancellationToken)
+            => new PauseReply(await channels.PauseGroupAsync(channel, group, cancellationToken)));
+        routes.MapPost("/groups/resume", (string channel, string group, IDurableChannels channels, CancellationToken cancellationToken)
+            => channels.ResumeGroupAsync(channel, group, cancellationToken));
+        routes.MapGet("/groups/move", (string channel, string group, string to, IDurableChannels channels, CancellationToken cancellationToken)
+            => channels.MoveGroupAsync(channel, group, PositionOf(to), new GroupMoveSettings { IsPreview = true }, cancellationToken));
+        routes.MapPost("/groups/move", (string channel, string group, string to, IDurableChannels channels, CancellationToken cancellationToken, bool clearHandled = false)
+            => channels.MoveGroupAsync(channel, group, PositionOf(to), new GroupMoveSettings { ClearHandled = clearHandled }, cancellationToken));
     }
 
     private static async Task<ChannelsReply> List(IDurableChannels channels, CancellationToken cancellationToken, string? name = null)
@@ -38,6 +53,8 @@ internal static class ChannelEndpoints
         var status = channels.Status;
         return new ChannelsReply(ServerReply.Of(status), OutboxReply.Of(status.Outbox), reports);
     }
+
+    private static ReplayStart PositionOf(string text) => ReplayFrom.PositionOf(text) ?? throw new ArgumentException($"to: must be {ReplayFrom.ExpectedPosition}");
 
     private static async Task RemoveReader(string name, string reader, IDurableChannels channels, CancellationToken cancellationToken)
     {
@@ -175,7 +192,8 @@ internal static class ChannelEndpoints
         {
             var status = exception.Fault switch
             {
-                ChannelFault.UnknownChannel or ChannelFault.UnknownPartition => StatusCodes.Status404NotFound,
+                ChannelFault.UnknownChannel or ChannelFault.UnknownPartition or ChannelFault.UnknownGroup => StatusCodes.Status404NotFound,
+                ChannelFault.Conflict => StatusCodes.Status409Conflict,
                 ChannelFault.Refused => StatusCodes.Status502BadGateway,
                 _ => StatusCodes.Status503ServiceUnavailable,
             };

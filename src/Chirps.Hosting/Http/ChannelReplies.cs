@@ -35,8 +35,14 @@ internal sealed record LagReply(string Channel, IReadOnlyList<ConsumerLagReply> 
 /// <summary>The progress of one consumer.</summary>
 internal sealed record ConsumerLagReply(string Consumer, bool Group, ulong Lag, IReadOnlyList<PartitionLag> Partitions)
 {
-    public static ConsumerLagReply Of(ConsumerLag lag) => new(lag.Consumer, lag.IsGroup, lag.Lag, lag.Partitions);
+    public bool Paused { get; init; }
+
+    public static ConsumerLagReply Of(ConsumerLag lag) => new(lag.Consumer, lag.IsGroup, lag.Lag, lag.Partitions) { Paused = lag.IsPaused };
 }
+
+/// <summary>The response of <c>/api/groups/pause</c>.</summary>
+/// <param name="HandlersEnded">Whether no handler is running.</param>
+internal sealed record PauseReply(bool HandlersEnded);
 
 /// <summary>The response of <c>/api/channels/resend</c>.</summary>
 /// <param name="Messages">The number of resent dead letters.</param>

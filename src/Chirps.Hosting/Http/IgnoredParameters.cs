@@ -10,7 +10,7 @@ using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting.Http;
 
-/// <summary>Names the query parameters, and the body, that a route does not have. It cannot refuse them, because released versions accept them.</summary>
+/// <summary>Names the query parameters, and the body, that a route does not have. Routes of released versions must accept them.</summary>
 internal static partial class IgnoredParameters
 {
     public const string Header = "Chirps-Ignored-Parameters";
@@ -19,6 +19,9 @@ internal static partial class IgnoredParameters
     private const string WarningsField = "warnings";
     private const int NamesMax = 8;
     private const int NameLengthMax = 64;
+
+    /// <summary>The metadata of routes that refuse to change something with such a request.</summary>
+    public static object Refused { get; } = new();
 
     /// <summary>Returns the filter of a route. Every answer gets the header; a route that changes something also warns in its JSON and in the log.</summary>
     public static EndpointFilterDelegate Filter(EndpointFilterFactoryContext route, EndpointFilterDelegate next)
@@ -42,6 +45,11 @@ internal static partial class IgnoredParameters
             if (HttpMethods.IsGet(request.Method))
             {
                 return await next(context);
+            }
+
+            if (http.GetEndpoint()?.Metadata.Contains(Refused) == true)
+            {
+                throw new BadHttpRequestException($"{ignored[0]}: is unknown, so nothing was changed. The query can have {string.Join(", ", known)}");
             }
 
             LogIgnored(http.RequestServices.GetRequiredService<RepeatedWarnings>().CreateLogger(typeof(IgnoredParameters).FullName!), request.Method, request.Path, string.Join(", ", ignored));

@@ -1,7 +1,6 @@
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Engine.State;
-using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 
@@ -182,16 +181,6 @@ internal static class ContractMapping
         IsBroadcast = message.IsBroadcast,
         Headers = message.Headers.ToHeaders(),
     };
-
-    /// <exception cref="ArgumentOutOfRangeException">An option is not valid.</exception>
-    public static RetryRule ToRule(this RetryOptions options)
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.FirstPause, TimeSpan.Zero, nameof(options));
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.LongestPause, options.FirstPause, nameof(options));
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.Duration, TimeSpan.Zero, nameof(options));
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.AttemptsMax ?? 1, 1, nameof(options));
-        return new RetryRule(options.FirstPause, options.LongestPause, options.Duration, options.AttemptsMax);
-    }
 
     public static SendReceipt ToReceipt(this ChannelReceipt receipt) => new((SendOutcome)receipt.Outcome, receipt.MessageId, receipt.Reason.ToFailure(), receipt.Offset, receipt.Partition);
 

@@ -19,9 +19,10 @@ internal sealed class HandlerPump<T>
     private readonly Func<T, ValueTask> _handle;
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
+    private readonly bool _isSerial;
 
-    /// <summary>The numbers of the items that are being handled concurrently.</summary>
-    private readonly HashSet<long> _running = [];
+    /// <summary>The items that are being handled concurrently, by number.</summary>
+    private readonly Dictionary<long, T> _running = [];
 
     /// <summary>Items with a lower number are finished, or in <see cref="_running"/>.</summary>
     private long _next;
@@ -37,7 +38,7 @@ internal sealed class HandlerPump<T>
     /// <param name="cancellationToken">Stops handling, when the next item arrives or the queue is completed at the latest. Remaining items stay in the queue.</param>
     public HandlerPump(MessageQueue<T> queue, int concurrency, Func<T, ValueTask> handle, ILogger log, CancellationToken cancellationToken)
     {
-        (_queue, _handle, _log) = (queue, handle, log);
+        (_queue, _handle, _log, _isSerial) = (queue, handle, log, concurrency == 1);
         Ended = Task.Run(() => RunAsync(Math.Min(concurrency, ConcurrencyMax), cancellationToken), CancellationToken.None);
     }
 
@@ -59,6 +60,15 @@ internal sealed class HandlerPump<T>
         }
     }
 
+    /// <summary>Returns the items that are being handled. One may have just been finished.</summary>
+    public T[] Running()
+    {
+        lock (_gate)
+        {
+            return _isSerial && _opened.Task.IsCompleted && _item is { } item ? [item] : [.. _running.Values];
+        }
+    }
+
     /// <summary>Begins to call the handler. Until then, items wait.</summary>
     public void Open() => _opened.TrySetResult();
 
@@ -76,7 +86,7 @@ internal sealed class HandlerPump<T>
     {
         lock (_gate)
         {
-            return Volatile.Read(ref _next) >= count && _running.All(number => number >= count);
+            return Volatile.Read(ref _next) >= count && _running.Keys.All(number => number >= count);
         }
     }
 
@@ -143,7 +153,7 @@ internal sealed class HandlerPump<T>
         {
             lock (_gate)
             {
-                _running.Add(number);
+                _running[number] = item;
             }
 
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

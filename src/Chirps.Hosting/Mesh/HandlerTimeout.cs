@@ -6,6 +6,9 @@ internal static class HandlerTimeout
     /// <summary>The longest time that a timer can measure. Longer limits have no effect.</summary>
     private static readonly TimeSpan _longest = TimeSpan.FromMilliseconds(int.MaxValue);
 
+    /// <summary>Converts .NET's value for no limit to one that can be compared.</summary>
+    public static TimeSpan OrForever(TimeSpan limit) => limit == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : limit;
+
     /// <summary>Calls a handler, and cancels its token after the limit.</summary>
     /// <exception cref="TimeoutException">The handler stopped for that reason.</exception>
     public static ValueTask CallAsync<T>(Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MeshMessage<T> message, TimeSpan? limit, CancellationToken cancellationToken)

@@ -67,12 +67,18 @@ internal sealed partial class Mesh
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout ?? TimeSpan.MaxValue, TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.HandoverTimeout, TimeSpan.Zero, nameof(options));
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(HandlerTimeout.OrForever(options.WarnAfter), TimeSpan.Zero, nameof(options));
+        var outageExtension = HandlerTimeout.OrForever(options.OutageExtension ?? (options.Retry.HasLimit ? TimeSpan.Zero : TimeSpan.FromHours(1)));
+        ArgumentOutOfRangeException.ThrowIfLessThan(outageExtension, TimeSpan.Zero, nameof(options));
         Action<ConsumedMessage, Exception>? givenUp = options.OnError is { } onError ? (message, exception) => onError(Raw(message), exception) : null;
         ConsumerHandler? consumer = null;
-        var settings = new ConsumerSettings(channel, group, options.Concurrency, options.Retry.ToRule(), HandleAsync, givenUp)
+        var settings = new ConsumerSettings(channel, group, options.Concurrency, options.Retry.ToRule(_logger), HandleAsync, givenUp)
         {
             Timeout = options.Timeout,
             HandoverTimeout = options.HandoverTimeout,
+            WarnAfter = HandlerTimeout.OrForever(options.WarnAfter),
+            OutageExtension = outageExtension,
+            Start = options.Start.Time,
         };
         _usage.NoteReader(channel);
         consumer = new ConsumerHandler(channel, () => Join(settings), EndConsumerAsync);
@@ -216,7 +222,7 @@ internal sealed partial class Mesh
     private static MeshMessage<T> ToMessage<T>(string channel, DurableHeader? header, T value, int partition, ulong offset, DateTimeOffset storedAt)
         => new(header?.Sender.ToNodeId() ?? default, header?.Topic ?? channel, MessageProfile.Durable, header?.MessageId ?? default, value, IsBroadcast: false)
         {
-            Key = header is { OrderingKey: { } key } known && key != DurableChannels.SingleKey(known.StoredId) ? key : null,
+            Key = header?.ChosenKey,
             Partition = partition,
             Offset = offset,
             StoredAt = storedAt,

@@ -131,8 +131,9 @@ internal sealed partial class Mesh
         options ??= new SubscribeOptions();
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Concurrency, 1, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Capacity ?? 1, 1, nameof(options));
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(HandlerTimeout.OrForever(options.WarnAfter), TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout ?? TimeSpan.MaxValue, TimeSpan.Zero, nameof(options));
-        _ = options.Retry?.ToRule(); // checks it
+        options.Retry?.Check();
         return options;
     }
 }

@@ -26,7 +26,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
         (_node, _values, _durable, _logger) = (node, values, durable, logger);
         (_members, _handlers) = (MemberLists.Of(node), handlers);
         _failures = new HandlerFailures(node, () => durable.Backend, logger);
-        _handlerServices = new HandlerServices(node, values, _failures, handlers);
+        _handlerServices = new HandlerServices(node, values, _failures, handlers, new HandlerWatch(node, durable.Reading.Time, logger));
         _usage = new UsageWarnings(node.Subscribers, durable.Channels, logger);
         stop.Begun.Register(() => durable.Backend?.BeginStop());
         stop.Add(ShutdownPhase.FinishWork, limit => Task.WhenAll(handlers.EndAsync(limit), EndConsumersAsync(stop.WorkTimeLeft, limit)));
@@ -36,6 +36,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
         AnswerReach();
         AnswerKeys();
         AnswerRevocations();
+        durable.Backend?.Inquiry.Start();
         handlers.CreateClasses(this);
     }
 
@@ -137,6 +138,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _handlers.Dispose();
+        _handlerServices.Watch.Dispose();
         await EndConsumersAsync(TimeSpan.Zero, new CancellationToken(canceled: true)).ConfigureAwait(false);
         if (((INodeContext)_node).Standing.IsStarting && !_node.IsStopped && _durable.Backend is { } backend)
         {

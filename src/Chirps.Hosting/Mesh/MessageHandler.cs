@@ -8,8 +8,6 @@ namespace Chirps.Hosting;
 /// <summary>Passes the messages of a subscription to its handler, one after the other or concurrently. A message counts as processed when the handler has returned.</summary>
 internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 {
-    private static readonly RetryRule _defaultRetry = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(500), TimeSpan.MaxValue, AttemptsMax: 8);
-
     private readonly MeshSubscription _subscription;
     private readonly Func<T, MeshMessage<T>, CancellationToken, ValueTask> _handler;
     private readonly HandlerServices _services;
@@ -17,7 +15,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
     private readonly SubscribeOptions _options;
     private readonly HandlerFailures _failures;
     private readonly MeshMetrics _metrics;
-    private readonly RetryRule _retry;
+    private readonly SubscriberRetries _retries;
     private readonly CancellationTokenSource _ending = new();
     private readonly HandlerPump<InboundMessage> _pump;
     private volatile bool _isDisposed;
@@ -29,7 +27,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
     {
         (_subscription, _handler, _options, _services) = (subscription, handler, options, services);
         (_values, _failures, _metrics) = (services.Values, services.Failures, services.Node.Counters);
-        _retry = options.Retry?.ToRule() ?? _defaultRetry;
+        _retries = new SubscriberRetries(options.Retry?.ToRule(_failures.Log));
 
         // OnError gets the payload after the handler, which may have changed its array.
         subscription.KeepsPayloads = MessageValues.IsBytes<T>() && options.OnError is null;
@@ -42,6 +40,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
         {
             IsRepeatable = static message => message.Profile == Profile.Durable,
         };
+        services.Watch.Add(_pump, Topic, options, static message => message);
     }
 
     public string Topic => _subscription.Topic;
@@ -121,6 +120,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                         await HandlerTimeout.CallAsync(_handler, attempt == 1 ? read : read with { Attempt = attempt }, _options.Timeout, _ending.Token).ConfigureAwait(false);
                     }
 
+                    _retries.Succeed();
                     break;
                 }
                 catch (Exception exception) when (!isRead && exception is not OutOfMemoryException)
@@ -145,7 +145,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                 catch (Exception exception)
                 {
                     begun ??= _failures.Time.GetTimestamp();
-                    if (message.Profile != Profile.Durable || _retry.PauseAfter(attempt, _failures.Time.GetElapsedTime(begun.Value), Random.Shared.NextDouble()) is not { } pause)
+                    if (message.Profile != Profile.Durable || _retries.PauseAfter(exception, attempt, begun.Value, _failures.Time) is not { } pause)
                     {
                         isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Threw, attempt).ConfigureAwait(false);
                         break;

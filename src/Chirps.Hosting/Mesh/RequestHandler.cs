@@ -37,6 +37,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
         _queue = new MessageQueue<InboundRequest>(options.Capacity ?? limits.SubscriberQueue, MemoryShare.AtMost(limits.SubscriberQueueBytes));
         requests.Respond(topic, TryTake, isAnnounced: false);
         _pump = new HandlerPump<InboundRequest>(_queue, options.Concurrency, HandleAsync, services.Failures.Log, CancellationToken.None);
+        services.Watch.Add(_pump, topic, options, static request => request.Message);
     }
 
     public string Topic { get; }

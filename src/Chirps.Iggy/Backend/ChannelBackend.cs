@@ -1,5 +1,6 @@
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Channels;
+using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
@@ -61,8 +62,11 @@ internal sealed class ChannelBackend(
     /// <summary>The connection to the server.</summary>
     internal StoreLink Link => link;
 
-    /// <summary>Tells the members about deleted channels.</summary>
-    internal DeletedChannels Deleted { get; } = new(node, link);
+    /// <summary>Tells the members about changed channels.</summary>
+    internal ChannelNotices Notices { get; } = new(node, link, reading);
+
+    /// <inheritdoc cref="WorkInquiry"/>
+    internal WorkInquiry Inquiry { get; } = new(node, reading);
 
     /// <summary>The services of all readers.</summary>
     internal ReadServices Reading => reading;
@@ -295,7 +299,7 @@ internal sealed class ChannelBackend(
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
         var parts = new IAsyncDisposable?[] { Lags, _names, _orphans, Cleaner, _reader, _outboxWatch, _storeWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
         await Cleanup.RunAsync(loggers.CreateLogger(LogCategory), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
-        Deleted.Dispose();
+        Notices.Dispose();
         feeds.Close();
     }
 

@@ -28,6 +28,14 @@ internal sealed class ChannelReports(IChannelStore store, ChannelState channel)
         return [.. readers.Zip(progress, (reader, done) => LagOf(reader, [.. partitions.Zip(done, LagOf)]))];
     }
 
+    /// <summary>Returns the lag for names as operators know them. A name without progress may be that of a group.</summary>
+    public async Task<IReadOnlyList<ConsumerLag>> LagOfNamedAsync(IReadOnlyList<string> names, CancellationToken cancellationToken)
+    {
+        var lags = await LagAsync(names, cancellationToken).ConfigureAwait(false);
+        var recorded = lags.All(HasProgress) ? [] : await LagOfAllAsync([], cancellationToken).ConfigureAwait(false);
+        return [.. lags.Select(lag => recorded.FirstOrDefault(one => one.IsGroup && one.Consumer == lag.Consumer && !HasProgress(lag), lag))];
+    }
+
     /// <summary>Returns the lag of the members' readers that have progress, and of all recorded readers and groups.</summary>
     public async Task<IReadOnlyList<ConsumerLag>> LagOfAllAsync(IEnumerable<MemberId> members, CancellationToken cancellationToken)
     {

@@ -11,7 +11,7 @@ namespace Chirps.Iggy.Durable;
 /// <summary>Implements <see cref="IDurableChannels"/> with the backend of a node.</summary>
 /// <param name="find">Returns the backend; <see langword="null"/> while no node with a route to it is running.</param>
 /// <param name="feeds">The watchers of the outbox.</param>
-internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds) : IDurableChannels
+internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds) : IDurableChannels
 {
     public DurableStatus Status => find() is { } backend ? backend.Status : new DurableStatus(false, null, default, "", new OutboxReport(0, 0, 0, 0));
 
@@ -91,21 +91,6 @@ internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds
         }, cancellationToken).ConfigureAwait(false);
     }
 
-    public Task<IReadOnlyList<ConsumerLag>> LagAsync(string channel, IReadOnlyList<string>? consumers, CancellationToken cancellationToken)
-    {
-        CheckName(channel, "channel");
-        foreach (var consumer in consumers ?? [])
-        {
-            CheckName(consumer, "consumer");
-        }
-
-        return DiscoverAndRequestAsync<IReadOnlyList<ConsumerLag>>(async (backend, store) =>
-        {
-            var reports = new ChannelReports(store, await store.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel));
-            return await (consumers is { Count: > 0 } ? reports.LagAsync(consumers, cancellationToken) : reports.LagOfAllAsync(backend.Members, cancellationToken)).ConfigureAwait(false);
-        }, cancellationToken);
-    }
-
     public Task EmptyAsync(string channel, CancellationToken cancellationToken) => ChangeAsync(channel, store => store.EmptyAsync(channel, cancellationToken), cancellationToken);
 
     public Task DeleteAsync(string channel, CancellationToken cancellationToken) => ChangeAsync(channel, store => store.DeleteAsync(channel, cancellationToken), cancellationToken);
@@ -127,20 +112,22 @@ internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds
         }, cancellationToken).ConfigureAwait(false);
     }
 
-    public Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken)
+    public async Task<PartitionChange> SetPartitionsAsync(string channel, int count, bool force, CancellationToken cancellationToken)
     {
         CheckName(channel, "channel");
-        CheckName(reader, "reader");
-        return DiscoverAndRequestAsync(async (backend, store) =>
+        CheckNotOwn(channel);
+        if (DurableChannels.IsOfProvider(channel))
         {
-            _ = await store.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
-            if (await GroupProbe.IsRunningAsync(store, channel, reader, cancellationToken).ConfigureAwait(false))
-            {
-                throw new ChannelException(ChannelFault.Refused, $"group '{reader}' is running, and would handle its messages again. Stop it on all nodes first");
-            }
+            throw new ArgumentException("channel: belongs to a stream provider, whose tokens are valid only in their partition");
+        }
 
-            return await store.RemoveReaderAsync(channel, reader, cancellationToken).ConfigureAwait(false);
-        }, cancellationToken);
+        if (count is < 1 or > IggyOptions.PartitionsMax)
+        {
+            throw new ArgumentException($"count: must be 1 to {IggyOptions.PartitionsMax}");
+        }
+
+        await (find()?.UseAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
+        return await DiscoverAndRequestAsync((backend, store) => new PartitionCommand(backend, store, channel).RunAsync(count, force, cancellationToken), cancellationToken).ConfigureAwait(false);
     }
 
     public Task<int> ResendAsync(string channel, int? limit, CancellationToken cancellationToken)
@@ -244,7 +231,7 @@ internal sealed class MeshChannels(Func<ChannelBackend?> find, OutboxFeeds feeds
         {
             _ = await store.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
             await change(store).ConfigureAwait(false);
-            await backend.Deleted.AnnounceAsync(channel).ConfigureAwait(false);
+            await backend.Notices.AnnounceAsync(channel).ConfigureAwait(false);
             return true;
         }, cancellationToken).ConfigureAwait(false);
     }

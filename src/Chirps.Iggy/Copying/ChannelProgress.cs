@@ -118,7 +118,8 @@ internal sealed class ChannelProgress
 
     private static ulong DoneOf(ulong[] done, uint partition, ulong end) => partition < done.Length && done[partition] <= end ? done[partition] : 0;
 
-    private static bool IsReader(string reader) => !IsCopyMark(reader) && !reader.StartsWith(HandoverPrefix, StringComparison.Ordinal);
+    private static bool IsReader(string reader)
+        => !IsCopyMark(reader) && !reader.StartsWith(HandoverPrefix, StringComparison.Ordinal) && !reader.StartsWith(DurableChannels.MovedPrefix, StringComparison.Ordinal);
 
     /// <summary>Returns the names under which a recorded reader may have progress.</summary>
     private static IEnumerable<string> ReadersOf(ReaderRecord record)

@@ -120,8 +120,7 @@ internal sealed class SharedPartition(ReadServices services, PartitionClaim clai
 
     protected override void Begin(ulong done, WorkProgress? progress, ulong recordBefore)
     {
-        var saved = progress?.Keys.Select(static key => key.From).Append(progress.Next).Min() ?? 0;
-        _done = Start = Math.Max(earliest, Math.Max(done, saved));
+        _done = Start = Math.Max(earliest, Math.Max(done, progress?.Done ?? 0));
         _crashed = progress?.Keys.FirstOrDefault(key => key.From == Start) ?? default;
         _recordBefore = Math.Min(recordBefore, Start + RecordedMax);
     }

@@ -28,6 +28,18 @@ public static class DurableChannels
     /// <summary>The channel whose order decides which member of a group owns a partition.</summary>
     internal const string GroupLog = "chirps.groups";
 
+    /// <summary>The channel that records which groups are paused, and where they were moved.</summary>
+    internal const string Steering = "chirps.steering";
+
+    /// <summary>The prefix of the consumer names in which a group stores its progress after a move, followed by the id of the move.</summary>
+    internal const string MovedPrefix = "chirps.moved/";
+
+    /// <summary>The prefix of the channels of <c>AddChirpsStreams</c>, followed by the service, a slash and the provider.</summary>
+    internal const string ProviderPrefix = "orleans/";
+
+    /// <summary>The group that reads such a channel.</summary>
+    internal const string ProviderGroup = "orleans";
+
     /// <summary>The prefix of the channels in which version 0.3 stored the retries of groups, followed by partition, group and channel.</summary>
     internal const string RetriesPrefix = "chirps.retries/";
 
@@ -62,6 +74,9 @@ public static class DurableChannels
 
     internal static bool IsArchive(string channel) => channel.StartsWith(ArchivePrefix, StringComparison.Ordinal);
 
+    /// <summary>Whether a channel has the events of a provider of <c>AddChirpsStreams</c>.</summary>
+    internal static bool IsOfProvider(string channel) => channel.StartsWith(ProviderPrefix, StringComparison.Ordinal) && channel.IndexOf('/', ProviderPrefix.Length) > 0;
+
     /// <summary>Returns a unique ordering key for a message that needs no order.</summary>
     internal static string SingleKey(Guid id) => id.ToString("N");
 
@@ -87,7 +102,7 @@ public static class DurableChannels
     /// <summary>Returns the number of partitions for a new channel.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="partitions">The configured number for channels other than inboxes.</param>
-    public static int PartitionsOf(string channel, int partitions) => IsInbox(channel) || channel == GroupLog ? 1 : partitions;
+    public static int PartitionsOf(string channel, int partitions) => IsInbox(channel) || channel is GroupLog or Steering ? 1 : partitions;
 
     /// <summary>Returns the partitioning of a message. Messages with the same ordering key go to the same partition, and so keep their order.</summary>
     /// <param name="channel">The channel.</param>

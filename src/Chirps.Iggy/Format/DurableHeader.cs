@@ -41,4 +41,7 @@ public readonly record struct DurableHeader(
 
     /// <summary>Set only when a dead letter is written. Readers find it in <see cref="ChannelItem.Dead"/>.</summary>
     internal DeadLetterHeaders? Dead { get; init; }
+
+    /// <summary>The ordering key, unless it was generated for a message without one.</summary>
+    internal string? ChosenKey => OrderingKey == DurableChannels.SingleKey(StoredId) ? null : OrderingKey;
 }

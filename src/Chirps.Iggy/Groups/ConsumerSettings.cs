@@ -13,6 +13,15 @@ internal sealed record ConsumerSettings(
     /// <summary>After how long <see cref="Handle"/> cancels the token of a handler; <see langword="null"/> for no limit.</summary>
     public TimeSpan? Timeout { get; init; }
 
+    /// <summary>After how long a running handler is reported.</summary>
+    public TimeSpan WarnAfter { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>By how much outages may extend the retries of a key; <see langword="null"/> if they are not even reported.</summary>
+    public TimeSpan? OutageExtension { get; init; }
+
+    /// <summary>The time at which a new group begins; <see langword="null"/> for the oldest message.</summary>
+    public DateTimeOffset? Start { get; init; }
+
     /// <summary>How long running handlers may delay the release of their partition.</summary>
     public required TimeSpan HandoverTimeout { get; init; }
 

@@ -1,8 +1,6 @@
-using System.Diagnostics;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Node;
-using Chirps.Node.Tracing;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Consumers;
@@ -10,17 +8,6 @@ namespace Chirps.Iggy.Consumers;
 /// <summary>Runs the handler of <c>Consume</c> for the messages of the partitions that this node owns, with retries and dead letters. Thread-safe.</summary>
 internal sealed partial class GroupConsumer : IAsyncDisposable
 {
-    /// <summary>The messages behind one whose handler runs for this long no longer take the memory that other keys need.</summary>
-    private const long SlowMilliseconds = 2000;
-
-    /// <summary>A handler that still runs this long after its token was canceled is reported, and no longer delays a handover.</summary>
-    private const long StuckMilliseconds = 5000;
-
-    private static readonly TimeSpan _watchInterval = TimeSpan.FromSeconds(1);
-
-    /// <summary>How long a message that may have ended a process waits for such a message of another group.</summary>
-    private static readonly TimeSpan _suspectTimeout = TimeSpan.FromSeconds(30);
-
     private readonly INodeContext _node;
     private readonly ChannelBackend _backend;
     private readonly ReadServices _services;
@@ -34,6 +21,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     private readonly GroupMember _member;
     private readonly GuardedTimer _timer;
     private readonly Lazy<Task> _ending;
+    private readonly Outage _outage;
 
     /// <summary>A message that may have ended a process. It runs alone, so that no other message is blamed for the next crash.</summary>
     private Attempt? _suspect;
@@ -50,9 +38,17 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         _older = new OlderConsumers(node, settings.Channel, settings.Group);
         _timer = new GuardedTimer(OnTimer, log, _services.Time);
         _ending = new Lazy<Task>(LeaveAsync);
+        _outage = new Outage((long)settings.OutageExtension.GetValueOrDefault().TotalMilliseconds);
+        _noPlace = _services.Health.Track(ProblemKind.NoPlace, $"group {settings.Group} of channel {settings.Channel}");
+        _noSuccess = _services.Health.Track(ProblemKind.NoSuccess, $"group {settings.Group} of channel {settings.Channel}");
+
+        // The end is that of this moment: the store is asked later, and what is published until then must not be skipped.
+        var now = _services.Time.GetUtcNow();
         _older.Member = _member = new GroupMember(_services, settings.Channel, settings.Group, node.Self.ToString(), _older.ExistAsync, ConsumeAsync)
         {
             OnIdle = (idle, partitions) => LogIdle(log, idle, settings.Group, settings.Channel, partitions),
+            OldestRunning = OldestRunning,
+            BeginsAt = settings.Start > now ? now : settings.Start,
         };
         _member.Start();
     }
@@ -78,6 +74,8 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         await _member.DisposeAsync().ConfigureAwait(false);
         _older.Dispose();
         await _timer.DisposeAsync().ConfigureAwait(false);
+        _noPlace.Dispose();
+        _noSuccess.Dispose();
     }
 
     private async Task ConsumeAsync(PartitionClaim claim)
@@ -98,22 +96,25 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         await reading.ConfigureAwait(false);
     }
 
-    /// <summary>Waits for the running messages of a partition. The waiting ones are left to the next owner.</summary>
+    /// <summary>Serves other keys until the running messages of a partition have ended, and then waits for those that it has started meanwhile.</summary>
     private async Task DrainAsync(PartitionConsumer partition)
     {
         lock (_gate)
         {
-            if (_suspect?.Partition == partition && !_running.Contains(_suspect))
-            {
-                _suspect = null;
-            }
+            partition.Change(work => work.ServeUntilEnded(Running().Select(static attempt => attempt.Item)));
         }
 
-        Pump();
         var since = _services.Now;
         for (var ended = _attemptEnded.Next; IsRunning(); ended = _attemptEnded.Next)
         {
-            if (_services.Now - since >= _settings.HandoverTimeout.TotalMilliseconds)
+            // Nothing starts in the last tenth of the time, so that short handlers are not canceled with the long ones.
+            var left = _settings.HandoverTimeout - TimeSpan.FromMilliseconds(_services.Now - since);
+            if (left <= _settings.HandoverTimeout / 10)
+            {
+                partition.Change(static work => work.ServeUntilEnded([]));
+            }
+
+            if (left <= TimeSpan.Zero)
             {
                 partition.Claim.Cancel();
             }
@@ -131,11 +132,15 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             }
         }
 
+        Pump();
+
+        IEnumerable<Attempt> Running() => _running.Where(attempt => attempt.Partition == partition && attempt.Stuck is null);
+
         bool IsRunning()
         {
             lock (_gate)
             {
-                return _running.Any(attempt => attempt.Partition == partition && attempt.Stuck is null);
+                return Running().Any();
             }
         }
     }
@@ -146,15 +151,22 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         lock (_gate)
         {
             var now = _services.Now;
+            if (_suspect is not null && !_running.Contains(_suspect) && _suspect.Partition.Claim.Revoked.IsCompleted)
+            {
+                _suspect = null;
+            }
+
             while (_suspect is null && _running.Count < _settings.Concurrency && TryTake(now) is { } attempt)
             {
-                if (attempt.Item.Crashes > 0)
+                // A suspect of a moving partition is left to the next owner.
+                if (attempt.Item.Crashes == 0)
+                {
+                    Start(attempt, now);
+                }
+                else if (!attempt.Partition.Claim.Revoked.IsCompleted)
                 {
                     _suspect = attempt;
-                    break;
                 }
-
-                Start(attempt, now);
             }
 
             if (_suspect is { } suspect && !_running.Contains(suspect) && _running.All(static attempt => attempt.Stuck is not null))
@@ -162,16 +174,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
                 Start(suspect, now);
             }
 
-            var due = _running.Count > 0 ? now + (long)_watchInterval.TotalMilliseconds : long.MaxValue;
-            foreach (var partition in _partitions)
-            {
-                // A retry that is already due waits for a running handler or for the claim, whose change pumps again.
-                if (partition.NextDue is { } retry && retry > now)
-                {
-                    due = Math.Min(due, retry);
-                }
-            }
-
+            var due = NextDue(now);
             if (due < _timerAt)
             {
                 _timerAt = due;
@@ -180,14 +183,47 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes the next message that can be handled, from each partition in turn.</summary>
+    /// <summary>Returns when the next retry, probe or check is due. One that is overdue waits for a running handler or for the claim, whose change pumps again.</summary>
+    private long NextDue(long now)
+    {
+        var due = _outage.ProbeAt > now ? _outage.ProbeAt : long.MaxValue;
+        var isWatching = _running.Count > 0 || _noPlace.IsReported || _noSuccess.IsReported;
+        foreach (var partition in _partitions)
+        {
+            if (partition.Read(static work => work.NextDue) is { } retry && retry > now)
+            {
+                (due, isWatching) = (Math.Min(due, retry), true);
+            }
+        }
+
+        return isWatching ? Math.Min(due, now + (long)_watchInterval.TotalMilliseconds) : due;
+    }
+
+    /// <summary>Takes the next message, or during an outage the next probe.</summary>
     private Attempt? TryTake(long now)
+    {
+        if (!_outage.IsProbing)
+        {
+            return TryTake(now, isUntried: false);
+        }
+
+        if (now < _outage.ProbeAt || (TryTake(now, _outage.WantsUntried) ?? TryTake(now, !_outage.WantsUntried)) is not { } probe)
+        {
+            return null;
+        }
+
+        _outage.Probe(now);
+        return probe;
+    }
+
+    /// <summary>Takes the next message that can be handled, from each partition in turn.</summary>
+    private Attempt? TryTake(long now, bool isUntried)
     {
         for (var tried = 0; tried < _partitions.Count && !_isCanceled; tried++)
         {
             _turn = (_turn + 1) % _partitions.Count;
             var partition = _partitions[_turn];
-            if (partition.TryStart(now) is not { } item)
+            if (partition.TryStart(now, isUntried) is not { } item)
             {
                 continue;
             }
@@ -231,6 +267,12 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
                 _suspect = null;
             }
 
+            if (isHandled && _lastFailure is not null && !IsForOtherGroup(attempt.Item))
+            {
+                _lastFailure = null;
+                _outage.Succeed(_services.Now);
+            }
+
             attempt.Stuck?.Dispose();
             attempt.Partition.End(attempt.Item, isHandled, retryAfter);
         }
@@ -238,212 +280,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         _attemptEnded.Raise();
     }
 
-    /// <summary>Finds slow handlers and those that ignore their token, and starts retries.</summary>
-    private void OnTimer()
-    {
-        lock (_gate)
-        {
-            var now = _services.Now;
-            _timerAt = long.MaxValue;
-            foreach (var attempt in _running.Where(attempt => attempt.Stuck is null && now - attempt.StartedAt >= SlowMilliseconds))
-            {
-                attempt.Partition.Block(attempt.Item);
-                if (attempt.Token.IsCancellationRequested || now >= attempt.TimesOutAt)
-                {
-                    attempt.CanceledAt ??= now;
-                }
-
-                if (now - attempt.CanceledAt >= StuckMilliseconds)
-                {
-                    attempt.Stuck = _services.Health.Track(ProblemKind.Handler, _settings.Channel, attempt.Item.Message.Partition);
-                    attempt.Stuck.Report($"group {_settings.Group}, offset {attempt.Item.Message.Offset}");
-                    _attemptEnded.Raise();
-                }
-            }
-        }
-
-        Pump();
-    }
-
-    private async Task RunAsync(Attempt attempt)
-    {
-        var item = attempt.Item;
-        var isHandled = false;
-        TimeSpan? retryAfter;
-        try
-        {
-            var (hasRun, failure) = item.Crashes >= OwnedPartition.CrashesMax ? (true, new CrashedHandlerException(item.Crashes)) : await TryAsync(attempt).ConfigureAwait(false);
-            isHandled = hasRun && failure is null;
-            retryAfter = isHandled ? null : TimeSpan.Zero;
-
-            // A canceled handler has not failed. Its message is handled again, by this member or the next one.
-            if (failure is not null && !attempt.Token.IsCancellationRequested)
-            {
-                retryAfter = await FailAsync(attempt, failure).ConfigureAwait(false);
-            }
-        }
-        catch (Exception exception)
-        {
-            // An attempt that never ends would hold up its key and the handover.
-            ChannelReader.LogBroken(_services.Log, exception);
-            retryAfter = _watchInterval;
-        }
-
-        End(attempt, isHandled, retryAfter);
-        Pump();
-    }
-
-    /// <summary>Records the attempt if that is needed, and calls the handler if the claim is still active.</summary>
-    private async Task<(bool HasRun, Exception? Failure)> TryAsync(Attempt attempt)
-    {
-        var hasTurn = attempt.Item.Crashes > 0 && await WaitForTurnAsync(attempt).ConfigureAwait(false);
-        try
-        {
-            var mayRun = await attempt.Partition.RecordIfSuspectAsync(attempt.Item).ConfigureAwait(false);
-            if (!mayRun || !attempt.Partition.Claim.IsActive)
-            {
-                return (false, null);
-            }
-
-            attempt.TimesOutAt = _settings.Timeout is { Ticks: >= 0 } timeout ? _services.Now + (long)timeout.TotalMilliseconds : long.MaxValue;
-            return (true, await HandleAsync(attempt.Item, attempt.Token).ConfigureAwait(false));
-        }
-        finally
-        {
-            attempt.TimesOutAt = long.MaxValue;
-            if (hasTurn)
-            {
-                _services.SuspectTurn.Release();
-            }
-        }
-    }
-
-    private async Task<bool> WaitForTurnAsync(Attempt attempt)
-    {
-        try
-        {
-            return await _services.SuspectTurn.WaitAsync(_suspectTimeout, attempt.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            return false;
-        }
-    }
-
-    /// <returns>The error; <see langword="null"/> if the message was handled.</returns>
-    private async Task<Exception?> HandleAsync(WorkItem item, CancellationToken cancellationToken)
-    {
-        var header = item.Message.Header;
-        if (header?.Group is { } only && only != _settings.Group)
-        {
-            return null; // a dead letter that was resent to another group
-        }
-
-        using var span = MeshTracing.StartHandling(_node.Self.ToString(), _settings.Channel, header?.Trace ?? default);
-        span.Activity?.SetTag("chirps.source", header?.Sender.ToString()).SetTag("messaging.message.id", header?.MessageId.ToString())
-            .SetTag("messaging.consumer.group.name", _settings.Group).SetTag("chirps.attempt", RetryRule.Next(item.Attempts));
-        try
-        {
-            await _settings.Handle(item.Message, RetryRule.Next(item.Attempts), cancellationToken).ConfigureAwait(false);
-            return null;
-        }
-        catch (Exception exception)
-        {
-            span.Activity?.SetStatus(ActivityStatusCode.Error, exception.Readable().Message);
-            return exception;
-        }
-    }
-
-    /// <returns>The pause before the next attempt; <see langword="null"/> if the message was given up.</returns>
-    private async Task<TimeSpan?> FailAsync(Attempt attempt, Exception failure)
-    {
-        _node.CountHandlerFailure(failure is UnreadableMessageException ? HandlerFailure.Unreadable : HandlerFailure.Threw);
-        var item = attempt.Item;
-        RetryRule? rule = failure is UnreadableMessageException ? null : _settings.Retry;
-
-        // Crashes are already counted as attempts.
-        var pause = failure is CrashedHandlerException ? null : attempt.Partition.Fail(item, rule);
-        if (pause is null)
-        {
-            return await GiveUpAsync(attempt, failure).ConfigureAwait(false) ? null : TimeSpan.Zero;
-        }
-
-        LogRetry(_log, _settings.Channel, _settings.Group, item.Message.Partition, item.Message.Offset, item.Message.Header?.OrderingKey, item.Attempts, pause.Value, failure);
-        return pause;
-    }
-
-    /// <summary>Stores a message as a dead letter.</summary>
-    /// <returns>Whether the message is processed.</returns>
-    private async Task<bool> GiveUpAsync(Attempt attempt, Exception failure)
-    {
-        var (message, self) = (attempt.Item.Message, _node.Self);
-        var (reason, cause) = failure switch
-        {
-            UnreadableMessageException => (DeadLetterHeaders.Unreadable, failure.InnerException!),
-            CrashedHandlerException => (DeadLetterHeaders.Unanswered, failure),
-            _ => (DeadLetterHeaders.Refused, failure),
-        };
-        var dead = new DeadLetterHeaders(reason, _settings.Channel, message.Partition, message.Offset, _settings.Group)
-        {
-            Error = $"{cause.GetType()}: {cause.Readable().Message}",
-            Consumer = self.ToString(),
-            Attempts = attempt.Item.Attempts,
-        };
-        var header = message.Header ?? new DurableHeader(DurableCodec.MessageIdOf(message.Id == 0 ? 1 : message.Id), self, _settings.Channel, default);
-        header = header with { Headers = _settings.DeadLetterHeaders?.Invoke(message) ?? header.Headers };
-        var outcome = DeadLetterWriter.WhyNone(_settings.Channel)
-            ?? (await _backend.DeadLetterAsync(header, message.Payload, dead, _log, () => attempt.Partition.Claim.Revoked.IsCompleted).ConfigureAwait(false))?.ToString();
-        if (outcome is null)
-        {
-            return false;
-        }
-
-        LogGivenUp(_log, _settings.Channel, _settings.Group, message.Partition, message.Offset, attempt.Item.Attempts, outcome, cause);
-        try
-        {
-            _settings.GivenUp?.Invoke(message, cause);
-        }
-        catch (Exception exception)
-        {
-            LogBroken(_log, _settings.Channel, exception);
-        }
-
-        return true;
-    }
-
-    [LoggerMessage(3270, LogLevel.Warning, "A consumer of channel {Channel}, group {Group}, failed with the message at partition {Partition}, "
-        + "offset {Offset}, key {Key}, attempt {Attempt}; it will be retried in {Pause}")]
-    private static partial void LogRetry(ILogger logger, string channel, string group, int partition, ulong offset, string? key, int attempt, TimeSpan pause, Exception exception);
-
-    [LoggerMessage(3271, LogLevel.Error, "A consumer of channel {Channel}, group {Group}, gave up the message at partition {Partition}, "
-        + "offset {Offset}, after {Attempts} attempts. Dead letter: {Outcome}")]
-    private static partial void LogGivenUp(ILogger logger, string channel, string group, int partition, ulong offset, int attempts, string outcome, Exception exception);
-
     [LoggerMessage(3273, LogLevel.Warning, "Consumers {Idle} of group {Group} receive no messages of channel {Channel}, which has only {Partitions} partitions, "
-        + "each read by one consumer. To get more in new channels, set Chirps:Backends:Iggy:Partitions")]
+        + "each read by one consumer. To add partitions, run: chirps channels NAME --partitions COUNT")]
     private static partial void LogIdle(ILogger logger, string idle, string group, string channel, int partitions);
-
-    [LoggerMessage(3274, LogLevel.Error, "The error handler of a consumer of channel {Channel} failed")]
-    private static partial void LogBroken(ILogger logger, string channel, Exception exception);
-
-    /// <summary>One attempt to handle a message.</summary>
-    private sealed class Attempt(PartitionConsumer partition, WorkItem item)
-    {
-        public PartitionConsumer Partition => partition;
-
-        public WorkItem Item => item;
-
-        public long StartedAt { get; set; }
-
-        public CancellationToken Token { get; set; }
-
-        /// <summary>When the timeout cancels the token of the running handler.</summary>
-        public long TimesOutAt { get; set; } = long.MaxValue;
-
-        /// <summary>When its token was first seen canceled.</summary>
-        public long? CanceledAt { get; set; }
-
-        /// <summary>Set when the handler has ignored its token.</summary>
-        public DurableProblem? Stuck { get; set; }
-    }
 }

@@ -1,5 +1,6 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
+using Chirps.Iggy.Durable;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Consumers;
@@ -16,7 +17,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
     private readonly ReadServices _services;
     private readonly LocalMember _member;
     private readonly GroupSession _session;
-    private readonly Func<CancellationToken, Task<bool>> _hasOlderMembers;
+    private readonly Func<CancellationToken, Task<bool>> _hasOlderMembers = static _ => Task.FromResult(false);
     private readonly Func<PartitionClaim, Task> _work;
     private readonly ChangeSignal _changed = new();
     private readonly ChangeSignal _channelChanged = new();
@@ -24,6 +25,8 @@ internal sealed partial class GroupMember : IAsyncDisposable
     private readonly Dictionary<Grant, PartitionClaim> _claims = []; // used only by FollowGrantsAsync
     private Task _running = Task.CompletedTask;
     private volatile int _partitions;
+    private bool _hasRegistered;
+    private bool _isPaused;
 
     /// <param name="services">The services of the readers.</param>
     /// <param name="channel">The channel.</param>
@@ -32,14 +35,24 @@ internal sealed partial class GroupMember : IAsyncDisposable
     /// <param name="hasOlderMembers">Returns whether the group has members of version 0.3, which do not use the group log.</param>
     /// <param name="work">Works on a partition until the claim is revoked, and then releases it.</param>
     public GroupMember(ReadServices services, string channel, string group, string node, Func<CancellationToken, Task<bool>> hasOlderMembers, Func<PartitionClaim, Task> work)
+        : this(services, new LocalMember(channel, group, GroupMemberId.New(node)), work) => _hasOlderMembers = hasOlderMembers;
+
+    private GroupMember(ReadServices services, LocalMember member, Func<PartitionClaim, Task> work)
     {
-        (_services, _hasOlderMembers, _work) = (services, hasOlderMembers, work);
-        _member = new LocalMember(channel, group, $"{node}/{Guid.NewGuid().ToString("N")[..12]}");
+        (_services, _member, _work) = (services, member, work);
         _session = services.Join(_member);
     }
 
     /// <summary>Called with the nodes that get no partition and the number of partitions, if this member is among them.</summary>
     public Action<string, int>? OnIdle { get; init; }
+
+    /// <summary>Returns the message of a partition that has run for the longest time.</summary>
+    public Func<int, RunningMessage?>? OldestRunning { get; init; }
+
+    /// <summary>The time at which the group begins if it is new; <see langword="null"/> for the oldest message.</summary>
+    public DateTimeOffset? BeginsAt { get; init; }
+
+    public string Channel => _member.Channel;
 
     /// <summary>Whether it creates the channel if that is missing.</summary>
     public bool CreatesChannel { get; init; } = true;
@@ -50,9 +63,22 @@ internal sealed partial class GroupMember : IAsyncDisposable
     /// <summary>Whether it has a partition.</summary>
     public bool HasClaims => _session.Read(_ => _member.Grants.Count > 0);
 
-    public void Start() => _running = Task.WhenAll(
-        Task.Run(() => _services.GuardAsync("Watching the channel of a group", WatchChannelAsync, _leaving.Token)),
-        Task.Run(() => _services.GuardAsync("Following the grants of a group", FollowGrantsAsync, CancellationToken.None)));
+    /// <summary>Starts a member that wants a fixed number of partitions, also of a paused group.</summary>
+    public static GroupMember StartHolding(ReadServices services, LocalMember member, Func<PartitionClaim, Task> work)
+    {
+        var holder = new GroupMember(services, member, work);
+        holder._running = holder.StartFollowing();
+        return holder;
+    }
+
+    public void Start()
+    {
+        _services.Members[this] = true;
+        _running = Task.WhenAll(Task.Run(() => _services.GuardAsync("Watching the channel of a group", WatchChannelAsync, _leaving.Token)), StartFollowing());
+    }
+
+    /// <summary>Returns the partitions that it owns.</summary>
+    public IEnumerable<OwnedWork> Describe() => _session.Read(_ => _member.Grants.Keys.ToArray()).Select(partition => new OwnedWork(_member.Group, partition, OldestRunning?.Invoke(partition)));
 
     /// <summary>Checks the channel now.</summary>
     public void Refresh() => _channelChanged.Raise();
@@ -64,7 +90,10 @@ internal sealed partial class GroupMember : IAsyncDisposable
         await _leaving.CancelAsync().ConfigureAwait(false);
         _changed.Raise();
         await _running.ConfigureAwait(false);
+        _services.Members.TryRemove(this, out _);
     }
+
+    private Task StartFollowing() => Task.Run(() => _services.GuardAsync("Following the grants of a group", FollowGrantsAsync, CancellationToken.None));
 
     private async Task FollowGrantsAsync()
     {
@@ -92,7 +121,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
                 claim.Update();
             }
 
-            var idleNodes = idle.Contains(_member.Id) ? string.Join(", ", idle.Select(static id => id.Split('/')[0])) : "";
+            var idleNodes = idle.Contains(_member.Id) ? string.Join(", ", idle.Select(GroupMemberId.NodeOf)) : "";
             if (idleNodes.Length > 0 && idleNodes != reportedIdle)
             {
                 OnIdle?.Invoke(idleNodes, Partitions);
@@ -130,6 +159,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
     {
         using var problem = _services.Health.Track(ProblemKind.Channel, _member.Channel);
         (StoreConnection? Connection, ulong? Created, int? Partitions)? known = null;
+        ChannelSummary? knownSteering = null;
         var isWaiting = false;
         while (!_leaving.IsCancellationRequested)
         {
@@ -143,9 +173,15 @@ internal sealed partial class GroupMember : IAsyncDisposable
                 if (known != current || channel is null)
                 {
                     await RegisterAsync(store).ConfigureAwait(false);
-                    known = current;
                 }
 
+                var steering = await _services.Channels.FindAsync(store, DurableChannels.Steering).WaitAsync(_leaving.Token).ConfigureAwait(false);
+                if (known != current || channel is null || steering != knownSteering)
+                {
+                    await FollowPauseAsync(store).ConfigureAwait(false);
+                }
+
+                (known, knownSteering) = (current, steering);
                 var wasWaiting = isWaiting;
                 isWaiting = await _hasOlderMembers(_leaving.Token).ConfigureAwait(false);
                 if (isWaiting && !wasWaiting)
@@ -154,7 +190,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
                 }
 
                 isMember = !isWaiting;
-                var wanted = isMember ? Math.Min(_partitions, GroupState.PartitionsMax) : 0;
+                var wanted = isMember && !_isPaused ? Math.Min(_partitions, GroupState.PartitionsMax) : 0;
                 if (_session.Read(_ => _member.Partitions) != wanted)
                 {
                     _session.Change(() => _member.Partitions = wanted);
@@ -184,8 +220,36 @@ internal sealed partial class GroupMember : IAsyncDisposable
         _partitions = CreatesChannel
             ? await source.PartitionsAsync(channel, _leaving.Token).ConfigureAwait(false)
             : (await store.DescribeAsync(channel, ExactEnds.None, _leaving.Token).ConfigureAwait(false))?.Partitions.Count ?? 0;
+
+        // Only once: if the channel is created again later, this group needs all its messages.
+        if (!_hasRegistered && BeginsAt is { } time)
+        {
+            await _services.Steering.BeginAsync(store, channel, _member.Group, _partitions, time, _leaving.Token).ConfigureAwait(false);
+        }
+
         await store.TryRegisterAsync(channel, ReaderKind.Group, _member.Group, _leaving.Token).ConfigureAwait(false);
+        _hasRegistered = true;
     }
+
+    private async Task FollowPauseAsync(IChannelStore store)
+    {
+        var wasPaused = _isPaused;
+        _isPaused = (await _services.Steering.FindAsync(store, _member.Channel, _member.Group, _leaving.Token).ConfigureAwait(false)).Paused;
+        if (_isPaused && !wasPaused)
+        {
+            LogPaused(_services.Log, _member.Group, _member.Channel);
+        }
+        else if (wasPaused && !_isPaused)
+        {
+            LogResumed(_services.Log, _member.Group, _member.Channel);
+        }
+    }
+
+    [LoggerMessage(3281, LogLevel.Information, "Group {Group} of channel {Channel} is paused. It gets no messages until you run chirps groups resume")]
+    private static partial void LogPaused(ILogger logger, string group, string channel);
+
+    [LoggerMessage(3282, LogLevel.Information, "Group {Group} of channel {Channel} was resumed")]
+    private static partial void LogResumed(ILogger logger, string group, string channel);
 
     [LoggerMessage(3278, LogLevel.Information, "This member of group {Group} of channel {Channel} gets no messages until the members of version 0.3 have stopped")]
     private static partial void LogWaiting(ILogger logger, string group, string channel);

@@ -3,48 +3,61 @@ using Chirps.Iggy.Channels;
 
 namespace Chirps.Iggy.Consumers;
 
-/// <summary>Finds out whether a group runs, without taking part in the group log.</summary>
+/// <summary>Reads the group log without taking part in it. All methods throw <see cref="StoreException"/> if the store fails.</summary>
 internal static class GroupProbe
 {
     private const int BatchEntries = 1000;
     private const int PauseMilliseconds = 100;
 
-    /// <summary>Returns whether a member renews its session. A crashed member stays in the log until another one removes it, so this waits for up to its timeout.</summary>
-    /// <exception cref="StoreException">The server cannot be reached or refused a request.</exception>
-    public static async Task<bool> IsRunningAsync(IChannelStore store, string channel, string group, CancellationToken cancellationToken)
+    /// <summary>Returns the current state; an empty one if the log has none.</summary>
+    public static async Task<GroupState> ReadAsync(IChannelStore store, CancellationToken cancellationToken)
     {
         if (await store.DescribeAsync(DurableChannels.GroupLog, ExactEnds.None, cancellationToken).ConfigureAwait(false) is null
             || await GroupLog.LoadAsync(store, cancellationToken).ConfigureAwait(false) is not ({ } state, _))
         {
-            return false;
+            return new GroupState();
         }
 
-        var first = await SessionsAsync().ConfigureAwait(false);
-        for (var waited = 0L; first.Any(session => waited < session.Timeout); waited += PauseMilliseconds)
+        await CatchUpAsync(store, state, cancellationToken).ConfigureAwait(false);
+        return state;
+    }
+
+    /// <summary>
+    /// Returns the node of a member whose id matches, and that renews its session. A crashed member stays in the log until another one removes it, so this waits for up to its timeout.
+    /// </summary>
+    public static async Task<string?> FindRunningAsync(IChannelStore store, string channel, string group, Func<string, bool> match, CancellationToken cancellationToken)
+    {
+        var state = await ReadAsync(store, cancellationToken).ConfigureAwait(false);
+        var first = Members();
+        for (var waited = 0L; Members().Any(member => waited < member.Session?.Timeout); waited += PauseMilliseconds)
         {
             await Task.Delay(PauseMilliseconds, cancellationToken).ConfigureAwait(false);
-            if ((await SessionsAsync().ConfigureAwait(false)).Except(first).Any())
+            await CatchUpAsync(store, state, cancellationToken).ConfigureAwait(false);
+            if (Members().Except(first).FirstOrDefault().Id is { } renewed)
             {
-                return true;
+                return GroupMemberId.NodeOf(renewed);
             }
         }
 
-        return false;
+        return null;
 
-        async Task<SessionRecord[]> SessionsAsync()
+        (string Id, SessionRecord? Session)[] Members()
+            => [.. state.MembersOf(channel, group).Where(one => !GroupMemberId.IsHold(one.Id) && match(one.Id)).Select(one => (one.Id, state.Sessions.GetValueOrDefault(one.Session)))];
+    }
+
+    private static async Task CatchUpAsync(IChannelStore store, GroupState state, CancellationToken cancellationToken)
+    {
+        while (true)
         {
-            while (true)
+            using var polled = await store.FindAsync(DurableChannels.GroupLog, 0, Seek.Offset(state.Next), BatchEntries, cancellationToken).ConfigureAwait(false);
+            if (polled.Count == 0)
             {
-                using var polled = await store.FindAsync(DurableChannels.GroupLog, 0, Seek.Offset(state.Next), BatchEntries, cancellationToken).ConfigureAwait(false);
-                if (polled.Count == 0)
-                {
-                    return [.. state.Sessions.Values.IntersectBy(state.MembersOf(channel, group).Select(static member => member.Session), static session => session.Id)];
-                }
+                return;
+            }
 
-                foreach (var message in polled)
-                {
-                    state.Apply(message.Offset, GroupEntry.Parse(message.Payload));
-                }
+            foreach (var message in polled)
+            {
+                state.Apply(message.Offset, GroupEntry.Parse(message.Payload));
             }
         }
     }

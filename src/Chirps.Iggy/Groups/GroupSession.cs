@@ -79,11 +79,11 @@ internal sealed partial class GroupSession
     }
 
     /// <summary>Returns whether a handler may start for a grant. Called for every message.</summary>
-    public bool IsActive(LocalMember member, Grant grant)
+    public bool MayServe(LocalMember member, Grant grant, bool whileRevoked)
     {
         lock (_gate)
         {
-            return !grant.IsRevoked && !member.IsLeaving && IsFresh;
+            return grant is { IsLost: false, IsDoubted: false, IsReleased: false } && (whileRevoked || !grant.IsRevoked) && member.WantsPartitions && IsFresh;
         }
     }
 

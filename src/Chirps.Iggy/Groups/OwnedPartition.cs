@@ -30,6 +30,9 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     private ulong? _stored;
     private volatile bool _isOffsetUnknown;
 
+    /// <summary>Set until the group has reached the end that the partition had when it was moved.</summary>
+    private GroupPosition? _moved;
+
     public PartitionClaim Claim => claim;
 
     public PartitionCursor Cursor { get; } = new(services, claim.State.Channel, (uint)claim.Partition);
@@ -101,8 +104,17 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
             var reconnected = services.ServerChanged;
             try
             {
-                await LoadOnceAsync(services.Source.Required(), stopping).ConfigureAwait(false);
-                return true;
+                var store = services.Source.Required();
+                var steering = await services.Steering.FindAsync(store, claim.State.Channel, claim.State.Group, stopping).ConfigureAwait(false);
+                if (!steering.Paused)
+                {
+                    await LoadOnceAsync(store, steering.Position, stopping).ConfigureAwait(false);
+                    return true;
+                }
+
+                // The member has missed the pause.
+                claim.ReportChannelChange();
+                await services.PauseAsync(_failurePause, [], stopping).ConfigureAwait(false);
             }
             catch (Exception exception)
             {
@@ -136,20 +148,11 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     }
 
     /// <exception cref="StoreException">The server cannot be reached or refused a request.</exception>
-    private async Task LoadOnceAsync(IChannelStore store, CancellationToken cancellationToken)
+    private async Task LoadOnceAsync(IChannelStore store, GroupPosition? position, CancellationToken cancellationToken)
     {
         var (state, partition) = (claim.State, (uint)claim.Partition);
         Cursor.Begin();
-
-        // A group without progress continues the reader with the same name.
-        var stored = await store.LoadProgressAsync(state.Channel, partition, Name, cancellationToken).ConfigureAwait(false)
-            ?? await store.LoadProgressAsync(state.Channel, partition, state.Group, cancellationToken).ConfigureAwait(false);
-        var progress = WorkProgress.Parse(state.Progress);
-        if (progress is not null && await Cursor.FindAsync(store, progress.Next - 1, cancellationToken).ConfigureAwait(false) != progress.StoredAt)
-        {
-            progress = null;
-        }
-
+        var (stored, progress, moved) = await GroupProgress.LoadAsync(store, state.Channel, state.Group, partition, state.Progress, position, cancellationToken).ConfigureAwait(false);
         var retries = new OlderRetries(store, state.Channel, state.Group, partition);
         if (await retries.ExistAsync(cancellationToken).ConfigureAwait(false))
         {
@@ -165,9 +168,12 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
             }
         }
 
-        _stored = stored ?? (progress is null ? await Cursor.OldestAsync(store, cancellationToken).ConfigureAwait(false) : 0);
+        var done = stored ?? (progress is null ? await Cursor.OldestAsync(store, cancellationToken).ConfigureAwait(false) : 0);
         var recordBefore = state.Unclean ? await Cursor.FetchEndAsync(store, cancellationToken).ConfigureAwait(false) : 0;
-        Begin(_stored.Value, progress, recordBefore);
+        Begin(done, progress, recordBefore);
+
+        // After a move, the offset of the group may be that of a former owner.
+        (_stored, _moved) = (moved is null ? done : null, moved);
     }
 
     /// <summary>Takes the progress and saves it in one step, so that older progress never replaces newer one.</summary>
@@ -215,7 +221,16 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
 
         try
         {
-            await store.WithTimeout(services.ClaimTimeout).StoreProgressAsync(claim.State.Channel, (uint)claim.Partition, Name, done, Cursor.Newest, CancellationToken.None).ConfigureAwait(false);
+            if (_moved is { } moved)
+            {
+                await StoreAsAsync(moved.Reader).ConfigureAwait(false);
+                if (done >= moved.Partitions[claim.Partition].End)
+                {
+                    _moved = null;
+                }
+            }
+
+            await StoreAsAsync(Name).ConfigureAwait(false);
             _stored = done;
             problem.Clear();
             return true;
@@ -228,5 +243,8 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
             services.Report(problem, exception);
             return false;
         }
+
+        Task StoreAsAsync(string reader)
+            => store.WithTimeout(services.ClaimTimeout).StoreProgressAsync(claim.State.Channel, (uint)claim.Partition, reader, done, Cursor.Newest, CancellationToken.None);
     }
 }

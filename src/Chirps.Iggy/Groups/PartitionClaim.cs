@@ -24,8 +24,11 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
     /// <summary>Whether progress may be stored: no other member can own the partition now, and the store has not failed over since the work began.</summary>
     public bool IsFresh => session.IsFresh && session.Read(_ => grant is { IsLost: false, IsDoubted: false });
 
-    /// <summary>Whether a handler may start now.</summary>
-    public bool IsActive => session.IsActive(member, grant);
+    /// <summary>Whether a handler may start now, and no other member waits for the partition.</summary>
+    public bool IsActive => session.MayServe(member, grant, whileRevoked: false);
+
+    /// <summary>Whether a handler may start now, even though it may delay a handover.</summary>
+    public bool MayServe => session.MayServe(member, grant, whileRevoked: true);
 
     /// <summary>Whether the session has ended.</summary>
     public bool IsLost => session.Read(_ => grant.IsLost);
@@ -116,13 +119,22 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
                 return true;
             }
 
-            if (!IsActive)
+            if (!MayServe)
             {
                 return false;
             }
 
             await Task.WhenAny(changes).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Removes the progress from the log.</summary>
+    /// <inheritdoc cref="FlushAsync" path="/returns"/>
+    public Task<bool> ClearAsync()
+    {
+        session.Save(grant, "", services.Now);
+        _handedOver = null;
+        return FlushAsync();
     }
 
     /// <summary>Sets what the next owner gets with the release; <see langword="null"/> if the stored offset is sufficient.</summary>

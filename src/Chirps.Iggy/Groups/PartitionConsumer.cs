@@ -14,6 +14,8 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
 {
     private const int BatchMessages = 256;
 
+    private static readonly TimeSpan _hotTime = TimeSpan.FromMilliseconds(PartitionWork.HotMilliseconds);
+
     private readonly Lock _gate = new();
     private readonly PartitionWork _work = new();
     private readonly ChangeSignal _room = new();
@@ -21,15 +23,22 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
     private ulong _recordBefore;
     private int _recorded;
 
-    /// <inheritdoc cref="PartitionWork.NextDue"/>
-    public long? NextDue
+    /// <summary>Runs a function that reads the work.</summary>
+    public T Read<T>(Func<PartitionWork, T> read)
     {
-        get
+        lock (_gate)
         {
-            lock (_gate)
-            {
-                return _work.NextDue;
-            }
+            return read(_work);
+        }
+    }
+
+    /// <summary>Runs a function that changes the work.</summary>
+    public void Change(Action<PartitionWork> change)
+    {
+        lock (_gate)
+        {
+            change(_work);
+            SignalRoom();
         }
     }
 
@@ -46,12 +55,17 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         await storing.ConfigureAwait(false);
     }
 
-    /// <summary>Returns the next message that can be handled, if the claim is active.</summary>
-    public WorkItem? TryStart(long now)
+    /// <summary>Returns the next message that can be handled, if the claim allows it.</summary>
+    public WorkItem? TryStart(long now, bool isUntried)
     {
         lock (_gate)
         {
-            return _work.InMemory > 0 && Claim.IsActive ? _work.TryStart(now) : null;
+            if (_work.InMemory == 0 || !Claim.MayServe)
+            {
+                return null;
+            }
+
+            return isUntried ? _work.TryStartUntried() : _work.TryStart(now);
         }
     }
 
@@ -74,22 +88,12 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         return SaveAsync();
     }
 
-    /// <inheritdoc cref="PartitionWork.Block"/>
-    public void Block(WorkItem item)
-    {
-        lock (_gate)
-        {
-            _work.Block(item);
-            SignalRoom();
-        }
-    }
-
     /// <inheritdoc cref="PartitionWork.Fail"/>
-    public TimeSpan? Fail(WorkItem item, RetryRule? rule)
+    public TimeSpan? Fail(WorkItem item, RetryRule rule, RetryChoice choice)
     {
         lock (_gate)
         {
-            return PartitionWork.Fail(item, rule, Services.Now, Random.Shared.NextDouble());
+            return PartitionWork.Fail(item, rule, Services.Now, Random.Shared.NextDouble(), choice);
         }
     }
 
@@ -165,14 +169,14 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         ulong? wanted;
         lock (_gate)
         {
-            wanted = _work.TakeReadOffset();
+            wanted = _work.TakeReadOffset(Services.Now);
         }
 
         if (wanted is not { } from)
         {
             // Progress is stored only on a connection on which the partition was checked.
             Restart(await Cursor.CheckAsync(store, 0, stopping).ConfigureAwait(false));
-            await Services.PauseAsync(Timeout.InfiniteTimeSpan, [room, reconnected], stopping).ConfigureAwait(false);
+            await Services.PauseAsync(_hotTime, [room, reconnected], stopping).ConfigureAwait(false);
             return;
         }
 
@@ -211,7 +215,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         var to = messages.Count > 0 ? messages[^1].Offset + 1 : answer.Next;
         lock (_gate)
         {
-            _work.Add(from, messages, to);
+            _work.Add(Services.Now, from, messages, to);
         }
 
         foreach (var message in messages)

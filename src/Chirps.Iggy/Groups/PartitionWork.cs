@@ -7,9 +7,9 @@ namespace Chirps.Iggy.Consumers;
 
 /// <summary>
 /// Decides which messages of a partition are read and handled next, and tracks which are processed. Messages with the same key are handled one after the other, in order. Those behind a
-/// blocked one stay at the server and are read again later, so any number of them can wait. Does no I/O. Times are monotonic milliseconds. Not thread-safe.
+/// blocked one, and most of a hot key, stay at the server and are read again later, so any number of them can wait. Does no I/O. Times are monotonic milliseconds. Not thread-safe.
 /// </summary>
-internal sealed class PartitionWork
+internal sealed partial class PartitionWork
 {
     /// <summary>Reading pauses at this many messages that can be handled, and at this many blocked keys.</summary>
     public const int OpenMax = 1024;
@@ -57,6 +57,9 @@ internal sealed class PartitionWork
     /// <summary>Whether waiting messages should be read again.</summary>
     public bool NeedsRefill => RefillFrom() is not null;
 
+    /// <summary>Whether it knows of more unprocessed messages than a number of running ones.</summary>
+    public bool HasMoreThan(int running) => InMemory > running || _behind.Count > 0;
+
     /// <summary>Returns the hash of the key of a message.</summary>
     public static ulong KeyOf(DurableHeader? header) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(header?.OrderingKey ?? header?.Topic ?? ""));
 
@@ -73,6 +76,7 @@ internal sealed class PartitionWork
 
         _keys.Clear();
         _behind.Clear();
+        _hot.Clear();
         _ready.Clear();
         _delayed.Clear();
         (Next, _started, _open, _blocked) = (done, default, default, default);
@@ -84,7 +88,7 @@ internal sealed class PartitionWork
         (Next, _started) = (progress.Next, (progress.Next, progress.StoredAt));
         foreach (var saved in progress.Keys.DistinctBy(static key => key.Key))
         {
-            var key = new KeyQueue(saved.Key) { Saved = saved, Unread = Math.Max(saved.From, done), FailingSince = now - saved.FailingFor };
+            var key = new KeyQueue(saved.Key) { Saved = saved, Unread = Math.Max(saved.From, done), End = Next, FailingSince = now - saved.FailingFor };
             _keys[key.Hash] = key;
             _behind.Add(key);
         }
@@ -92,11 +96,16 @@ internal sealed class PartitionWork
 
     /// <summary>Returns the offset to read next: for new messages and for waiting ones in turn.</summary>
     /// <returns><see langword="null"/> if there is no space. That lasts until an eighth is free, because otherwise single messages would be polled.</returns>
-    public ulong? TakeReadOffset()
+    public ulong? TakeReadOffset(long now)
     {
+        if (_isFull)
+        {
+            SetHotKeysAside(now);
+        }
+
         var (count, bytes) = _isFull ? (OpenMax / 8 * 7, BytesMax / 8 * 7) : (OpenMax, BytesMax);
         _isFull = _open.Count >= count || _open.Bytes >= bytes;
-        if (_isFull || _blocked.Count >= OpenMax || _blocked.Bytes >= BlockedBytesMax)
+        if (_isFull || (_blocked.Count >= OpenMax && !IsProbing) || _blocked.Bytes >= BlockedBytesMax)
         {
             return null;
         }
@@ -108,20 +117,27 @@ internal sealed class PartitionWork
     }
 
     /// <summary>Adds messages that were read. Those that are processed or already in memory are ignored.</summary>
+    /// <param name="now">The time.</param>
     /// <param name="from">The offset that was requested.</param>
     /// <param name="messages">All messages from that offset on and before <paramref name="to"/>, in order.</param>
     /// <param name="to">The offset to continue at.</param>
-    public void Add(ulong from, IEnumerable<ConsumedMessage> messages, ulong to)
+    public void Add(long now, ulong from, IEnumerable<ConsumedMessage> messages, ulong to)
     {
         foreach (var message in messages)
         {
-            Add(from, message);
+            Add(now, from, message);
         }
 
         Next = Math.Max(Next, to);
         foreach (var key in _behind.Where(key => !key.IsBlocked && key.Unread >= from && key.Unread <= to).ToArray())
         {
-            key.Unread = to < Next ? to : null;
+            if (key.HasDeclined)
+            {
+                key.HasDeclined = false;
+                continue;
+            }
+
+            key.Unread = to < key.End ? to : null;
             if (key.Unread is null)
             {
                 _behind.Remove(key);
@@ -133,18 +149,17 @@ internal sealed class PartitionWork
     /// <summary>Returns the next message that can be handled.</summary>
     public WorkItem? TryStart(long now)
     {
-        while (_delayed.TryPeek(out var delayed, out var due) && due <= now)
+        ReleaseDue(now);
+        while (!IsDraining && _ready.TryDequeue(out var item))
         {
-            _delayed.Dequeue();
-            _ready.Enqueue(delayed);
+            _hasStartedAll |= _ready.Count == 0;
+            if (_leftToNext?.Contains(item.Key.Hash) != true)
+            {
+                return Started(item);
+            }
         }
 
-        if (_ready.TryDequeue(out var item) && item.Message.Offset >= _started.Next)
-        {
-            _started = (item.Message.Offset + 1, IggyTime.ToMicroseconds(item.Message.StoredAt));
-        }
-
-        return item;
+        return null;
     }
 
     /// <summary>Marks a message as processed, so that the next one with the same key can be handled.</summary>
@@ -152,6 +167,7 @@ internal sealed class PartitionWork
     /// <param name="isHandled">Whether its handler succeeded. If not, the retry time of the key keeps running for its waiting messages.</param>
     public void Finish(WorkItem item, bool isHandled = true)
     {
+        StopAwaiting(item);
         var key = item.Key;
         if (key.IsGone)
         {
@@ -159,7 +175,12 @@ internal sealed class PartitionWork
         }
 
         Count(ref key.IsBlocked ? ref _blocked : ref _open, item, -1);
-        (key.IsBlocked, key.FailingSince) = (false, isHandled ? null : key.FailingSince);
+        key.IsBlocked = false;
+        if (isHandled)
+        {
+            (key.FailingSince, key.FailedAt, key.Extended) = (null, null, 0);
+        }
+
         key.Items.Dequeue();
         if (key.Items.TryPeek(out var next))
         {
@@ -169,23 +190,25 @@ internal sealed class PartitionWork
         RemoveIfDone(key);
     }
 
-    /// <summary>Records a failed attempt. Without a rule, the message is not retried. For the random number, see <see cref="RetryRule.PauseAfter"/>.</summary>
+    /// <summary>Records a failed attempt. For the last parameters, see <see cref="RetryRule.PauseAfter"/>.</summary>
     /// <returns>The pause before the next attempt; <see langword="null"/> if this was the last one. The message must then still be finished.</returns>
-    public static TimeSpan? Fail(WorkItem item, RetryRule? rule, long now, double chance)
+    public static TimeSpan? Fail(WorkItem item, RetryRule rule, long now, double chance, RetryChoice choice = default)
     {
         (item.Attempts, item.Crashes, item.IsRecorded) = (RetryRule.Next(item.Attempts), 0, false);
-        if (rule is not { } retry)
+        if (choice.IsFinal)
         {
             return null;
         }
 
         item.Key.FailingSince ??= now;
-        return retry.PauseAfter(item.Attempts, TimeSpan.FromMilliseconds(now - item.Key.FailingSince.Value), chance);
+        item.Key.FailedAt = now;
+        return rule.PauseAfter(item.Attempts, TimeSpan.FromMilliseconds(now - item.Key.FailingSince.Value), chance, choice);
     }
 
     /// <summary>Schedules the next attempt for a message.</summary>
     public void Retry(WorkItem item, long at)
     {
+        StopAwaiting(item);
         item.IsRecorded = false;
         if (!item.Key.IsGone)
         {
@@ -203,18 +226,8 @@ internal sealed class PartitionWork
             return;
         }
 
-        if (key.Items.Count > 1)
-        {
-            key.Unread = key.Items.ElementAt(1).Message.Offset;
-            _behind.Add(key);
-        }
-
-        while (key.Items.TryDequeue(out var waiting))
-        {
-            Count(ref _open, waiting, -1);
-        }
-
-        key.Items.Enqueue(item);
+        Trim(key, count: 1, bytes: 0);
+        Count(ref _open, item, -1);
         key.IsBlocked = true;
         Count(ref _blocked, item, 1);
     }
@@ -236,11 +249,60 @@ internal sealed class PartitionWork
             : progress with { Attempts = first.Attempts, Crashes = first.Crashes };
     }
 
-    private static void Count(ref (int Count, long Bytes) sum, WorkItem item, int sign) => sum = (sum.Count + sign, sum.Bytes + (sign * item.Message.Bytes));
+    private static void Count(ref (int Count, long Bytes) sum, WorkItem item, int sign)
+    {
+        var bytes = sign * item.Message.Bytes;
+        sum = (sum.Count + sign, sum.Bytes + bytes);
+        item.Key.Bytes += bytes;
+    }
 
-    private ulong? RefillFrom() => _behind.Count == 0 ? null : _behind.Where(static key => !key.IsBlocked && key.Items.Count < RefillBelow).Min(static key => key.Unread);
+    private ulong? RefillFrom() => _behind.Count == 0 ? null : _behind.Where(key => !key.IsBlocked && key.Items.Count < RefillBelow && !HasShare(key, parts: 2)).Min(static key => key.Unread);
 
-    private void Add(ulong from, ConsumedMessage message)
+    private void ReleaseDue(long now)
+    {
+        while (_delayed.TryPeek(out var delayed, out var due) && due <= now)
+        {
+            _delayed.Dequeue();
+            _ready.Enqueue(delayed);
+        }
+    }
+
+    private WorkItem Started(WorkItem item)
+    {
+        if (item.Message.Offset >= _started.Next)
+        {
+            _started = (item.Message.Offset + 1, IggyTime.ToMicroseconds(item.Message.StoredAt));
+        }
+
+        return item;
+    }
+
+    /// <summary>Keeps the first messages of a key in memory, at least one. The others are read again.</summary>
+    private void Trim(KeyQueue key, int count, long bytes)
+    {
+        var (total, isKept) = (key.Items.Count, true);
+        for (var index = 0; index < total; index++)
+        {
+            var item = key.Items.Dequeue();
+            if (isKept && index > 0 && (index >= count || bytes <= 0))
+            {
+                (key.Unread, isKept) = (item.Message.Offset, false);
+                _behind.Add(key);
+            }
+
+            if (isKept)
+            {
+                key.Items.Enqueue(item);
+                bytes -= item.Message.Bytes;
+            }
+            else
+            {
+                Count(ref _open, item, -1);
+            }
+        }
+    }
+
+    private void Add(long now, ulong from, ConsumedMessage message)
     {
         var (hash, isNew) = (KeyOf(message.Header), message.Offset >= Next);
         if (!_keys.TryGetValue(hash, out var key) && isNew)
@@ -248,9 +310,14 @@ internal sealed class PartitionWork
             _keys[hash] = key = new KeyQueue(hash);
         }
 
+        if (isNew)
+        {
+            key!.End = message.Offset + 1;
+        }
+
         // A key that is behind takes a message only if the batch has all its earlier unread ones.
         var isNext = key?.Unread is { } unread ? from <= unread && unread <= message.Offset : isNew;
-        if (key is null || !isNext)
+        if (key is null || !isNext || key.HasDeclined)
         {
             return;
         }
@@ -262,7 +329,14 @@ internal sealed class PartitionWork
             return;
         }
 
-        var item = new WorkItem(message, key);
+        if (HasShare(key, parts: 1))
+        {
+            (key.Unread, key.HasDeclined) = (message.Offset, true);
+            _behind.Add(key);
+            return;
+        }
+
+        var item = new WorkItem(message, key) { ReadAt = now };
         if (key.Saved is { } saved && saved.From == message.Offset)
         {
             (item.Attempts, item.Crashes) = (saved.Attempts, saved.Crashes);
@@ -281,6 +355,7 @@ internal sealed class PartitionWork
         if (key is { Items.Count: 0, Unread: null })
         {
             _keys.Remove(key.Hash);
+            _hot.Remove(key);
         }
     }
 }

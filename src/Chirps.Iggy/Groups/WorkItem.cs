@@ -9,6 +9,9 @@ internal sealed class WorkItem(ConsumedMessage message, KeyQueue key)
 
     public KeyQueue Key => key;
 
+    /// <summary>When it was read.</summary>
+    public long ReadAt { get; init; }
+
     /// <summary>The number of failed attempts.</summary>
     public int Attempts { get; set; }
 
@@ -28,6 +31,15 @@ internal sealed class KeyQueue(ulong hash)
     /// <summary>The messages in memory, in order. Only the first one can be handled.</summary>
     public Queue<WorkItem> Items { get; } = new(1);
 
+    /// <summary>The size of <see cref="Items"/>.</summary>
+    public long Bytes { get; set; }
+
+    /// <summary>The part of the partition that was read has no message of the key from this offset on.</summary>
+    public ulong End { get; set; }
+
+    /// <summary>Whether it has declined a message of the batch that is being added.</summary>
+    public bool HasDeclined { get; set; }
+
     /// <summary>The messages of the key from this offset on are not in memory, and are read again.</summary>
     public ulong? Unread { get; set; }
 
@@ -36,6 +48,12 @@ internal sealed class KeyQueue(ulong hash)
 
     /// <summary>When a message of the key first failed, if none has succeeded since.</summary>
     public long? FailingSince { get; set; }
+
+    /// <summary>By how much outages have moved <see cref="FailingSince"/>.</summary>
+    public long Extended { get; set; }
+
+    /// <summary>When a message of the key last failed in this process, if none has succeeded since.</summary>
+    public long? FailedAt { get; set; }
 
     /// <summary>What the previous owner has saved about the key.</summary>
     public KeyProgress? Saved { get; init; }

@@ -8,6 +8,9 @@ namespace Chirps.Iggy.Consumers;
 /// <param name="Keys">The keys with unprocessed messages.</param>
 internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<KeyProgress> Keys)
 {
+    /// <summary>All earlier messages are processed.</summary>
+    public ulong Done => Keys.Select(static key => key.From).Append(Next).Min();
+
     /// <summary>Parses the result of <see cref="ToString"/>.</summary>
     /// <returns><see langword="null"/> if the text is not valid.</returns>
     public static WorkProgress? Parse(string? text)

@@ -13,6 +13,8 @@ internal enum ProblemKind
     DeadLetter,
     Handler,
     Outbox,
+    NoPlace,
+    NoSuccess,
 }
 
 /// <summary>The current problems of all readers. The status, the health check and a metric show them. Each is logged once, however many readers have it. Thread-safe.</summary>
@@ -75,6 +77,7 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
             ProblemKind.Claims => $"groups get no messages, because their claims in channel {DurableChannels.GroupLog} cannot be renewed",
             ProblemKind.DeadLetter => $"a dead letter of {channel} cannot be stored, and later messages wait for it",
             ProblemKind.Outbox => "the outbox does not move",
+            ProblemKind.NoPlace or ProblemKind.NoSuccess => $"{channel} stands still",
             _ => $"a handler of partition {partition} of channel {channel} does not end although its token is canceled",
         };
         var text = $"{what}: {why.TrimEnd('.')}";

@@ -57,7 +57,7 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
             var isSettled = !isComplete && (before.Channel?.Messages, before.Channel?.SizeBytes) == (channel.Messages, channel.SizeBytes) && before.Readers.All(static reader => reader.Lag == 0);
             try
             {
-                var readers = isSettled ? before.Readers : await _channels.LagAsync(channel.Name, consumers: null, stopping).ConfigureAwait(false);
+                var readers = isSettled ? before.Readers : await _channels.CountLagAsync(channel.Name, consumers: null, stopping).ConfigureAwait(false);
                 measured[channel.Name] = (channel, readers);
                 lags.AddRange(readers.Select(reader => new ReaderLag([channel.Name, reader.Consumer], (long)reader.Lag, Stalled(reader, before.Readers))));
             }

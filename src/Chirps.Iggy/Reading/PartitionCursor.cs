@@ -81,10 +81,6 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     public async Task<bool> HasNewestAsync(IChannelStore store, CancellationToken cancellationToken)
         => _history.Newest is { } newest && await store.MarkAtAsync(channel, partition, newest.Offset, cancellationToken).ConfigureAwait(false) == newest;
 
-    /// <summary>Returns when a message was stored, in microseconds; <see langword="null"/> if it cannot be read.</summary>
-    public async Task<ulong?> FindAsync(IChannelStore store, ulong offset, CancellationToken cancellationToken)
-        => (await store.MarkAtAsync(channel, partition, offset, cancellationToken).ConfigureAwait(false))?.StoredAt;
-
     /// <summary>Checks that the partition still has the messages that were read.</summary>
     /// <param name="store">The store.</param>
     /// <param name="position">The position of the reader; 0 if it has several.</param>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Consumers;
@@ -21,6 +22,7 @@ internal sealed class ReadServices
     {
         (Source, Health, Time, Log, _createdAt) = (source, health, time, log, time.GetTimestamp());
         Channels = new ChannelWatch(this);
+        Steering = new SteeringLog(this);
     }
 
     public IStoreSource Source { get; }
@@ -33,6 +35,11 @@ internal sealed class ReadServices
     public ILogger Log { get; }
 
     public ChannelWatch Channels { get; }
+
+    public SteeringLog Steering { get; }
+
+    /// <summary>The set of running members of groups.</summary>
+    public ConcurrentDictionary<GroupMember, bool> Members { get; } = new();
 
     /// <summary>Returns the backend of the node, if there is one.</summary>
     public Func<ChannelBackend?> Backend { get; init; } = static () => null;
@@ -68,6 +75,8 @@ internal sealed class ReadServices
 
     /// <summary>Runs a loop under <see cref="LoopGuard"/>. A loop that catches its errors needs that too: on a full heap, reporting them and pausing can fail.</summary>
     public Task GuardAsync(string name, Func<Task> loop, CancellationToken stopping) => LoopGuard.RunAsync(name, _ => loop(), Log, TimeProvider.System, stopping);
+
+    public IEnumerable<GroupMember> MembersOf(string channel) => Members.Keys.Where(member => member.Channel == channel);
 
     /// <summary>Adds a member to the session of this process.</summary>
     public GroupSession Join(LocalMember member)

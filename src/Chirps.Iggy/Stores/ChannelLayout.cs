@@ -11,7 +11,11 @@ internal sealed record ChannelLayout(int Partitions, TimeSpan Retention, bool Re
     /// <summary>The counts of attempts are forgotten if no group has a member for this long.</summary>
     private static readonly TimeSpan _groupLogRetention = TimeSpan.FromDays(1);
 
-    /// <summary>Returns the layout for configured values. Inboxes and the group log have their own.</summary>
-    public static ChannelLayout Of(string channel, int partitions, TimeSpan retention)
-        => new(DurableChannels.PartitionsOf(channel, partitions), channel == DurableChannels.GroupLog ? _groupLogRetention : retention);
+    /// <summary>Returns the layout for configured values. Inboxes and the channels of groups have their own.</summary>
+    public static ChannelLayout Of(string channel, int partitions, TimeSpan retention) => new(DurableChannels.PartitionsOf(channel, partitions), channel switch
+    {
+        DurableChannels.GroupLog => _groupLogRetention,
+        DurableChannels.Steering => TimeSpan.MaxValue,
+        _ => retention,
+    });
 }

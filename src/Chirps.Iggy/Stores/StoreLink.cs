@@ -27,6 +27,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     private volatile bool _hasStored;
     private long? _begunAt;
     private bool _isLate;
+    private int _changes;
 
     /// <inheritdoc/>
     public IChannelStore? Store => _known?.Store;
@@ -121,7 +122,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     }
 
     /// <summary>Returns how this node creates a channel.</summary>
-    public ChannelLayout LayoutOf(string channel) => Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.Partitions, Options.Retention);
+    public ChannelLayout LayoutOf(string channel) => Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.PartitionsOf(channel), Options.Retention);
 
     /// <summary>Called after messages were stored in a channel.</summary>
     public void Stored(string channel)
@@ -168,7 +169,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
             return cached;
         }
 
-        var layout = LayoutOf(channel);
+        var (layout, changes) = (LayoutOf(channel), Volatile.Read(ref _changes));
         var isOwnInbox = DurableChannels.NodeOf(channel) == node.Membership.Self.Id;
         if (DurableChannels.IsInbox(channel) && !isOwnInbox)
         {
@@ -196,7 +197,13 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
         }
 
         known.Partitions[channel] = (partitions, time.GetTimestamp());
-        return partitions;
+        if (changes == Volatile.Read(ref _changes))
+        {
+            return partitions;
+        }
+
+        Forget(channel);
+        return await PartitionsAsync(channel, retention, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Returns the identity of the current store, and names a store that has none. It is requested once for each connection.</summary>
@@ -235,6 +242,13 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
 
     /// <inheritdoc/>
     public void Forget(string channel) => _known?.Partitions.TryRemove(channel, out _);
+
+    /// <summary>Forgets a channel that an operator has changed, and repeats the requests that may have been answered before that.</summary>
+    public void ForgetChanged(string channel)
+    {
+        Interlocked.Increment(ref _changes);
+        Forget(channel);
+    }
 
     /// <inheritdoc/>
     public bool IsOutdated(string channel, int partitions) => CachedPartitions(_known, channel) != partitions;

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Chirps.Node;
 
 /// <summary>Section <c>Chirps:Backends:Iggy</c>: where durable messages are stored.</summary>
@@ -5,6 +7,8 @@ public sealed class IggyOptions
 {
     /// <summary>The name of the backend in the routes.</summary>
     public const string BackendName = "iggy";
+
+    internal const int PartitionsMax = 1000;
 
     internal const int DefaultSegmentBytes = 64 * 1024 * 1024;
 
@@ -28,8 +32,13 @@ public sealed class IggyOptions
     /// <summary>The number of partitions of a new channel.</summary>
     /// <remarks>More partitions spread the load, but then only messages with equal ordering keys keep their order.</remarks>
     /// <value>4 by default; 1 to 1,000.</value>
-    [Between(1, 1000)]
+    [Between(1, PartitionsMax)]
     public int Partitions { get; set; } = 4;
+
+    /// <summary>The number of partitions of single new channels, as <c>orders=16</c>.</summary>
+    /// <remarks>The node that uses a channel first creates it, so set this on all. For a channel that exists, run <c>chirps channels orders --partitions 16</c>.</remarks>
+    /// <value>None by default.</value>
+    public IList<string> ChannelPartitions { get; set; } = [];
 
     /// <summary>On how many servers of an Iggy 0.10 cluster a new channel is stored. 0 stores it on all.</summary>
     /// <remarks>Use 3 in a larger cluster. With 1 or 2, a partition is unavailable while one of its servers is down. With more than the cluster has servers, messages to new channels wait
@@ -133,6 +142,16 @@ public sealed class IggyOptions
     /// <value>256 MiB by default; up to 2 GiB.</value>
     [Between(0, int.MaxValue)]
     public int OutboxBytes { get; set; } = 256 * 1024 * 1024;
+
+    /// <summary>Parses an entry of <see cref="ChannelPartitions"/>; <see langword="null"/> if it is not valid.</summary>
+    internal static (string Channel, int Count)? ParsePartitions(string entry)
+    {
+        var sign = entry.LastIndexOf('=');
+        return sign > 0 && int.TryParse(entry.AsSpan(sign + 1), CultureInfo.InvariantCulture, out var count) && count is >= 1 and <= PartitionsMax ? (entry[..sign].Trim(), count) : null;
+    }
+
+    /// <summary>Returns the number of partitions with which a channel is created.</summary>
+    internal int PartitionsOf(string channel) => ChannelPartitions.Select(ParsePartitions).LastOrDefault(entry => entry?.Channel == channel)?.Count ?? Partitions;
 }
 
 /// <summary>Section <c>Chirps:Backends:Iggy:StreamRetry</c>: how a message of a durable Orleans stream is retried after its handler has thrown.</summary>

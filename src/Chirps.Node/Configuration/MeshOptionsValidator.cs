@@ -155,6 +155,11 @@ internal static class MeshOptionsValidator
             yield return ("Chirps:Backends:Iggy:Url", "is not the address of an Iggy server: use iggy://user:password@host:8090 or iggy+tls://…");
         }
 
+        foreach (var entry in iggy.ChannelPartitions.Where(static entry => IggyOptions.ParsePartitions(entry ?? "") is null))
+        {
+            yield return ("Chirps:Backends:Iggy:ChannelPartitions", $"'{entry}' cannot be read; it must be a channel and 1 to {IggyOptions.PartitionsMax} partitions, like orders=16");
+        }
+
         if (Encoding.UTF8.GetByteCount(iggy.Stream) > 255)
         {
             yield return ("Chirps:Backends:Iggy:Stream", "has more than 255 bytes");

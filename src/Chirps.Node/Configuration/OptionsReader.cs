@@ -129,6 +129,10 @@ public static class OptionsReader
                 property.GetCustomAttribute<WordsAttribute>() is null ? [','] : [',', ';', ' ', '\t', '\n', '\r'],
                 problems);
         }
+        else if (type.IsSubclassOf(typeof(Delegate)))
+        {
+            problems.Add((section.Path, "is a function, and can be set only in code"));
+        }
         else if (property.IsDefined(typeof(RetentionAttribute)) && DurationText.RetentionProblem(section.Value ?? "") is { } ambiguity)
         {
             problems.Add((section.Path, ambiguity));

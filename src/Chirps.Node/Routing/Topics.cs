@@ -15,7 +15,7 @@ internal static class Topics
     /// <summary>Tells other nodes which partitions in PostgreSQL have new messages.</summary>
     public const string Appended = "chirps.channels.appended";
 
-    /// <summary>Tells other nodes that a channel was deleted.</summary>
+    /// <summary>Tells other nodes that a channel was deleted or changed.</summary>
     public const string ChannelDeleted = "chirps.channels.deleted";
 
     /// <summary>Checks that messages arrive.</summary>

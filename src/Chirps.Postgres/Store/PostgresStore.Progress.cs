@@ -63,6 +63,26 @@ internal sealed partial record PostgresStore
         return [.. all.Where(record => record.Kind != ReaderKind.Unlisted || !listed.Contains(record.Name)).Distinct()];
     }
 
+    public async Task ClearHandledAsync(string channel, string group, CancellationToken cancellationToken)
+    {
+        // No index finds the marks of a group, so each statement goes through one range of ids.
+        var after = Guid.Empty;
+        do
+        {
+            var clear = Write(
+                """
+                with last as (select id from (select id from chirps.handled where id > $4 order by id limit 10000) page order by id desc limit 1),
+                cleared as (delete from chirps.handled where id > $4 and id <= (select id from last) and cluster = $1 and channel = $2 and consumer_group = $3)
+                select id from last
+                """,
+                channel,
+                Bytes(group),
+                after);
+            after = await RunAsync(clear, Rows.ValueAsync<Guid>, cancellationToken).ConfigureAwait(false);
+        }
+        while (after != Guid.Empty);
+    }
+
     public async Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken)
     {
         var removed = (await ListReadersAsync(channel, cancellationToken).ConfigureAwait(false)).Where(record => DurableChannels.BelongsTo(record.ProgressName, reader)).ToArray();

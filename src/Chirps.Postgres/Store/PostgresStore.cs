@@ -11,7 +11,7 @@ namespace Chirps.Postgres;
 
 /// <summary>The channels of one cluster in PostgreSQL. This part has the messages. The functions that it calls are in <c>Schema/1.sql</c>.</summary>
 /// <param name="Database">The database, which the caller owns.</param>
-internal sealed partial record PostgresStore(Database Database) : IChannelStore, IImportingStore
+internal sealed partial record PostgresStore(Database Database) : IChannelStore, IImportingStore, IMarkingStore
 {
     /// <summary>Waits need not end, because <see cref="PollAsync"/> covers lost announcements.</summary>
     private static readonly TimeSpan _waitTime = TimeSpan.FromMinutes(30);

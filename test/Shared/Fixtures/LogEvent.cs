@@ -54,6 +54,8 @@ internal static class LogEvent
     public const int DurableMessageGivenUp = 2703;
     public const int ReplaySkippedUnreadable = 2706;
     public const int OnMissedFailed = 2707;
+    public const int DecideFailed = 2708;
+    public const int HandlerRunsLong = 2709;
     public const int NameInvalidInUri = 2721;
     public const int OptionIgnored = 2730;
     public const int EmitToConsumedName = 2731;
@@ -107,6 +109,7 @@ internal static class LogEvent
     public const int IdleConsumers = 3273;
     public const int DurableHeldUp = 3276;
     public const int ClaimTimeoutProlonged = 3279;
+    public const int ConsumerRunsLong = 3280;
     public const int HandoverUnread = 3289;
     public const int StoreOnTemporaryDisk = 3290;
     public const int StoreTooLargeToMove = 3291;

@@ -1,7 +1,7 @@
 // Durable channels, how far their readers are behind, and their dead letters. Polled, because the data comes from the durable server.
 
 import { byId, make, write } from "./dom.js";
-import { bytes, count } from "./format.js";
+import { age, bytes, count, span } from "./format.js";
 
 const host = byId("durable");
 const everyMilliseconds = 5000;
@@ -102,5 +102,19 @@ function render({ server, outbox }, channels, leftOff) {
 function behind(consumers) {
   if (!consumers) return "unknown";
   if (consumers.length === 0) return make("span", { class: "none" }, "no readers yet");
-  return make("ul", { class: "lags" }, consumers.map((one) => make("li", { class: one.lag > 0 ? "behind" : null }, make("b", {}, count(one.lag)), ` ${one.consumer}${one.group ? " (group)" : ""}`)));
+  return make("ul", { class: "lags" }, consumers.map((one) => make("li", { class: one.lag > 0 ? "behind" : null }, make("b", {}, count(one.lag)), ` ${one.consumer}${one.group ? " (group)" : ""}`,
+    one.paused ? make("span", { class: "bad" }, " paused") : "", owners(one.partitions))));
+}
+
+/** One line for each owner with its partitions, and one for each partition whose oldest message has run for a second. */
+function owners(partitions) {
+  const lines = [...new Set(partitions.map((one) => one.owner).filter(Boolean))].flatMap((owner) => {
+    const owned = partitions.filter((one) => one.owner === owner);
+    return [
+      `${owner}${owned[0].isOwnerSilent ? " (no answer)" : ""} owns ${owned.map((one) => one.partition).join(", ")}`,
+      ...owned.filter((one) => span(one.running?.duration) >= 1000).map(({ partition, running }) =>
+        `partition ${partition}: offset ${running.offset}${running.key ? `, key ${running.key},` : ""} has run for ${age(0, span(running.duration))}`),
+    ];
+  });
+  return make("ul", { class: "owners none" }, lines.map((line) => make("li", {}, line)));
 }

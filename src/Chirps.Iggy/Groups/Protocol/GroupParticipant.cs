@@ -337,7 +337,8 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     private static void Assign(LocalMember member, IReadOnlyList<MemberRecord> members)
     {
         member.Assignment = GroupAssignment.Of(members);
-        member.Idle = members.Count > member.Assignment.Length ? [.. members.Select(static one => one.Id).Except(member.Assignment).Order(StringComparer.Ordinal)] : [];
+        var areTooMany = members.Count > member.Assignment.Length && !members.Any(static one => GroupMemberId.IsHold(one.Id));
+        member.Idle = areTooMany ? [.. members.Select(static one => one.Id).Except(member.Assignment).Order(StringComparer.Ordinal)] : [];
     }
 
     private bool IsOwned(Grant grant)

@@ -1,0 +1,49 @@
+namespace Chirps.Iggy.Consumers;
+
+/// <summary>
+/// Tells an outage of something that a consumer's handler needs from bad messages: many keys fail, and none succeeds. The consumer then only probes, and the time does not count against
+/// its messages. Does no I/O. Times are monotonic milliseconds. Not thread-safe.
+/// </summary>
+/// <param name="extension">For how long it probes. After that, messages are retried and given up as usual.</param>
+internal sealed class Outage(long extension)
+{
+    public const int KeysMin = 10;
+
+    /// <summary>How long that many keys must fail. Until then the consumer runs at full speed, so that it passes a run of bad messages quickly.</summary>
+    public const long DelayMilliseconds = 5000;
+
+    public const long ProbeMilliseconds = 500;
+
+    private long? _since;
+    private long _observedAt;
+
+    public long Extension => extension;
+
+    /// <summary>When a handler last succeeded.</summary>
+    public long SucceededAt { get; private set; } = long.MinValue;
+
+    public bool IsActive => _observedAt - _since >= DelayMilliseconds;
+
+    public bool IsProbing => IsActive && _observedAt - _since < extension;
+
+    /// <summary>The earliest time of the next probe.</summary>
+    public long ProbeAt { get; private set; } = long.MinValue;
+
+    /// <summary>Whether the next probe should be of a key that has not failed. The failed ones may all be bad.</summary>
+    public bool WantsUntried { get; private set; }
+
+    public void Succeed(long now) => (SucceededAt, _since) = (now, null);
+
+    /// <summary>Records that a probe has started.</summary>
+    public void Probe(long now) => (ProbeAt, WantsUntried) = (now + ProbeMilliseconds, !WantsUntried);
+
+    /// <summary>Records how many keys have failed after <see cref="SucceededAt"/>. Call it about once a second while any do.</summary>
+    /// <returns>For how long it has probed since the last call.</returns>
+    public long Observe(long now, int failingKeys)
+    {
+        var probed = IsProbing ? now - _observedAt : 0;
+        _since = failingKeys >= KeysMin ? _since ?? now : null;
+        _observedAt = now;
+        return probed;
+    }
+}
