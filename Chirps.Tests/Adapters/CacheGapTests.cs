@@ -98,6 +98,7 @@ public sealed class CacheGapTests
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_member_that_restarts_after_a_crash_clears_the_cache_and_one_that_leaves_does_not()
     {
         await using var mesh = await WebMesh.StartAsync();

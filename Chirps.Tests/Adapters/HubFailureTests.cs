@@ -53,6 +53,7 @@ public sealed class HubFailureTests
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_sender_waits_beyond_the_limit_of_unconfirmed_messages()
     {
         await using var mesh = await WebMesh.StartAsync();

@@ -19,6 +19,7 @@ public sealed class HandoverTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.LeasesUnavailable, LogEvent.LeaseLost)]
+    [Trait("Group", "waits")]
     public async Task A_holder_logs_the_loss_of_its_lease_when_the_other_voters_crash()
     {
         var lease = await _mesh.Get<ILeases>('a').WithLeaseTime(TimeSpan.FromSeconds(5)).AcquireAsync("jobs");

@@ -250,6 +250,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Of_the_occurrences_that_were_missed_while_no_node_took_part_the_latest_is_made_up()
     {
         var (before, after) = (nodes.Hosts[1], nodes.Hosts[0]);

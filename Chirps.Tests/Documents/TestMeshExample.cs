@@ -61,6 +61,7 @@ public sealed class TestMeshExample
     }
 
     [Fact]
+    [Trait("Group", "waits")]
     public async Task Work_moves_away_from_an_isolated_node_and_durable_messages_arrive_after_a_partition()
     {
         await using var mesh = await TestMesh.StartAsync(3);

@@ -5,6 +5,7 @@ namespace Chirps.Tests.Node;
 public sealed class WaitsTests
 {
     [Fact]
+    [Trait("Group", "waits")]
     public async Task A_wait_that_timed_out_leaves_nothing_on_a_task_that_lives_on()
     {
         var (time, longLived) = (new FakeTimeProvider(), new TaskCompletionSource());

@@ -9,6 +9,7 @@ using Chirps.Tests.Node;
 namespace Chirps.Tests.Silo;
 
 /// <summary>Leases for clients of the HTTP API. Measured times are lower bounds, which a slow machine cannot break.</summary>
+[Trait("Group", "processes")]
 public sealed class LeaseHttpTests(LeaseSilo node) : IClassFixture<LeaseSilo>, IDisposable
 {
     private readonly string _name = $"job-{Guid.NewGuid()}";

@@ -85,6 +85,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.RevocationApplied)]
+    [Trait("Group", "waits")]
     public async Task A_new_node_knows_two_thousand_revocations_before_it_is_ready()
     {
         var member = await StartMemberAsync([.. Enumerable.Range(0, 2000).Select(static number => Revocation.OfNode(MemberId.Parse($"gone-{number}")))]);

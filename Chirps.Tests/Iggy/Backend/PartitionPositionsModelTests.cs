@@ -13,6 +13,7 @@ namespace Chirps.Tests.Iggy.Backend;
 public sealed class PartitionPositionsModelTests
 {
     [Fact]
+    [Trait("Group", "histories")]
     public void Only_finished_messages_are_stored_as_finished_and_in_the_end_all_are()
     {
         using var services = new ServiceCollection().AddMetrics().BuildServiceProvider();

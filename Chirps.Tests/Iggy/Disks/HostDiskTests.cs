@@ -30,7 +30,10 @@ public sealed class HostDiskTests : IAsyncLifetime
         var channels = _mesh.Channels(node);
         Assert.Equal(Outcome.Persisted, (await channels.PublishAsync("orders", new byte[1])).Outcome);
 
-        disk.Fault = operation => operation.StartsWith(failing, StringComparison.Ordinal) && Path.HasExtension(operation) ? new IOException("Input/output error", 5) : null;
+        // Only files of channels fail. The node may still be creating its inbox, and the log of the catalog would report its own failure.
+        disk.Fault = operation => operation.StartsWith(failing, StringComparison.Ordinal) && operation.Contains("topics", StringComparison.Ordinal) && Path.HasExtension(operation)
+            ? new IOException("Input/output error", 5)
+            : null;
         for (var count = 0; count < 5; count++)
         {
             var result = await channels.PublishAsync("orders", new byte[1]);
