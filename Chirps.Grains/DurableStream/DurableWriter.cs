@@ -1,26 +1,44 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 
 namespace Chirps.Grains.DurableStream;
 
-/// <summary>Publishes to channels through the same batcher as the node, but without an outbox, so that the caller learns whether the server has stored everything. Any thread.</summary>
+/// <summary>
+/// Publishes to channels through the same batcher as the node, but without an outbox, so that the caller learns whether the server has stored everything.
+/// On a node, it waits out a restart of the store. Any thread.
+/// </summary>
 internal sealed class DurableWriter : IPublishRules
 {
-    /// <summary>
-    /// How long to wait for the server: once for a channel's partitions, and once for its answer to a send. Together they end before Orleans gives up the publishing grain call, after 30 s.
-    /// </summary>
+    /// <summary>How long to wait for one answer of the server.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long publishers wait in any case. In a stopping silo they wait no longer, because the store's host may have stopped for good.</summary>
+    private static readonly TimeSpan _shortestWait = TimeSpan.FromSeconds(10);
 
     private readonly DurableStreamOptions _options;
     private readonly PublishBatcher _batcher;
     private readonly MessageClock _clock;
+    private readonly NodeSource? _node;
+    private readonly TimeSpan _furtherWait;
+    private readonly CancellationToken _stopping;
 
-    public DurableWriter(DurableStreamOptions options)
+    /// <param name="options">The store.</param>
+    /// <param name="services">The services of the silo, for its response timeout and its stop.</param>
+    public DurableWriter(DurableStreamOptions options, IServiceProvider? services = null)
     {
-        _options = options;
+        (_options, _node) = (options, options.Source as NodeSource);
         _clock = new MessageClock(options.Time);
-        _batcher = new PublishBatcher(options.Source, new ChannelWriter(options.Source, new AppendWait(_timeout, AwaitsConnection: true)), this, _timeout, TimeProvider.System);
+        _batcher = new PublishBatcher(options.Source, new ChannelWriter(options.Source, new AppendWait(_timeout, AwaitsConnection: _node is null)), this, _timeout, TimeProvider.System);
+        _stopping = services?.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
+
+        // Ends before Orleans gives up the publishing grain call, so that its caller gets the cause.
+        var response = (services?.GetService<IOptions<SiloMessagingOptions>>()?.Value ?? new()).ResponseTimeout;
+        _furtherWait = TimeSpan.FromSeconds(Math.Clamp(response.TotalSeconds - 2 - _shortestWait.TotalSeconds, 0, TimeSpan.SecondsPerHour));
     }
 
     /// <summary>Stores messages. Completes when the server has confirmed them.</summary>
@@ -35,21 +53,33 @@ internal sealed class DurableWriter : IPublishRules
             _batcher.Add(message);
         }
 
-        var results = await Task.WhenAll(messages.Select(message => message.Result));
+        var ended = Task.WhenAll(messages.Select(message => message.Result));
+        await ((Task)ended).WaitAsync(_shortestWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!ended.IsCompleted)
+        {
+            await ((Task)ended).WaitAsync(_furtherWait, _stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _batcher.Withdraw(messages);
+        }
+
+        var results = await ended;
         var stored = results.Count(result => result.Outcome == Outcome.Persisted);
         if (stored < messages.Length)
         {
             var failure = messages.Select(message => message.Failure).OfType<Exception>().FirstOrDefault();
-            var cause = failure is null or OperationCanceledException ? "The durable server did not answer in time." : failure.Message;
+            var cause = failure is null or OperationCanceledException ? ExplainSilence() : failure.Message;
             var isUnknown = results.Any(result => result.Outcome == Outcome.Unknown);
-
-            // Messages that waited behind a failed request get its error, although they were never sent.
-            var verdict = isUnknown ? "were not confirmed to be stored" : "were not stored, because their request or an earlier one failed";
+            var verdict = isUnknown ? "were not confirmed to be stored" : "were not stored";
             throw new DurablePublishException($"{messages.Length - stored} of {messages.Length} messages for channel {channel} {verdict}: {cause}", stored > 0 || isUnknown);
         }
     }
 
     ValueTask<bool> IPublishRules.MustWaitAsync(string channel, uint? partition) => ValueTask.FromResult(false);
+
+    /// <summary>The embedded server and PostgreSQL store an id once, so an uncertain write can be repeated there.</summary>
+    bool IPublishRules.Repeats(Exception failure, bool isUnknown)
+        => failure is StoreException { IsAnswer: false } or OperationCanceledException
+            && _node?.Backend is { IsStopping: false, Link: var link }
+            && (!isUnknown || !link.IsConfigured || link.MayRepeatUnknown);
 
     void IPublishRules.Stored(string channel)
     {
@@ -58,15 +88,22 @@ internal sealed class DurableWriter : IPublishRules
 
     Task IPublishRules.NotStoredAsync(string channel, IReadOnlyList<OutgoingMessage> messages, Exception? failure, bool isUnknown)
     {
-        var reason = failure is StoreException { IsFinal: true } ? FailureReason.Refused : FailureReason.NotConnected;
         foreach (var message in messages)
         {
             message.Failure = failure;
-            message.Complete(isUnknown ? Outcome.Unknown : Outcome.Rejected, reason);
         }
 
+        _batcher.Withdraw(messages);
         return Task.CompletedTask;
     }
+
+    private string ExplainSilence() => _node?.Backend?.Link switch
+    {
+        { Host: { IsDefault: false } host } => $"Node {host}, which stores the durable messages, did not answer in time.",
+        { Address: { } address } => $"The store of durable messages at {address} did not answer in time.",
+        { Problem: { } problem } => problem,
+        _ => "The durable server did not answer in time.",
+    };
 
     private OutgoingMessage ToOutgoing(string channel, DurableEntry entry)
     {

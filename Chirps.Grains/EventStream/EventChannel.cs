@@ -45,7 +45,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
         _options = services.GetOptionsByName<ChirpsStreamProviderOptions>(provider);
         _name = $"{DurableChannels.ProviderPrefix}{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}/{provider}";
         backends.Layouts[_name] = new ChannelLayout(_options.Partitions, _options.Retention ?? _defaultRetention, ReplacesRetention: _options.Retention is not null);
-        _writer = new DurableWriter(durable);
+        _writer = new DurableWriter(durable, services);
         Adapter = new EventStreamAdapter(provider, services.GetRequiredService<Serializer>(), StoreAsync);
     }
 

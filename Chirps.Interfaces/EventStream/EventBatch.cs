@@ -29,18 +29,29 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
 
     public StreamSequenceToken SequenceToken => _mark;
 
+    /// <summary>The types of the events that <see cref="GetEvents"/> has left out, each with the requested type.</summary>
+    [field: NonSerialized]
+    public HashSet<(Type? Found, Type Wanted)>? LeftOut { get; private set; }
+
     object IDurableDelivery.Identity => _mark;
 
     /// <summary>Returns a batch without events. It has no mark, so it does not change the position of its subscriber.</summary>
     public static EventBatch Empty(StreamId stream, Serializer serializer) => new(new StoredEvents(stream, 0, serializer.SerializeToArray<object?[]>([]), null), null!, 0, serializer);
 
-    /// <summary>Returns new copies of the events. Their tokens are of Orleans' own type, which every grain storage can keep.</summary>
+    /// <summary>Returns new copies of the events of a type. Their tokens are of Orleans' own type, which every grain storage can keep.</summary>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
         var events = ReadEvents();
         for (var index = _first; index < events.Length; index++)
         {
-            yield return new((T)events[index]!, new EventSequenceToken(_mark.SequenceNumber, index));
+            if (Fits<T>(events[index]))
+            {
+                yield return new((T)events[index]!, new EventSequenceToken(_mark.SequenceNumber, index));
+            }
+            else
+            {
+                (LeftOut ??= []).Add((events[index]?.GetType(), typeof(T)));
+            }
         }
     }
 
@@ -59,6 +70,14 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
     bool IDurableDelivery.StaysUnread(bool isSilo) => false;
 
     void IOnDeserialized.OnDeserialized(DeserializationContext context) => _serializer = context.ServiceProvider.GetRequiredService<Serializer>();
+
+    /// <summary>Whether a cast succeeds. It also converts between an enumeration and its number.</summary>
+    private static bool Fits<T>(object? item) => item switch
+    {
+        T => true,
+        null => default(T) is null,
+        _ => (item is Enum || typeof(T).IsEnum) && Type.GetTypeCode(item.GetType()) == Type.GetTypeCode(typeof(T)),
+    };
 
     private object?[] ReadEvents()
     {

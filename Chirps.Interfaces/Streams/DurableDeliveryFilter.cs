@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Chirps.Grains.EventStream;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Streams;
@@ -28,7 +29,8 @@ internal interface IDurableDelivery
 /// </para>
 /// </remarks>
 /// <param name="isSilo">In a silo, only unread messages of readers with a name fail. Grains may ignore an implicit subscription, which must not delay the position that it shares with others.</param>
-internal sealed class DurableDeliveryFilter(bool isSilo) : IIncomingGrainCallFilter
+/// <param name="otherTypes">Reports the events that a subscriber has left out.</param>
+internal sealed class DurableDeliveryFilter(bool isSilo, OtherTypeReports otherTypes) : IIncomingGrainCallFilter
 {
     // The positions among the arguments of Orleans' delivery call.
     private const int SubscriptionArgument = 0;
@@ -36,7 +38,8 @@ internal sealed class DurableDeliveryFilter(bool isSilo) : IIncomingGrainCallFil
 
     private readonly ConcurrentDictionary<(object? Subscription, object Delivery), Task> _running = new();
 
-    public static void AddTo(IServiceCollection services, bool isSilo = false) => services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter>(new DurableDeliveryFilter(isSilo)));
+    public static void AddTo(IServiceCollection services, bool isSilo = false) => services.TryAddEnumerable(
+        ServiceDescriptor.Singleton<IIncomingGrainCallFilter, DurableDeliveryFilter>(provider => new(isSilo, ActivatorUtilities.CreateInstance<OtherTypeReports>(provider))));
 
     /// <summary>Calls a subscriber that is not a dead client. Orleans would end its subscription for a <see cref="ClientNotAvailableException"/>, whichever client that is about.</summary>
     public static async Task InvokeLiveSubscriberAsync(IGrainCallContext context)
@@ -64,7 +67,7 @@ internal sealed class DurableDeliveryFilter(bool isSilo) : IIncomingGrainCallFil
 
     private async Task DeliverAsync(IIncomingGrainCallContext context, IDurableDelivery delivery)
     {
-        var key = (context.Request.GetArgument(SubscriptionArgument), delivery.Identity);
+        var key = (Subscription: context.Request.GetArgument(SubscriptionArgument), delivery.Identity);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Task earlier;
         while ((earlier = _running.GetOrAdd(key, ended.Task)) != ended.Task)
@@ -76,6 +79,10 @@ internal sealed class DurableDeliveryFilter(bool isSilo) : IIncomingGrainCallFil
         try
         {
             await InvokeLiveSubscriberAsync(context);
+            if (delivery is EventBatch { LeftOut: not null } batch)
+            {
+                await otherTypes.ReportAsync(context, key.Subscription, batch);
+            }
         }
         finally
         {

@@ -203,19 +203,6 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_append_that_waits_for_a_connection_outlasts_an_ended_session()
-    {
-        var role = SharedServer.NewName();
-        await _server.ExecuteAsync($"create role {role} login password 'first'; {new PostgresSchema(_schema).GrantsTo(role)}");
-        await using var kit = await StoreKit.OpenAsync(StoreKit.SettingsOf($"postgres://{role}:first@{_server.Host}/postgres", _schema));
-        await _server.ExecuteAsync($"select pg_terminate_backend(pid, 10000) from pg_stat_activity where usename = '{role}'");
-
-        await kit.Store.AppendAsync(StoreKit.Channel, 0, new[] { ServerKit.Message(7) }, new AppendWait(MeshFixture.WaitTimeout, AwaitsConnection: true), _none);
-
-        Assert.Equal(["7"], await kit.AllAsync());
-    }
-
-    [Fact]
     public async Task Ended_sessions_are_replaced_and_open_ones_outlast_a_changed_password()
     {
         var role = SharedServer.NewName();

@@ -100,6 +100,23 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
         Assert.Empty(oldest.Errors);
     }
 
+    [Fact]
+    [Expects(LogEvent.EventsOfOtherType)]
+    public async Task Events_of_another_type_are_left_out_with_one_error_for_each_subscription_and_type()
+    {
+        await _cluster.InitializeAsync();
+        var (client, grain) = (await _cluster.SubscribeAsync<int>(_account), _cluster.Ledger.Of(_account));
+        var stream = _cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(StreamCluster.Events).GetStream<object?>(_account);
+
+        await stream.OnNextBatchAsync([1, "text", 2]);
+        await stream.OnNextAsync("more text");
+        await stream.OnNextBatchAsync([null, DayOfWeek.Wednesday]);
+        await stream.OnNextAsync(4);
+
+        await Task.WhenAll(client.AssertGetsAsync(1, 2, 3, 4), grain.AssertGetsAsync(1, 2, 3, 4));
+        Assert.All([client, grain], static inbox => Assert.Equal([typeof(InvalidCastException), typeof(InvalidCastException)], inbox.Errors.Select(static error => error.GetType())));
+    }
+
     [Theory]
     [InlineData(17, "DurableBytes")]
     [InlineData(101, "MaxMessageBodySize")]

@@ -102,9 +102,6 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
         }
 
         silo.AddChirps(options).AddChirpsStreams(Events, Options).AddChirpsStreams(Others);
-
-        // On a busy machine, the server may need longer for its start than a publisher waits.
-        silo.AddStartupTask(static (services, _) => MeshFixture.Eventually("the server is reached", () => services.GetRequiredService<IDurableChannels>().Status.IsConnected));
     }
 
     protected virtual void AddProviders(IClientBuilder client) => client.AddChirpsStreams(Events).AddChirpsStreams(Others);

@@ -8,6 +8,9 @@ internal interface IPublishRules
     /// <param name="partition">The partition; <see langword="null"/> before the partitions of the channel are requested.</param>
     ValueTask<bool> MustWaitAsync(string channel, uint? partition);
 
+    /// <summary>Whether messages are sent again after a failure, in their order, until they are stored or withdrawn. The parameters are those of <see cref="NotStoredAsync"/>.</summary>
+    bool Repeats(Exception failure, bool isUnknown) => false;
+
     /// <summary>Handles messages that were not stored, and completes them. Does not throw.</summary>
     /// <param name="channel">The channel of the messages.</param>
     /// <param name="messages">The messages in order; can be empty.</param>

@@ -31,6 +31,9 @@ internal sealed class OutgoingMessage(string channel, in DurableHeader header, R
     /// <summary>Why the message was not stored, for callers that report it.</summary>
     public Exception? Failure { get; set; }
 
+    /// <summary>The number of its sends that are running or may have succeeded.</summary>
+    public int UncertainSends { get; set; }
+
     public Task<SendResult> Result => _result.Task;
 
     /// <summary>Sets the result. Later calls have no effect.</summary>

@@ -23,6 +23,8 @@ internal sealed class PublishBatcher(IStoreSource source, ChannelWriter writer, 
     private const int BatchMessages = 512;
     private const int BatchBytes = 4 * 1024 * 1024;
 
+    private static readonly TimeSpan _repeatPause = TimeSpan.FromMilliseconds(100);
+
     /// <summary>Protects all queues. Never held during a call of the writer or the rules.</summary>
     private readonly Lock _gate = new();
 
@@ -62,6 +64,18 @@ internal sealed class PublishBatcher(IStoreSource source, ChannelWriter writer, 
         else if (resolves)
         {
             _ = ResolveAsync(channel);
+        }
+    }
+
+    /// <summary>Completes messages that have no result yet. They are not sent afterwards.</summary>
+    public void Withdraw(IEnumerable<OutgoingMessage> messages)
+    {
+        lock (_gate)
+        {
+            foreach (var message in messages)
+            {
+                message.Complete(message.UncertainSends > 0 ? Outcome.Unknown : Outcome.Rejected, FailureReason.NotConnected);
+            }
         }
     }
 
@@ -142,8 +156,31 @@ internal sealed class PublishBatcher(IStoreSource source, ChannelWriter writer, 
             failure = exception;
         }
 
-        await rules.NotStoredAsync(channel.Name, TakeAll(channel.Unrouted), failure, isUnknown: false).ConfigureAwait(false);
+        var isRepeated = failure is not null && rules.Repeats(failure, isUnknown: false);
+        await (isRepeated ? RepeatAsync(channel, []) : rules.NotStoredAsync(channel.Name, TakeAll(channel.Unrouted), failure, isUnknown: false)).ConfigureAwait(false);
         return null;
+    }
+
+    /// <summary>Puts messages before the unrouted ones, because the next store may have other partitions. They are routed when the caller has paused and ended its request.</summary>
+    private Task RepeatAsync(ChannelQueue channel, IEnumerable<OutgoingMessage> earlier)
+    {
+        bool resolves;
+        lock (_gate)
+        {
+            foreach (var message in earlier.Concat(TakeAll(channel.Unrouted)).Where(static message => !message.Result.IsCompleted))
+            {
+                channel.Unrouted.Enqueue(message);
+            }
+
+            (resolves, channel.IsResolving) = (!channel.IsResolving, true);
+        }
+
+        if (resolves)
+        {
+            _ = ResolveAsync(channel);
+        }
+
+        return Task.Delay(_repeatPause, time);
     }
 
     private async Task SendAllAsync(ChannelQueue channel, PartitionQueue partition)
@@ -163,10 +200,17 @@ internal sealed class PublishBatcher(IStoreSource source, ChannelWriter writer, 
         {
             // The channel may have been deleted and created again with another number of partitions.
             channel.Known = default;
+            failed.ForEach(message => message.UncertainSends -= isUnknown ? 0 : 1);
         }
 
         // Taken first: a message that is published after the receipt of a failed one gets its own attempt.
         var waiting = TakeAll(partition.Waiting);
+        if (rules.Repeats(failure, isUnknown))
+        {
+            await RepeatAsync(channel, [.. failed, .. waiting]).ConfigureAwait(false);
+            return;
+        }
+
         try
         {
             await rules.NotStoredAsync(channel.Name, failed, failure, isUnknown).ConfigureAwait(false);
@@ -186,8 +230,12 @@ internal sealed class PublishBatcher(IStoreSource source, ChannelWriter writer, 
         {
             while (batch.Count < BatchMessages && partition.Waiting.TryPeek(out var next) && (batch.Count == 0 || bytes + next.Bytes <= BatchBytes))
             {
-                batch.Add(partition.Waiting.Dequeue());
-                bytes += next.Bytes;
+                if (!partition.Waiting.Dequeue().Result.IsCompleted)
+                {
+                    batch.Add(next);
+                    bytes += next.Bytes;
+                    next.UncertainSends++;
+                }
             }
 
             if (batch.Count > 0)
@@ -252,6 +300,7 @@ internal sealed class PublishBatcher(IStoreSource source, ChannelWriter writer, 
                 }
                 else
                 {
+                    messages.ForEach(static message => message.UncertainSends--);
                     await rules.NotStoredAsync(channel, messages, part.Refusal, isUnknown: false).ConfigureAwait(false);
                 }
             }

@@ -5,6 +5,8 @@ namespace Chirps.Iggy.Channels;
 /// <summary>The store of a node that may not be running yet. The first request for a channel starts its durable messages.</summary>
 internal sealed class NodeSource(Func<ChannelBackend?> find) : IStoreSource
 {
+    public ChannelBackend? Backend => find();
+
     public IChannelStore? Store => find()?.Link.Store;
 
     public async ValueTask<int> PartitionsAsync(string channel, CancellationToken cancellationToken)

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
@@ -37,12 +36,8 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     {
         var (ids, origins, headers, payloads) = MessageColumns.OfFirst(messages.Span);
         var append = Write("select chirps.append($1, $2, $3, $4, $5, $6, $7)", channel, (int)partition, ids, origins, headers, payloads);
-        var offsets = await (wait switch
-        {
-            { Timeout: null } => RunAsync(append, Rows.ValueAsync<long[]>, cancellationToken),
-            { Timeout: { } timeout, AwaitsConnection: true } => AppendAcrossSessionsAsync(append, timeout, cancellationToken),
-            _ => Database.RunAsync(append, Rows.ValueAsync<long[]>, wait, cancellationToken),
-        }).ConfigureAwait(false);
+        var limit = wait.Timeout is null ? new AppendWait(Timeout, AwaitsConnection: true) : wait;
+        var offsets = await Database.RunAsync(append, Rows.ValueAsync<long[]>, limit, cancellationToken).ConfigureAwait(false);
         Changed(new PartitionName(channel, partition), wait.IsQuiet);
         return new Appended(ids.Length, new SendPlace(partition, (ulong)offsets[0]) { Offsets = offsets.Length > 1 ? Array.ConvertAll(offsets, static offset => (ulong)offset) : null });
     }
@@ -169,27 +164,6 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
     private Task<T> RunAsync<T>(Statement statement, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
         => Database.RunAsync(statement, read, new AppendWait(Timeout, AwaitsConnection: true), cancellationToken);
-
-    /// <summary>Repeats an append whose session has ended, for callers without an outbox. The database stores each id once.</summary>
-    private async Task<long[]> AppendAcrossSessionsAsync(Statement append, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        var (start, isUnknown) = (Stopwatch.GetTimestamp(), false);
-        for (var left = timeout; ;)
-        {
-            try
-            {
-                return await Database.RunAsync(append, Rows.ValueAsync<long[]>, new AppendWait(left, AwaitsConnection: true), cancellationToken).ConfigureAwait(false);
-            }
-            catch (StoreException failure)
-            {
-                (left, isUnknown) = (timeout - Stopwatch.GetElapsedTime(start), isUnknown || failure.MayHaveTakenEffect);
-                if (failure.IsAnswer || failure.Fault == StoreFault.Replaced || left <= TimeSpan.Zero)
-                {
-                    throw new StoreException(failure.Fault, failure.Message, failure.InnerException) { MayHaveTakenEffect = isUnknown };
-                }
-            }
-        }
-    }
 
     private void Changed(PartitionName partition, bool isQuiet = false)
     {

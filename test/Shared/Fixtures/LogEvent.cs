@@ -140,6 +140,7 @@ internal static class LogEvent
     public const int RewindRetried = 4182;
     public const int RewindSkipped = 4183;
     public const int ImplicitClassGone = 4184;
+    public const int EventsOfOtherType = 4185;
     public const int HttpsCertificateUnusable = 5031;
     public const int RestartNeeded = 5101;
     public const int ChangedConfigurationInvalid = 5102;
