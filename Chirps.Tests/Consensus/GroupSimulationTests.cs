@@ -4,7 +4,7 @@ using Chirps.Tests.Simulation;
 
 namespace Chirps.Tests.Consensus;
 
-/// <summary>The promises of "Who votes" in docs/reference/leases.md, checked on the code that real nodes run.</summary>
+/// <summary>The promises of "Who votes" in docs/operations/voters.md, checked on the code that real nodes run.</summary>
 [Trait("Group", "histories")]
 public sealed class GroupSimulationTests
 {
