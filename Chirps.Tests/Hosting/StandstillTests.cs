@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Tests.Fakes;
@@ -159,6 +161,32 @@ public sealed class StandstillTests : IAsyncLifetime
             _handled.Enqueue(job);
             return message.Attempt == 1 ? throw new InvalidOperationException($"{job}") : default;
         }
+    }
+
+    [Fact]
+    [Expects(LogEvent.PauseIgnored)]
+    public async Task A_member_of_an_older_version_that_joins_a_paused_group_is_reported()
+    {
+        _released.SetResult();
+        await using var consumer = Mesh.Consume<int>("jobs", "workers", HangAsync);
+        await Mesh.PublishAsync("jobs", 1);
+        await MeshFixture.Eventually("it runs", () => !_handled.IsEmpty);
+        await Channels.PauseGroupAsync("jobs", "workers");
+        var reading = _host.Services.GetRequiredService<IggyBackendFactory>().Reading;
+
+        await using var older = GroupMember.StartHolding(reading, new LocalMember("jobs", "workers", "old/5be1c09a77d2") { Partitions = 1 }, static claim => claim.Revoked);
+
+        await MeshFixture.Eventually("it is logged", () => _warnings.Count(LogEvent.PauseIgnored) > 0);
+    }
+
+    [Fact]
+    public async Task A_subscriber_that_hangs_with_its_first_message_has_a_lag()
+    {
+        using var subscription = Mesh.Subscribe<int>("jobs", HangAsync);
+
+        await Mesh.SendToAsync(Mesh.Self.Id, 1, MessageProfile.Durable, "jobs");
+
+        Assert.Equal(1ul, Assert.Single(await Channels.LagAsync("chirps.inbox.a")).Lag);
     }
 
     private async ValueTask HangAsync(int job, MeshMessage<int> message, CancellationToken stop)

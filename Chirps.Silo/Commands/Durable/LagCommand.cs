@@ -70,6 +70,10 @@ internal static class LagCommand
         foreach (var paused in answer.Consumers.Where(static consumer => consumer.Paused))
         {
             output.WriteLine($"{DisplayFormat.Line(paused.Consumer)} is paused, until you run chirps groups resume.");
+            foreach (var owner in paused.Partitions.Where(static partition => partition.IsOwnerSilent).Select(static partition => partition.Owner!).Distinct())
+            {
+                output.WriteLine($"Warning: {DisplayFormat.Line(owner)} may still handle its messages. Versions before 0.6 ignore a pause.");
+            }
         }
     }
 

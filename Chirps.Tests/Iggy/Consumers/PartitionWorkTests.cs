@@ -254,6 +254,27 @@ public sealed class PartitionWorkTests
         Assert.Equal((isActive, isProbing), (outage.IsActive, outage.IsProbing));
     }
 
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, Outage.UntriedBurst)]
+    public void An_outage_allows_a_burst_of_untried_keys_and_then_one_probe_of_each_kind_a_second(bool isUntried, int burst)
+    {
+        var outage = new Outage(extension: 60_000);
+
+        Assert.Equal((burst, 0, 1), (ProbeAt(0), ProbeAt(999), ProbeAt(1000)));
+
+        int ProbeAt(long now)
+        {
+            var count = 0;
+            for (; outage.MayProbe(now, isUntried); count++)
+            {
+                outage.Probe(now, isUntried);
+            }
+
+            return count;
+        }
+    }
+
     private static PartitionWork Begun(params (ulong Offset, string Key)[] messages)
     {
         var work = new PartitionWork();

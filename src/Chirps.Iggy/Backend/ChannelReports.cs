@@ -36,13 +36,14 @@ internal sealed class ChannelReports(IChannelStore store, ChannelState channel)
         return [.. lags.Select(lag => recorded.FirstOrDefault(one => one.IsGroup && one.Consumer == lag.Consumer && !HasProgress(lag), lag))];
     }
 
-    /// <summary>Returns the lag of the members' readers that have progress, and of all recorded readers and groups.</summary>
+    /// <summary>Returns the lag of the members' readers that have progress or own this inbox, and of all recorded readers and groups.</summary>
     public async Task<IReadOnlyList<ConsumerLag>> LagOfAllAsync(IEnumerable<MemberId> members, CancellationToken cancellationToken)
     {
         string[] ofMembers = [.. members.SelectMany(static member => new[] { DurableChannels.ReaderOf(member), DurableChannels.SiloPrefix + member })];
         var records = (await store.ListReadersAsync(Name, cancellationToken).ConfigureAwait(false)).Where(static record => record.Kind != ReaderKind.Unlisted).ToArray();
         var all = await LagAsync([.. ofMembers, .. records.Select(static record => record.ProgressName)], cancellationToken).ConfigureAwait(false);
-        var lags = all.Take(ofMembers.Length).Where(HasProgress).ToList();
+        var ofInbox = DurableChannels.NodeOf(Name) is { } owner ? DurableChannels.ReaderOf(owner) : null;
+        var lags = all.Take(ofMembers.Length).Where(lag => HasProgress(lag) || (lag.Consumer == ofInbox && lag.Lag > 0)).ToList();
         foreach (var (record, own) in records.Zip(all.Skip(ofMembers.Length)))
         {
             var isGroup = record.Kind == ReaderKind.Group;

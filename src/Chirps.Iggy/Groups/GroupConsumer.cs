@@ -186,7 +186,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     /// <summary>Returns when the next retry, probe or check is due. One that is overdue waits for a running handler or for the claim, whose change pumps again.</summary>
     private long NextDue(long now)
     {
-        var due = _outage.ProbeAt > now ? _outage.ProbeAt : long.MaxValue;
+        var due = _outage.IsProbing ? now + (Outage.ProbeMilliseconds / 4) : long.MaxValue;
         var isWatching = _running.Count > 0 || _noPlace.IsReported || _noSuccess.IsReported;
         foreach (var partition in _partitions)
         {
@@ -200,19 +200,16 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     }
 
     /// <summary>Takes the next message, or during an outage the next probe.</summary>
-    private Attempt? TryTake(long now)
-    {
-        if (!_outage.IsProbing)
-        {
-            return TryTake(now, isUntried: false);
-        }
+    private Attempt? TryTake(long now) => _outage.IsProbing ? TryProbe(now, isUntried: true) ?? TryProbe(now, isUntried: false) : TryTake(now, isUntried: false);
 
-        if (now < _outage.ProbeAt || (TryTake(now, _outage.WantsUntried) ?? TryTake(now, !_outage.WantsUntried)) is not { } probe)
+    private Attempt? TryProbe(long now, bool isUntried)
+    {
+        if (!_outage.MayProbe(now, isUntried) || TryTake(now, isUntried) is not { } probe)
         {
             return null;
         }
 
-        _outage.Probe(now);
+        _outage.Probe(now, isUntried);
         return probe;
     }
 

@@ -27,6 +27,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
     private volatile int _partitions;
     private bool _hasRegistered;
     private bool _isPaused;
+    private string? _ignoringPause;
 
     /// <param name="services">The services of the readers.</param>
     /// <param name="channel">The channel.</param>
@@ -182,6 +183,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
                 }
 
                 (known, knownSteering) = (current, steering);
+                ReportIgnoredPause();
                 var wasWaiting = isWaiting;
                 isWaiting = await _hasOlderMembers(_leaving.Token).ConfigureAwait(false);
                 if (isWaiting && !wasWaiting)
@@ -244,6 +246,19 @@ internal sealed partial class GroupMember : IAsyncDisposable
             LogResumed(_services.Log, _member.Group, _member.Channel);
         }
     }
+
+    private void ReportIgnoredPause()
+    {
+        var reported = _ignoringPause;
+        _ignoringPause = _isPaused ? _session.Read(_ => Array.Find(_member.Assignment, GroupMemberId.IsOlder)) : null;
+        if (_ignoringPause is not null && _ignoringPause != reported)
+        {
+            LogPauseIgnored(_services.Log, _member.Group, _member.Channel, GroupMemberId.NodeOf(_ignoringPause));
+        }
+    }
+
+    [LoggerMessage(3285, LogLevel.Warning, "Group {Group} of channel {Channel} is paused, but its member on {Node} has an older version, and handles its messages")]
+    private static partial void LogPauseIgnored(ILogger logger, string group, string channel, string node);
 
     [LoggerMessage(3281, LogLevel.Information, "Group {Group} of channel {Channel} is paused. It gets no messages until you run chirps groups resume")]
     private static partial void LogPaused(ILogger logger, string group, string channel);

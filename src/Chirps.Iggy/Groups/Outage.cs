@@ -12,10 +12,16 @@ internal sealed class Outage(long extension)
     /// <summary>How long that many keys must fail. Until then the consumer runs at full speed, so that it passes a run of bad messages quickly.</summary>
     public const long DelayMilliseconds = 5000;
 
-    public const long ProbeMilliseconds = 500;
+    /// <summary>In this time, it tries one failed key and one untried key.</summary>
+    public const long ProbeMilliseconds = 1000;
+
+    /// <summary>This many unused probes of untried keys are saved up. The failed keys may all be bad, and a good one should not wait behind a few more.</summary>
+    public const int UntriedBurst = 256;
 
     private long? _since;
     private long _observedAt;
+    private long _retryAt = long.MinValue;
+    private long _untriedAt = long.MinValue;
 
     public long Extension => extension;
 
@@ -26,16 +32,22 @@ internal sealed class Outage(long extension)
 
     public bool IsProbing => IsActive && _observedAt - _since < extension;
 
-    /// <summary>The earliest time of the next probe.</summary>
-    public long ProbeAt { get; private set; } = long.MinValue;
-
-    /// <summary>Whether the next probe should be of a key that has not failed. The failed ones may all be bad.</summary>
-    public bool WantsUntried { get; private set; }
-
     public void Succeed(long now) => (SucceededAt, _since) = (now, null);
 
+    public bool MayProbe(long now, bool isUntried) => now >= (isUntried ? _untriedAt : _retryAt);
+
     /// <summary>Records that a probe has started.</summary>
-    public void Probe(long now) => (ProbeAt, WantsUntried) = (now + ProbeMilliseconds, !WantsUntried);
+    public void Probe(long now, bool isUntried)
+    {
+        if (isUntried)
+        {
+            _untriedAt = Math.Max(_untriedAt, now - ((UntriedBurst - 1) * ProbeMilliseconds)) + ProbeMilliseconds;
+        }
+        else
+        {
+            _retryAt = now + ProbeMilliseconds;
+        }
+    }
 
     /// <summary>Records how many keys have failed after <see cref="SucceededAt"/>. Call it about once a second while any do.</summary>
     /// <returns>For how long it has probed since the last call.</returns>

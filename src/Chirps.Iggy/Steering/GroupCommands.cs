@@ -65,7 +65,7 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
         await using var endHold = hold.ConfigureAwait(false);
         return await hold.WaitAsync(cancellationToken).ConfigureAwait(false)
             ? await MoveHeldAsync(hold, time, settings, cancellationToken).ConfigureAwait(false)
-            : throw Conflict("was not moved, because handlers are still running. The lag of its channel names them");
+            : throw Conflict("was not moved, because handlers are still running. The lag of its channel names them. They are canceled after their HandoverTimeout, or when their node stops");
     }
 
     /// <summary>Removes a group, or another reader with this name.</summary>

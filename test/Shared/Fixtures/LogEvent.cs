@@ -110,6 +110,7 @@ internal static class LogEvent
     public const int DurableHeldUp = 3276;
     public const int ClaimTimeoutProlonged = 3279;
     public const int ConsumerRunsLong = 3280;
+    public const int PauseIgnored = 3285;
     public const int HandoverUnread = 3289;
     public const int StoreOnTemporaryDisk = 3290;
     public const int StoreTooLargeToMove = 3291;

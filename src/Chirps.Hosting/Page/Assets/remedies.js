@@ -19,7 +19,7 @@ const remedies = [
   ["loop", restart],
   ["membership", restart],
   ["handlers", "Find what the handler waits for. `SubscribeOptions.Timeout` cancels it after a time."],
-  ["iggy: group ", "`chirps lag CHANNEL` shows the running messages, and event 3270 in the log the errors. Check what the handler needs, such as its database."],
+  ["iggy: group ", "Check what the handler needs, such as its database. In the log, event 3280 names the slow messages, and 3270 the errors."],
   ["iggy", "`chirps channels` names the durable server. Start it if it is down; otherwise check its disk and its log."],
   ["disk: no space", "Free space, or enlarge the volume."],
   ["voter", "Leases need a majority of the voters. `chirps leases` shows who votes."],
