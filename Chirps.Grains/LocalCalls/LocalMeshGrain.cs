@@ -35,7 +35,7 @@ internal sealed class LocalMeshGrain(IServiceProvider services, IServiceCollecti
     /// <summary>Reads the registrations instead of creating the filters, whose constructors may ask for this grain. The filters of Chirps concern other calls.</summary>
     private bool AreCallsFiltered() => registrations.Any(static service
         => (service.ServiceType == typeof(IIncomingGrainCallFilter) || service.ServiceType == typeof(IOutgoingGrainCallFilter))
-            && service.ImplementationInstance is not DurableDeliveryFilter && service.ImplementationType?.Assembly != typeof(LocalMeshGrain).Assembly);
+            && service.ImplementationFactory is not Func<IServiceProvider, DurableDeliveryFilter> && service.ImplementationType?.Assembly != typeof(LocalMeshGrain).Assembly);
 
     private sealed class Activator(GrainReferenceShared shared) : IGrainReferenceActivator
     {
