@@ -275,6 +275,22 @@ public sealed class PartitionWorkTests
         }
     }
 
+    [Fact]
+    public void A_partition_with_too_many_failing_keys_reads_on_only_for_probes_and_offers_the_newest_key()
+    {
+        var work = Begun([.. Enumerable.Range(0, PartitionWork.OpenMax).Select(static number => ((ulong)number, $"{number}"))]);
+        while (work.TryStart(0) is { } item)
+        {
+            work.Retry(item, 100);
+        }
+
+        Assert.Null(work.TakeReadOffset(0));
+        work.IsProbing = true;
+        Read(work, end: 1100, static offset => $"{offset}");
+
+        Assert.Equal(1099ul, work.TryStartUntried()?.Message.Offset);
+    }
+
     private static PartitionWork Begun(params (ulong Offset, string Key)[] messages)
     {
         var work = new PartitionWork();

@@ -36,7 +36,7 @@ internal sealed partial class HandlerWatch : IDisposable
 
     private void Check()
     {
-        var blocked = _watched.Keys.Select(Check).OfType<string>().Order(StringComparer.Ordinal).ToArray();
+        var blocked = _watched.Select(one => Check(one.Key)).OfType<string>().Order(StringComparer.Ordinal).ToArray();
         _problem = blocked.Length > 1 ? $"{blocked[0]} (and {blocked.Length - 1} more)" : blocked.FirstOrDefault();
         _timer.Change(_interval, Timeout.InfiniteTimeSpan);
     }
@@ -44,7 +44,7 @@ internal sealed partial class HandlerWatch : IDisposable
     /// <returns>The problem, if long handlers take all places and messages wait.</returns>
     private string? Check(Watched watched)
     {
-        var running = watched.Running();
+        var running = watched.Unfinished() == 0 ? [] : watched.Running();
         if (running.Length == 0)
         {
             watched.Runs.Clear();
