@@ -6,6 +6,9 @@ namespace Chirps.Consensus.Replication;
 /// <content>Stores, sends and receives snapshots outside of the loop.</content>
 public sealed partial class RaftNode<TState>
 {
+    /// <summary>How long a disposal waits for a snapshot, which the application's state writes.</summary>
+    private const int SnapshotEndMilliseconds = 5000;
+
     private const int SnapshotRetryMilliseconds = 1000;
 
     /// <summary>Allows one snapshot to be stored at a time, because the log needs the disk first.</summary>

@@ -239,6 +239,8 @@ public sealed partial class RaftNode<TState> : IAsyncDisposable
             replica.Transport.Dispose();
         }
 
+        // The caller may move or reopen the directory next, so a running snapshot must end first.
+        await _snapshotting.WaitAsync(SnapshotEndMilliseconds).ConfigureAwait(false);
         _peers.Dispose();
         _log.Dispose();
         _stopping.Dispose();
