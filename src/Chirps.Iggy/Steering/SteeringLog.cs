@@ -82,9 +82,8 @@ internal sealed class SteeringLog(ReadServices services)
         // Not every account may register its readers.
         for (var partition = 0u; partition < partitions; partition++)
         {
-            var stored = await store.LoadProgressAsync(channel, partition, DurableChannels.GroupPrefix + group, cancellationToken).ConfigureAwait(false)
-                ?? await store.LoadProgressAsync(channel, partition, group, cancellationToken).ConfigureAwait(false);
-            if (stored is not null)
+            var progress = await GroupProgress.LoadAsync(store, channel, group, partition, logged: null, position: null, cancellationToken).ConfigureAwait(false);
+            if (progress.Done is not null)
             {
                 return;
             }
