@@ -197,6 +197,23 @@ public sealed class GroupProtocolTests
         Assert.Equal(4000, timeouts.Current);
     }
 
+    [Fact]
+    public void An_entry_that_arrives_after_the_last_member_has_left_does_not_renew_the_session()
+    {
+        var (sessions, member) = (0, new LocalMember("jobs", "workers", "a/1") { Partitions = 1 });
+        var participant = new GroupParticipant(4000, () => $"s{++sessions}");
+        participant.Add(member);
+        participant.Load(0, new GroupState());
+        var first = participant.TakeEntry(0)!;
+        member.IsLeaving = true;
+
+        Assert.True(participant.TryEnd(1));
+        participant.Acknowledge(first);
+        participant.Apply(2, 0, first, 100);
+
+        Assert.Equal(long.MinValue, participant.FreshUntil);
+    }
+
     private static Grant[] Grants(GroupSimulation world) => [.. world.Processes.SelectMany(process => process.Active(world.Now))];
 
     private static GroupState Apply(params string[] entries)

@@ -213,9 +213,7 @@ internal sealed partial class GroupSession
             _participant.NextTimeout = _timeouts.Current;
             var entry = _participant.TakeEntry(now);
             var hasLapsed = now >= _participant.FreshUntil;
-
-            // Members that cannot write their leave are removed by the others, with the session.
-            _hasEnded = _participant.Members.All(member => member.IsLeaving && hasLapsed && member.Grants.Values.All(static grant => grant.IsReleased));
+            _hasEnded = _participant.TryEnd(now);
             var deadline = hasLapsed ? _participant.NextDeadline : Math.Min(_participant.NextDeadline, _participant.FreshUntil);
             return (_hasEnded ? null : entry, deadline);
         }

@@ -91,6 +91,19 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         _heardAt.Clear();
     }
 
+    /// <summary>Ends the session if it has no member, or only leaving ones that cannot write their leave. The others remove these with the session.</summary>
+    public bool TryEnd(long now)
+    {
+        if (!_members.TrueForAll(member => member.IsLeaving && now >= FreshUntil && member.Grants.Values.All(static grant => grant.IsReleased)))
+        {
+            return false;
+        }
+
+        // An entry that is still on its way must not renew it: the members would wait for a leave that nobody writes.
+        Unload();
+        return true;
+    }
+
     /// <summary>Applies the next message of the log.</summary>
     /// <param name="now">The time.</param>
     /// <param name="offset">Its offset.</param>
