@@ -1,4 +1,3 @@
-using Chirps.Grains.Cluster;
 using Chirps.Grains.EventStream;
 using Chirps.Grains.Settings;
 using Microsoft.Extensions.DependencyInjection;
@@ -31,17 +30,18 @@ public static class ChirpsStreamProviderExtensions
         silo.Services.AddOptions<ChirpsStreamProviderOptions>(name)
             .Configure(options => configure?.Invoke(options))
             .Validate(static options => options.Partitions is >= 1 and <= 1000, $"Stream provider '{name}': Partitions must be from 1 to 1000.")
+            .Validate(static options => options.ConcurrentCallsMax >= 1, $"Stream provider '{name}': ConcurrentCallsMax must be at least 1.")
+            .Validate(static options => options.EventsPerCallMax >= 1, $"Stream provider '{name}': EventsPerCallMax must be at least 1.")
             .Validate(static options => options.Retention?.TotalDays is null or (>= 0 and <= 36500), $"Stream provider '{name}': Retention must be from zero, which keeps everything, to 100 years.");
         silo.Services.AddOptions<StreamPubSubOptions>(name).Configure<IOptionsMonitor<ChirpsStreamProviderOptions>>((pubSub, own) => pubSub.PubSubType = own.Get(name).PubSubType);
 
-        SubscriptionStart.AddTo(silo.Services);
         silo.Services.AddKeyedSingleton(name, (services, _) => new EventChannel(name, services));
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredKeyedService<EventChannel>(name));
 
-        // Orleans looks for a storage with the provider's name first. Storage in memory would lose a part of the subscriptions with each silo.
+        // Orleans looks for a storage with the provider's name first.
         silo.Services.TryAddKeyedSingleton(name, (services, _) => services.GetKeyedService<IGrainStorage>("PubSubStore") switch
         {
-            null or MemoryGrainStorage => new SubscriptionStore(services, name),
+            null or MemoryGrainStorage => new NoStorage(),
             var persistent => persistent,
         });
         return silo.AddPersistentStreams(name, static (services, name) => services.GetRequiredKeyedService<EventChannel>(name).Adapter, static _ => { });

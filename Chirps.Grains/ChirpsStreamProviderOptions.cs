@@ -19,7 +19,15 @@ public sealed class ChirpsStreamProviderOptions
     /// <value><see langword="null"/>: as in <c>Chirps:Backends:Iggy:StreamRetry</c>, for 10 minutes.</value>
     public RetryOptions? Retry { get; set; }
 
-    /// <summary>The kinds of subscriptions. <see cref="StreamPubSubType.ImplicitOnly"/> saves one grain and one read of the storage for each stream.</summary>
+    /// <summary>How many calls to subscribed grains one silo makes at a time. A call no longer counts after 5 seconds, and each grain class can always get one.</summary>
+    /// <value>256.</value>
+    public int ConcurrentCallsMax { get; set; } = 256;
+
+    /// <summary>How many waiting events of a stream one call can deliver, if their request contexts are equal. Events that were published as a batch always stay together.</summary>
+    /// <value>1.</value>
+    public int EventsPerCallMax { get; set; } = 1;
+
+    /// <summary>The kinds of subscriptions. With a persistent <c>PubSubStore</c>, <see cref="StreamPubSubType.ImplicitOnly"/> saves one grain and one read of the storage for each stream.</summary>
     /// <value>Explicit and implicit ones.</value>
     public StreamPubSubType PubSubType { get; set; } = StreamPubSubType.ExplicitGrainBasedAndImplicit;
 }

@@ -17,6 +17,7 @@ public static class ChirpsClientBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         AddressedReferences.AddTo(client.Services);
+        ClientSubscriptions.AddTo(client.Services, ChirpsStreams.DurableProvider);
         DurableDeliveryFilter.AddTo(client.Services);
         client.AddPersistentStreams(ChirpsStreams.Provider, static (_, name) => new ClientStreamAdapter(name), static _ => { });
         return client.HasDurableProvider()
@@ -36,6 +37,7 @@ public static class ChirpsClientBuilderExtensions
         }
 
         EventStreamAdapter.CheckName(client.Services, name);
+        ClientSubscriptions.AddTo(client.Services, name);
         DurableDeliveryFilter.AddTo(client.Services);
         return client.AddPersistentStreams(name, CreateAdapter, static _ => { });
 

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
@@ -6,8 +5,8 @@ namespace Chirps.Grains.Cluster;
 
 /// <summary>Synchronizes the subscriptions and the observer between the silos of an Orleans cluster. Any thread.</summary>
 internal sealed partial class ClusterLink(
-    ClusterView view, SubscriptionTable subscriptions, TopicAnnouncements announcements, INodeContext node, ClusterServiceClient client, NodePresenceProbe probe, ILogger<ClusterLink> log)
-    : IDisposable
+    ClusterView view, SubscriptionTable subscriptions, TableCopy copy, TopicAnnouncements announcements, INodeContext node, ClusterServiceClient client, NodePresenceProbe probe,
+    ILogger<ClusterLink> log) : IDisposable
 {
     /// <summary>How long another silo may take to answer.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
@@ -22,11 +21,6 @@ internal sealed partial class ClusterLink(
     /// <summary>The period while there is no other silo: a new one begins the handshake.</summary>
     private static readonly TimeSpan _alonePeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// The entries that silos have missed, by key, and whether the subscriptions changed.
-    /// If so, Orleans did not ask that silo to start delivery to a new subscriber, although the silo may have the entry, if its answer was only late.
-    /// </summary>
-    private readonly ConcurrentDictionary<SiloAddress, ConcurrentDictionary<string, bool>> _missed = new();
     private readonly SplitMeshWatch _split = new(node, TimeProvider.System, log);
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
@@ -38,11 +32,14 @@ internal sealed partial class ClusterLink(
     /// <summary>The messages to all nodes that this silo has published to the cluster.</summary>
     public PassedOnIds PassedOn { get; } = new();
 
-    /// <summary>Completes when this silo knows what the others know.</summary>
+    /// <summary>Completes when this silo has asked the others what they know.</summary>
     public Task Synced => _synced.Task;
 
-    /// <summary>What this silo sends to another one when they meet.</summary>
-    public SiloHandshake Handshake => new(view.Self, view.Observer, view.Term, subscriptions.All);
+    /// <inheritdoc cref="TableCopy.Loaded"/>
+    public Task Loaded => copy.Loaded;
+
+    /// <summary>Returns what this silo sends to another one when they meet.</summary>
+    public async Task<SiloHandshake> HandshakeForAsync(SiloAddress other) => await copy.OfferAsync(other, new(view.Self, null, 0, [])) with { Observer = view.Observer, Term = view.Term };
 
     /// <inheritdoc cref="MeshNodeService.Dispose" />
     public void Dispose() => _stopping.Cancel();
@@ -54,6 +51,7 @@ internal sealed partial class ClusterLink(
         await HandshakeWithNewSilosAsync();
         view.OrderChanged += AnnounceIfObserver;
         view.Refresh();
+        copy.Refresh();
         _synced.TrySetResult();
         _running = Task.WhenAll(
             Task.Run(() => LoopGuard.RunAsync("The watch for members of the mesh", WatchMeshAsync, log, TimeProvider.System, _stopping.Token), CancellationToken.None),
@@ -64,12 +62,13 @@ internal sealed partial class ClusterLink(
     public async Task StopAsync()
     {
         view.OrderChanged -= AnnounceIfObserver;
+        copy.Dispose();
         await _stopping.CancelAsync();
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Asks the active silos that have not reported their node yet.</summary>
-    public Task HandshakeWithNewSilosAsync() => Task.WhenAll(view.Unknown.Select(HandshakeAsync));
+    public Task HandshakeWithNewSilosAsync() => Task.WhenAll(copy.Unmet.Select(HandshakeAsync));
 
     /// <summary>Handles another silo's report of the messages that it has published.</summary>
     public void OnPassedOn(Guid[] ids) => PassedOnByOther?.Invoke(ids.ToHashSet());
@@ -78,7 +77,7 @@ internal sealed partial class ClusterLink(
     public void Apply(SiloHandshake handshake)
     {
         view.Add(handshake.Sender);
-        Array.ForEach(handshake.Entries, subscriptions.Put);
+        copy.Apply(handshake);
         if (handshake.Observer is { } observer)
         {
             view.Accept(observer, handshake.Term);
@@ -143,7 +142,7 @@ internal sealed partial class ClusterLink(
         while (await timer.WaitForNextTickAsync(stopping))
         {
             await HandshakeWithNewSilosAsync();
-            await CatchUpAsync();
+            copy.Refresh();
             view.Refresh();
             await _split.CheckAsync(view.Others, card => AskAsync(card.Silo, static service => Completes(service.Published([]))));
             timer.Period = view.Others.Length + view.Unknown.Length > 0 ? _period : _alonePeriod;
@@ -158,40 +157,30 @@ internal sealed partial class ClusterLink(
 
     private async Task HandshakeAsync(SiloAddress other)
     {
-        if (await AskAsync(other, service => service.Handshake(Handshake)) is { } answer)
+        if (await AskAsync(other, ExchangeAsync))
         {
-            Apply(answer);
+            return;
         }
-        else if (await probe.LacksNodeAsync(other, _timeout))
+
+        if (await probe.LacksNodeAsync(other, _timeout))
         {
             view.AddWithoutNode(other);
         }
-        else
+        else if (!view.HasNode(other))
         {
-            // Too busy, or of a version without this service: the handshake is repeated.
+            // Too busy, or of 0.1.0, which has neither this service nor a table: the handshake is repeated.
             view.AddUnresponsive(other);
+            if (await node.KnowsOlderMemberAsync(CancellationToken.None))
+            {
+                copy.Received(other, isComplete: false);
+            }
         }
-    }
 
-    private async Task CatchUpAsync()
-    {
-        foreach (var (address, missed) in _missed)
+        // A late answer counts too, because an older silo sends its whole table in it.
+        async Task<bool> ExchangeAsync(IClusterService service)
         {
-            if (Array.Find(view.Others, card => card.Silo.Equals(address)) is not { } card)
-            {
-                _ = _missed.TryRemove(address, out _);
-            }
-            else if (view.IsAlive(card))
-            {
-                // Removed before the call, so that a change missed during the call is recorded.
-                var taken = missed.Where(one => missed.TryRemove(one)).ToArray();
-                SubscriptionEntry[] entries = [.. taken.Select(one => subscriptions.Find(one.Key)).OfType<SubscriptionEntry>()];
-                string[] changed = [.. taken.Where(static one => one.Value).Select(static one => one.Key)];
-                if (taken.Length > 0 && !await AskAsync(address, service => CallingSilo.CallAsync(view.Self.Silo, () => service.CatchUp(entries, changed))))
-                {
-                    Array.ForEach(taken, one => RecordMissed(address, one.Key, one.Value));
-                }
-            }
+            Apply(await service.Handshake(await HandshakeForAsync(other)));
+            return true;
         }
     }
 
@@ -199,7 +188,7 @@ internal sealed partial class ClusterLink(
 
     private SiloAddress RecordMissed(SiloAddress silo, string key, bool isChanged)
     {
-        _ = _missed.GetOrAdd(silo, static _ => new(StringComparer.Ordinal)).AddOrUpdate(key, isChanged, (_, before) => before || isChanged);
+        copy.Resend(silo, key, isChanged);
         return silo;
     }
 

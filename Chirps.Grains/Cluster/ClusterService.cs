@@ -12,7 +12,7 @@ internal sealed class ClusterService(GrainId id, Orleans.Runtime.Silo silo, ILog
         RefuseIfDead(handshake.Sender.Silo);
         var link = services.GetRequiredService<ClusterLink>();
         link.Apply(handshake);
-        return Task.FromResult(link.Handshake);
+        return link.HandshakeForAsync(handshake.Sender.Silo);
     }
 
     public Task Put(SubscriptionEntry entry)
@@ -31,6 +31,12 @@ internal sealed class ClusterService(GrainId id, Orleans.Runtime.Silo silo, ILog
             services.GetRequiredService<MeshStreamAdapter>().Renew(entry.Stream);
         }
 
+        return Task.CompletedTask;
+    }
+
+    public Task Copied(SiloAddress sender, bool isComplete)
+    {
+        services.GetRequiredService<TableCopy>().Received(sender, isComplete);
         return Task.CompletedTask;
     }
 

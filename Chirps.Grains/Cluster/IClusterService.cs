@@ -15,11 +15,17 @@ internal interface IClusterService : IGrainService
     [AlwaysInterleave, Alias("Put")]
     Task Put(SubscriptionEntry entry);
 
-    /// <summary>Stores what this silo missed because it did not answer in time.</summary>
+    /// <summary>Stores a page of what this silo lacks, because it is new or did not answer in time.</summary>
     /// <param name="entries">The entries.</param>
     /// <param name="changed">The keys of those with new or ended subscriptions, of which Orleans did not notify this silo.</param>
     [AlwaysInterleave, Alias("CatchUp")]
     Task CatchUp(SubscriptionEntry[] entries, string[] changed);
+
+    /// <summary>Reports that the pages after a handshake have all arrived. Silos up to 0.5.0 lack this call.</summary>
+    /// <param name="sender">The silo that has sent them.</param>
+    /// <param name="isComplete">Whether it had all entries of the cluster.</param>
+    [AlwaysInterleave, Alias("Copied")]
+    Task Copied(SiloAddress sender, bool isComplete);
 
     /// <summary>Announces the observer.</summary>
     [AlwaysInterleave, Alias("Observe")]

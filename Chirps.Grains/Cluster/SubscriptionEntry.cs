@@ -18,6 +18,13 @@ internal sealed record SubscriptionEntry(
     [Id(5)]
     public DateTimeOffset? ClearedAt { get; init; }
 
+    /// <summary>Whether the provider's log of subscriptions has this state. Silos up to 0.5.0 neither set nor keep it.</summary>
+    [Id(6)]
+    public bool IsLogged { get; init; }
+
+    /// <summary>About how many bytes it takes in a call.</summary>
+    public int Bytes => (2 * Key.Length) + (State?.Length ?? 0) + 100;
+
     /// <summary>Whether the stream belongs to provider <see cref="ChirpsStreams.Provider"/>.</summary>
     public bool IsOfMesh => Key.StartsWith(ChirpsStreams.Provider + "/", StringComparison.Ordinal);
 

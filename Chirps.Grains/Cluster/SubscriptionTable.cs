@@ -18,6 +18,9 @@ internal sealed class SubscriptionTable(TimeProvider time)
     /// <summary>Raised when a stream of the mesh has more or fewer subscriptions than before, before the subscriber's call returns.</summary>
     public event Action<StreamId, SubscriptionChange>? Changed;
 
+    /// <summary>Raised with the former and the new entry of each change, in order.</summary>
+    public event Action<SubscriptionEntry?, SubscriptionEntry>? Replaced;
+
     public SubscriptionEntry[] All => [.. _entries.Values];
 
     /// <summary>The streams of the mesh that have subscriptions.</summary>
@@ -42,6 +45,7 @@ internal sealed class SubscriptionTable(TimeProvider time)
             }
 
             Store(entry);
+            Replaced?.Invoke(before, entry);
             var added = entry.Consumers - (before?.Consumers ?? 0);
             if (entry.IsOfMesh && added != 0)
             {
@@ -55,6 +59,10 @@ internal sealed class SubscriptionTable(TimeProvider time)
             }
         }
     }
+
+    /// <summary>Sets <see cref="SubscriptionEntry.IsLogged"/>, unless the entry was replaced.</summary>
+    public void MarkLogged(SubscriptionEntry entry)
+        => _ = Find(entry.Key) is { } known && known.Version == entry.Version && _entries.TryUpdate(entry.Key, known with { IsLogged = true }, known);
 
     private void Store(SubscriptionEntry entry)
     {

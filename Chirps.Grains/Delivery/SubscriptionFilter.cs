@@ -1,40 +1,46 @@
 using Chirps.Grains.EventStream;
 using Chirps.Grains.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Grains.Delivery;
 
 /// <summary>Takes part in the calls with which Orleans begins, resumes and ends subscriptions. It has no other way to tell a provider of them.</summary>
-internal sealed class SubscriptionFilter(IServiceProvider services) : IIncomingGrainCallFilter
+internal sealed partial class SubscriptionFilter(IServiceProvider services) : IIncomingGrainCallFilter
 {
-    // The positions among the arguments of these calls.
-    private const int SubscriptionArgument = 0;
-    private const int StreamArgument = 1;
+    /// <summary>The position among the arguments of a delivery.</summary>
     private const int HandshakeArgument = 3;
+
+    /// <summary>Every silo with a node has <c>chirps-durable</c>, used or not, so that provider must not fail the start.</summary>
+    public static void CheckOrleans(IServiceProvider services)
+    {
+        if (DurableProblem(services) is { } problem)
+        {
+            LogUnsupported(services.GetRequiredService<ILogger<SubscriptionFilter>>(), problem.Message);
+        }
+    }
 
     public Task Invoke(IIncomingGrainCallContext context) => (context.InterfaceName, context.MethodName) switch
     {
-        (OrleansStreams.RendezvousInterface, "RegisterConsumer") => ChangeAsync(context, isNew: true),
-        (OrleansStreams.RendezvousInterface, "UnregisterConsumer") => ChangeAsync(context, isNew: false),
-        (OrleansStreams.ConsumerInterface, "GetSequenceToken" or "DeliverBatch") => ResumeAsync(context),
+        (OrleansTypes.Rendezvous, _) => CallRendezvousAsync(context, context.Argument<QualifiedStreamId>()),
+        (OrleansTypes.Consumer, "GetSequenceToken" or "DeliverBatch") => ResumeAsync(context),
         _ => context.Invoke(),
     };
 
-    private async Task ChangeAsync(IIncomingGrainCallContext context, bool isNew)
+    private static NotSupportedException? DurableProblem(IServiceProvider services)
+        => services.GetRequiredService<OrleansStreams>().MissingForDurable is { } member ? OrleansTypes.Unsupported($"Stream provider '{ChirpsStreams.DurableProvider}'", member) : null;
+
+    private Task CallRendezvousAsync(IIncomingGrainCallContext context, QualifiedStreamId stream)
     {
-        var stream = (QualifiedStreamId)context.Request.GetArgument(StreamArgument)!;
-        if (isNew && stream.ProviderName == ChirpsStreams.DurableProvider && stream.StreamId.GetNamespace() != ChirpsStreams.DurableNamespace)
+        if (context.MethodName == RendezvousCalls.Register && stream.ProviderName == ChirpsStreams.DurableProvider)
         {
-            throw new ArgumentException($"Stream {stream.StreamId} would get no events. {DurableStream.DurableEvents.Advice}");
+            Exception? refusal = stream.StreamId.GetNamespace() == ChirpsStreams.DurableNamespace
+                ? DurableProblem(services)
+                : new ArgumentException($"Stream {stream.StreamId} would get no events. {DurableStream.DurableEvents.Advice}");
+            return refusal is null ? context.Invoke() : Task.FromException(refusal);
         }
 
-        if (services.GetKeyedService<EventChannel>(stream.ProviderName) is { } channel)
-        {
-            // First, so that a failure changes nothing. The reader of the notice asks this grain, which answers only after this call.
-            await channel.Adapter.AnnounceAsync(stream.StreamId, SubscriptionOf(context), SubscriptionStart.Take());
-        }
-
-        await context.Invoke();
+        return stream.ProviderName is { } name && services.GetKeyedService<EventChannel>(name) is { } channel ? channel.Calls.InvokeAsync(context, stream) : context.Invoke();
     }
 
     /// <summary>Makes an implicit subscription of <c>chirps-durable</c> continue after the message of its token. The provider's cursors do not know their subscriptions.</summary>
@@ -47,20 +53,22 @@ internal sealed class SubscriptionFilter(IServiceProvider services) : IIncomingG
         }
 
         var orleans = services.GetRequiredService<OrleansStreams>();
-        if (orleans.TokenOf(handshake) is not DurableToken { Kind: DurableTokenKind.Delivered } token || !orleans.IsImplicit(SubscriptionOf(context)))
+        if (orleans.MissingForDurable is not null
+            || orleans.TokenOf.Call(handshake) is not DurableToken { Kind: DurableTokenKind.Delivered } token || !orleans.IsImplicit.Call(context.Argument<GuidId>()!.Guid))
         {
             return;
         }
 
         // The reading silo gets the position behind the message. When it delivers from there, the subscriber gets the handshake that it expects.
-        OrleansStreams.SetToken(handshake, token.Behind());
+        orleans.SetToken.Call(handshake, token.Behind());
         if (context.Request.GetArgumentCount() > HandshakeArgument && handshake.Equals(context.Request.GetArgument(HandshakeArgument)))
         {
-            OrleansStreams.SetToken(handshake, token);
+            orleans.SetToken.Call(handshake, token);
             context.Request.SetArgument(HandshakeArgument, handshake);
             await context.Invoke();
         }
     }
 
-    private static Guid SubscriptionOf(IIncomingGrainCallContext context) => ((GuidId)context.Request.GetArgument(SubscriptionArgument)!).Guid;
+    [LoggerMessage(4114, LogLevel.Error, "{Problem} That provider refuses new subscriptions. Other providers are not affected")]
+    private static partial void LogUnsupported(ILogger logger, string problem);
 }

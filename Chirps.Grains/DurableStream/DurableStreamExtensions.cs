@@ -21,7 +21,8 @@ public static class DurableStreamExtensions
         Register(silo.Services, options);
         StreamStop.AddTo(silo.Services);
         DurableDeliveryFilter.AddTo(silo.Services, isSilo: true);
-        GrainFailureFilter.AddTo(silo.Services);
+        silo.Services.TryAddSingleton<LateClients>();
+        AddOutgoingFilters(silo.Services);
         silo.Services.TryAddSingleton<OrleansStreams>();
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, SubscriptionFilter>());
         return silo.AddPersistentStreams(ChirpsStreams.DurableProvider, CreateForSilo, static streams =>
@@ -47,6 +48,7 @@ public static class DurableStreamExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         Register(client.Services, options);
+        ClientSubscriptions.AddTo(client.Services, ChirpsStreams.DurableProvider);
         DurableDeliveryFilter.AddTo(client.Services);
         if (!client.HasDurableProvider())
         {
@@ -56,6 +58,15 @@ public static class DurableStreamExtensions
         // AddChirpsStreams has added the provider. The last registration of its adapter wins.
         client.Services.AddKeyedSingleton<IQueueAdapterFactory>(ChirpsStreams.DurableProvider, static (services, name) => Create(services, (string)name!));
         return client;
+    }
+
+    /// <summary>Filters only the calls of streams, so that other calls stay as fast as they are.</summary>
+    private static void AddOutgoingFilters(IServiceCollection services)
+    {
+        FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Consumer), static built
+            => [new GrainFailureFilter(), built.GetRequiredService<LateClients>(), .. built.GetServices<IOutgoingGrainCallFilter>()]);
+        FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Rendezvous), static built
+            => [built.GetRequiredService<LateClients>(), .. built.GetServices<IOutgoingGrainCallFilter>(), new EventStream.SubscriptionStart(built)]);
     }
 
     private static void Register(IServiceCollection services, Func<IServiceProvider, DurableStreamOptions> options)
@@ -72,6 +83,7 @@ public static class DurableStreamExtensions
 
     private static DurableAdapter CreateForSilo(IServiceProvider services, string name)
     {
+        SubscriptionFilter.CheckOrleans(services);
         var adapter = Create(services, name);
         services.GetRequiredService<StreamStop>().Add(adapter.Stop);
         return adapter;

@@ -73,6 +73,23 @@ internal sealed class DurableWriter : IPublishRules
         }
     }
 
+    /// <summary>Gives other work that needs the store as much time as a publisher has.</summary>
+    /// <param name="work">The work.</param>
+    /// <param name="explain">Gets the reason why the store is silent, and returns the exception for a timeout.</param>
+    public async Task WaitAsync(Func<CancellationToken, Task> work, Func<string, Exception> explain)
+    {
+        using var limit = new CancellationTokenSource(_shortestWait + _furtherWait);
+        using var stop = _stopping.Register(() => limit.CancelAfter(_shortestWait));
+        try
+        {
+            await work(limit.Token);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        {
+            throw explain(ExplainSilence());
+        }
+    }
+
     ValueTask<bool> IPublishRules.MustWaitAsync(string channel, uint? partition) => ValueTask.FromResult(false);
 
     /// <summary>The embedded server and PostgreSQL store an id once, so an uncertain write can be repeated there.</summary>

@@ -11,8 +11,8 @@ namespace Chirps.Grains.DurableStream;
 /// </summary>
 internal sealed partial class ImplicitChannels(IServiceProvider services, ILogger log)
 {
-    private readonly Lazy<IStreamPubSub> _implicit = new(() => OrleansStreams.PubSub(services, StreamPubSubType.ImplicitOnly));
-    private readonly Lazy<IStreamPubSub> _explicit = new(() => OrleansStreams.PubSub(services, StreamPubSubType.ExplicitGrainBasedOnly));
+    private readonly Lazy<IStreamPubSub> _implicit = new(() => OrleansTypes.PubSub(services, StreamPubSubType.ImplicitOnly));
+    private readonly Lazy<IStreamPubSub> _explicit = new(() => OrleansTypes.PubSub(services, StreamPubSubType.ExplicitGrainBasedOnly));
     private bool _hasWarned;
 
     public async Task<bool> MayAnnounceAsync(StreamId channel)

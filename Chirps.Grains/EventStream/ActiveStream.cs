@@ -1,128 +1,217 @@
-using Orleans.Metadata;
-
 namespace Chirps.Grains.EventStream;
 
-/// <summary>Delivers the messages of one stream to all its subscribers. The group passes one message at a time, and a <see cref="RunAhead"/> may work beside it.</summary>
-internal sealed class ActiveStream(DeliveryServices services, PartitionHistory history, QualifiedStreamId id) : IDisposable
+/// <summary>Holds the group at each message of one stream until the <see cref="Pump"/> of every subscription has passed it. Thread-safe.</summary>
+internal sealed partial class ActiveStream(EventReader reader, StreamId id)
 {
+    /// <summary>How long a subscriber may delay the others of its stream. They then read from the store themselves.</summary>
+    private static readonly TimeSpan _stallTime = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>After this time, a client no longer delays a handover. It may have ended.</summary>
+    private static readonly TimeSpan _clientTime = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A shorter wait is not worth deferring the message, after which the group must read the stream's later ones again.</summary>
+    private static readonly TimeSpan _deferTime = TimeSpan.FromMilliseconds(20);
+
     private readonly Lock _gate = new();
-    private Subscriber[] _subscribers = [];
+    private Pump[] _pumps = [];
+    private HeadMessage? _head;
+    private string? _key; // set while the reader wakes this stream
 
-    /// <summary>The cluster for which the subscribers are known; <see langword="null"/> if they must be looked up.</summary>
-    private MajorMinorVersion? _knownFor;
-    private int _lookupsBegun;
-    private int _lookupApplied;
-    private RunAhead? _ahead;
-    private bool _isClosed;
+    public DeliveryServices Services => reader.Services;
 
-    public DeliveryServices Services => services;
+    public PartitionHistory History => reader.History;
 
-    public PartitionHistory History => history;
+    public StreamId Id => id;
 
-    public QualifiedStreamId Id => id;
+    public bool IsBusy => _head is not null || _lookup is { IsCompleted: false } || Array.Exists(_pumps, static pump => pump.IsRunning);
 
-    /// <summary>The subscribers that failed in the last attempt.</summary>
-    public Subscriber[] Failed { get; private set; } = [];
-
-    /// <summary>Completes when all subscribers have handled a message, and throws the error of one that has not. Another attempt skips those that have.</summary>
-    public async ValueTask DeliverAsync(StreamMessage message, CancellationToken cancellationToken)
+    /// <inheritdoc cref="Iggy.Consumers.IPartitionHandler.HandleAsync"/>
+    public async ValueTask<Task?> DeliverAsync(StreamMessage message, CancellationToken cancellationToken)
     {
-        Failed = [];
-        var subscribers = await SubscribersAsync(message, cancellationToken);
-        var delivery = new Fanout(subscribers, message, cancellationToken);
-
-        // Also for a single explicit subscriber: a client that has ended must not delay the one that replaces it.
-        if (subscribers is not [{ IsImplicit: true }] && await delivery.StalledAsync() is { Length: > 0 } stalled)
-        {
-            RunAheadOf(stalled, message.Offset, cancellationToken);
-        }
-
         try
         {
-            await delivery.Completion;
+            await RefreshAsync(cancellationToken);
         }
-        catch
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            Failed = [.. delivery.Unfinished.Select(static stall => stall.Subscriber)];
-            throw;
+            return Task.CompletedTask;
         }
 
-        EndRunAhead(message.Offset);
+        var head = Begin(new HeadMessage(message, cancellationToken));
+        await (_pumps is [{ IsClient: false }] ? head.Settled : SettleAsync(head));
+        if (TryEnd(head) is not { } passed)
+        {
+            return null;
+        }
+
+        await passed.WaitAsync(_deferTime, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return TryEnd(head);
     }
 
-    /// <summary>Tells the subscribers that have failed that their message is a dead letter now.</summary>
-    public void GiveUp(ulong offset, Exception cause)
+    /// <summary>Starts the pumps that have work, without running them on this thread.</summary>
+    public void Wake()
     {
-        Array.ForEach(Failed, subscriber => subscriber.Skip(offset, cause));
-        EndRunAhead(offset);
+        foreach (var pump in _pumps.Where(TryStart))
+        {
+            _ = Task.Run(pump.RunAsync);
+        }
     }
 
-    /// <summary>Returns the subscribers for a message. Each change of them is announced in the stream itself, so they need no lookup in between.</summary>
-    public ValueTask<Subscriber[]> SubscribersAsync(StreamMessage message, CancellationToken cancellationToken)
+    /// <summary>Returns the head and the offset at which a pump continues. Without a head, the pump has no work, and must end.</summary>
+    public (HeadMessage? Head, ulong Offset) WorkOf(Pump pump)
     {
-        var cluster = services.ClusterVersion;
-        int lookup;
         lock (_gate)
         {
-            if (message.Stored.Subscription is null && _knownFor == cluster)
+            pump.IsRunning = HasWork(pump) && !_head!.Token.IsCancellationRequested;
+            if (!pump.IsRunning && pump.State != PumpState.Passed)
             {
-                return new(_subscribers);
+                _head!.IsInterrupted |= !pump.IsRemoved;
+                Set(pump, PumpState.Passed);
             }
 
-            (_knownFor, lookup) = (null, ++_lookupsBegun);
-        }
-
-        return LookUpAsync(cluster, lookup, cancellationToken);
-    }
-
-    /// <summary>Ends its work in the background, for good. A running delivery continues.</summary>
-    public void Dispose()
-    {
-        lock (_gate)
-        {
-            _isClosed = true;
-            EndRunAhead(ulong.MaxValue);
+            return (pump.IsRunning ? _head : null, pump.Owed);
         }
     }
 
-    private async ValueTask<Subscriber[]> LookUpAsync(MajorMinorVersion cluster, int lookup, CancellationToken cancellationToken)
+    /// <summary>Records that a subscription is owed nothing before an offset.</summary>
+    public void Pass(Pump pump, ulong offset)
     {
-        var subscriptions = await services.SubscriptionsAsync(id, cancellationToken);
         lock (_gate)
         {
-            if (lookup > _lookupApplied)
+            (pump.Owed, pump.IsWaiting) = (Math.Max(pump.Owed, offset), false);
+            if (offset > _head?.Message.Offset)
             {
-                var known = _subscribers.ToDictionary(static one => one.Id);
-                _subscribers = [.. subscriptions.Select(one => known.GetValueOrDefault(one.SubscriptionId) ?? new Subscriber(this, one))];
-                (_knownFor, _lookupApplied) = (cluster, lookup);
-            }
-
-            return _subscribers;
-        }
-    }
-
-    private void RunAheadOf(Stall[] stalled, ulong offset, CancellationToken cancellationToken)
-    {
-        lock (_gate)
-        {
-            if (!_isClosed && _ahead?.ServesAllBut(stalled) != true)
-            {
-                _ahead?.Dispose();
-                _ahead = new RunAhead(this, stalled, offset, cancellationToken);
+                Set(pump, PumpState.Passed);
             }
         }
     }
 
-    /// <summary>Ends the run ahead if the group has caught up with it.</summary>
-    private void EndRunAhead(ulong finished)
+    /// <summary>Records that a pump may need a long time for its message.</summary>
+    public void Wait(Pump pump)
     {
         lock (_gate)
         {
-            if (_ahead is { } ahead && ahead.Reached <= finished)
+            pump.IsWaiting = true;
+            if (pump.State == PumpState.Working)
             {
-                ahead.Dispose();
-                _ahead = null;
+                Set(pump, PumpState.Waiting);
             }
         }
+    }
+
+    private HeadMessage Begin(HeadMessage head)
+    {
+        var isAhead = false;
+        lock (_gate)
+        {
+            // Counted as one more pump, so that it does not complete while they join.
+            (_head = head).Count(PumpState.Passed, PumpState.Working);
+            foreach (var pump in _pumps)
+            {
+                isAhead |= pump.Owed > head.Message.Offset;
+                Join(pump);
+            }
+
+            head.Count(PumpState.Working, PumpState.Passed);
+            isAhead &= head.IsOpen;
+        }
+
+        foreach (var pump in _pumps)
+        {
+            if (TryStart(pump))
+            {
+                _ = pump.RunAsync();
+            }
+        }
+
+        if (isAhead)
+        {
+            Stall();
+        }
+
+        return head;
+    }
+
+    /// <summary>The group has found no message of this stream between the former head and this one.</summary>
+    private void Join(Pump pump)
+    {
+        if (pump.Owed <= _head!.Message.Offset && !pump.IsRemoved)
+        {
+            pump.Owed = _head.Message.Offset;
+            Set(pump, pump.IsWaiting ? PumpState.Waiting : PumpState.Working);
+        }
+    }
+
+    private async Task SettleAsync(HeadMessage head)
+    {
+        await head.Settled.WaitAsync(_stallTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (head.IsOpen)
+        {
+            Stall();
+            await head.Settled.WaitAsync(_clientTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Array.ForEach(Array.FindAll(_pumps, static pump => pump is { IsClient: true, State: PumpState.Working }), Wait);
+        }
+
+        await head.Settled;
+    }
+
+    private void Stall()
+    {
+        lock (_gate)
+        {
+            if (_head is { IsStalled: false } head)
+            {
+                head.IsStalled = true;
+                reader.Stalled[_key ??= StoredEvents.KeyOf(id)] = this;
+            }
+        }
+
+        Wake();
+    }
+
+    /// <returns><see langword="null"/> if all pumps have passed the head; otherwise when to try again.</returns>
+    private Task? TryEnd(HeadMessage head)
+    {
+        lock (_gate)
+        {
+            if (head.IsOpen || head.IsInterrupted)
+            {
+                return head.Passed;
+            }
+
+            _head = null;
+            if (_key is not null)
+            {
+                reader.Stalled.TryRemove(Interlocked.Exchange(ref _key, null), out _);
+            }
+
+            return null;
+        }
+    }
+
+    private bool TryStart(Pump pump)
+    {
+        lock (_gate)
+        {
+            var starts = !pump.IsRunning && HasWork(pump);
+            pump.IsRunning |= starts;
+            return starts;
+        }
+    }
+
+    private bool HasWork(Pump pump)
+    {
+        if (_head is not { } head || pump.IsRemoved)
+        {
+            return false;
+        }
+
+        return pump.Owed == head.Message.Offset || (head.IsStalled && pump.Owed > head.Message.Offset && pump.Owed < History.Keys.End && pump.Owed != pump.GapAt);
+    }
+
+    private void Set(Pump pump, PumpState state)
+    {
+        _head?.Count(pump.State, state);
+        pump.State = state;
     }
 }

@@ -1,70 +1,86 @@
+using Chirps.Grains.Cluster;
 using Chirps.Grains.OrleansInternals;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Consumers;
-using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Metadata;
 using Orleans.Serialization;
-using Orleans.Streams;
 using Orleans.Streams.Filtering;
 
 namespace Chirps.Grains.EventStream;
 
-/// <summary>What the streams of one provider share in a silo. Any thread.</summary>
-internal sealed class DeliveryServices(string provider, string channel, ChirpsStreamProviderOptions options, RetryRule retry, ImplicitClasses classes, IServiceProvider services)
+/// <summary>The parts of one provider in a silo, and what they share. It needs the running node. Any thread.</summary>
+internal sealed class DeliveryServices
 {
-    private readonly IStreamPubSub _implicit = OrleansStreams.ImplicitPubSub(services, classes);
-
-    public string Provider => provider;
-
-    public string Channel => channel;
-
-    public int Partitions => options.Partitions;
-
-    public RetryRule Retry => retry;
-
-    public OrleansStreams Orleans { get; } = services.GetRequiredService<OrleansStreams>();
-
-    public IStreamPubSub Explicit { get; } = OrleansStreams.PubSub(services, StreamPubSubType.ExplicitGrainBasedOnly);
-
-    public Serializer Serializer { get; } = services.GetRequiredService<Serializer>();
-
-    public IStreamFilter? Filter { get; } = services.GetKeyedService<IStreamFilter>(provider);
-
-    public IDurableChannels Channels { get; } = services.GetRequiredService<IDurableChannels>();
-
-    public TimeProvider Time { get; } = services.GetRequiredService<TimeProvider>();
-
-    /// <summary>How long a client may be unreachable. Orleans calls it unavailable as soon as its gateway stops, although it connects again.</summary>
-    public TimeSpan ClientGrace { get; } = 2 * services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ClientDropTimeout;
-
-    public Losses Losses { get; } = services.GetRequiredService<Losses>();
-
-    public ILogger Log { get; } = services.GetRequiredService<RepeatedWarnings>().CreateLogger<EventReader>();
-
-    /// <summary>Changes when silos come or go. They may bring other classes with implicit subscriptions.</summary>
-    public MajorMinorVersion ClusterVersion => classes.Current.Version;
-
-    /// <summary>Returns the explicit and implicit subscriptions of a stream.</summary>
-    public async Task<List<PubSubSubscriptionState>> SubscriptionsAsync(QualifiedStreamId stream, CancellationToken cancellationToken)
+    public DeliveryServices(string provider, string channel, RetryRule retry, IServiceProvider silo, CancellationToken stopping)
     {
-        List<PubSubSubscriptionState> found = [];
-        if (options.PubSubType != StreamPubSubType.ImplicitOnly)
-        {
-            found.AddRange(await Orleans.ExplicitSubscriptionsAsync(stream).WaitAsync(cancellationToken));
-        }
-
-        if (options.PubSubType != StreamPubSubType.ExplicitGrainBasedOnly)
-        {
-            await classes.KnownAsync(cancellationToken);
-
-            // For implicit subscriptions, this registers nothing.
-            found.AddRange(await _implicit.RegisterProducer(stream, default));
-        }
-
-        return found;
+        (Provider, Channel, Retry, Silo, Stopping) = (provider, channel, retry, silo, stopping);
+        Options = silo.GetOptionsByName<ChirpsStreamProviderOptions>(provider);
+        Cluster = silo.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId;
+        Messaging = silo.GetRequiredService<IOptions<SiloMessagingOptions>>().Value;
+        Orleans = silo.GetRequiredService<OrleansStreams>();
+        Serializer = silo.GetRequiredService<Serializer>();
+        Filter = silo.GetKeyedService<IStreamFilter>(provider);
+        Node = silo.GetRequiredService<INodeContext>();
+        Reading = silo.GetRequiredService<IggyBackendFactory>().Reading;
+        Failures = silo.GetRequiredService<Mesh>().FailuresOf(channel, DurableChannels.ProviderGroup);
+        Log = silo.GetRequiredService<RepeatedWarnings>().CreateLogger<EventReader>();
+        Table = silo.GetRequiredService<TableCopy>();
+        Peers = new ProviderPeers(this);
+        Registry = new SubscriptionRegistry(this);
+        Explicit = new ExplicitSubscriptions(this);
+        Classes = new SubscriberClasses(this);
+        Older = new OlderSilos(this);
+        Calls = new SubscriberCalls(this);
     }
+
+    public string Provider { get; }
+
+    public string Channel { get; }
+
+    public string Cluster { get; }
+
+    public ChirpsStreamProviderOptions Options { get; }
+
+    public SiloMessagingOptions Messaging { get; }
+
+    public RetryRule Retry { get; }
+
+    public IServiceProvider Silo { get; }
+
+    public CancellationToken Stopping { get; }
+
+    public OrleansStreams Orleans { get; }
+
+    public Serializer Serializer { get; }
+
+    public IStreamFilter? Filter { get; }
+
+    public INodeContext Node { get; }
+
+    public ReadServices Reading { get; }
+
+    public TimeProvider Time => Reading.Time;
+
+    public FailureReports Failures { get; }
+
+    public ILogger Log { get; }
+
+    public TableCopy Table { get; }
+
+    public ProviderPeers Peers { get; }
+
+    public SubscriptionRegistry Registry { get; }
+
+    public ExplicitSubscriptions Explicit { get; }
+
+    public SubscriberClasses Classes { get; }
+
+    public OlderSilos Older { get; }
+
+    public SubscriberCalls Calls { get; }
 }

@@ -1,4 +1,5 @@
 using Chirps.Grains.DurableStream;
+using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Consumers;
@@ -10,8 +11,8 @@ using Orleans.Serialization;
 namespace Chirps.Grains.EventStream;
 
 /// <summary>
-/// The channel of one stream provider in a silo. The silos read it as a consumer group, with the stream as the key of each message. So order, retries, dead letters, progress and the
-/// moving of partitions are those of groups; see <c>docs/decisions/0017-a-group-reads-for-the-stream-provider.md</c>.
+/// The channel of one stream provider in a silo. The silos read it as a consumer group, with the stream as the key of each message. So progress and the moving of partitions are
+/// those of groups; see <c>docs/decisions/0017-a-group-reads-for-the-stream-provider.md</c>.
 /// </summary>
 internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
@@ -23,13 +24,16 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
     /// <summary>How long reading waits for the startup tasks of the silo. One of them may itself wait for an event.</summary>
     private static readonly TimeSpan _startupTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long the start waits until other silos know the classes of this silo.</summary>
+    private static readonly TimeSpan _introductionTimeout = TimeSpan.FromSeconds(5);
+
     private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _ended = new();
     private readonly IServiceProvider _services;
-    private readonly ChirpsStreamProviderOptions _options;
     private readonly IggyBackendFactory _backends;
-    private readonly DurableStreamOptions _durable;
     private readonly DurableWriter _writer;
     private readonly string _name;
+    private readonly Lazy<DeliveryServices> _delivery;
     private IMeshSubscription? _consumer;
 
     public EventChannel(string provider, IServiceProvider services)
@@ -41,15 +45,25 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
             throw new OrleansConfigurationException($"The stream provider '{provider}' needs a mesh node. Call silo.AddChirps() too.");
         }
 
-        (_services, _backends, _durable) = (services, backends, durable);
-        _options = services.GetOptionsByName<ChirpsStreamProviderOptions>(provider);
+        if (services.GetRequiredService<OrleansStreams>().MissingForProvider is { } member)
+        {
+            throw OrleansTypes.Unsupported($"Stream provider '{provider}'", member);
+        }
+
+        (_services, _backends) = (services, backends);
+        var options = services.GetOptionsByName<ChirpsStreamProviderOptions>(provider);
         _name = $"{DurableChannels.ProviderPrefix}{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}/{provider}";
-        backends.Layouts[_name] = new ChannelLayout(_options.Partitions, _options.Retention ?? _defaultRetention, ReplacesRetention: _options.Retention is not null);
+        backends.Layouts[_name] = new ChannelLayout(options.Partitions, options.Retention ?? _defaultRetention, ReplacesRetention: options.Retention is not null);
         _writer = new DurableWriter(durable, services);
         Adapter = new EventStreamAdapter(provider, services.GetRequiredService<Serializer>(), StoreAsync);
+        _delivery = new(() => new DeliveryServices(provider, _name, options.Retry?.ToRule(backends.Reading.Log) ?? durable.RetryRule, services, _ended.Token));
     }
 
     public EventStreamAdapter Adapter { get; }
+
+    public DeliveryServices Delivery => _delivery.Value;
+
+    public SubscriptionCalls Calls => field ??= new(Delivery, Adapter, _writer);
 
     /// <inheritdoc cref="DurableWriter.WriteAsync" />
     public Task StoreAsync(DurableEntry entry)
@@ -67,6 +81,9 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
         var starting = Task.CompletedTask;
         lifecycle.Subscribe<EventChannel>(ServiceLifecycleStage.Active, Begin, _ => _stopping.CancelAsync());
         lifecycle.Subscribe<EventChannel>(ServiceLifecycleStage.Active + 1, Finish);
+
+        // Grains may unsubscribe while they are deactivated.
+        lifecycle.Subscribe<EventChannel>(ServiceLifecycleStage.ApplicationServices + 1, static _ => Task.CompletedTask, _ => _ended.CancelAsync());
         _services.GetRequiredService<StreamStop>().AddBefore(StopAsync);
 
         Task Begin(CancellationToken cancellationToken)
@@ -83,31 +100,39 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
     }
 
     /// <inheritdoc cref="MeshNodeService.Dispose" />
-    public void Dispose() => _stopping.Cancel();
+    public void Dispose()
+    {
+        _stopping.Cancel();
+        _ended.Cancel();
+    }
 
     private async Task StartAsync(Task startupTasks)
     {
-        var retry = _options.Retry?.ToRule(_backends.Reading.Log) ?? _durable.RetryRule;
-        var classes = new ImplicitClasses(Adapter.Name, retry.Duration, _services);
-        classes.WatchAsync(_stopping.Token).Ignore();
         _backends.Backend?.Use(); // the server starts meanwhile, and a startup task may wait for it
+        Delivery.Registry.RunAsync(_stopping.Token).Ignore();
         await startupTasks.WaitAsync(_startupTimeout, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _stopping.Token.ThrowIfCancellationRequested();
-        var reader = new EventReader(new DeliveryServices(Adapter.Name, _name, _options, retry, classes, _services));
+        if (Delivery.Peers.Current.Silos.Length > 0)
+        {
+            await Delivery.Registry.Loaded.WaitAsync(_introductionTimeout, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
 
-        // No limit of concurrency, because slow grains would use it up. Each partition limits its open messages.
-        var settings = new ConsumerSettings(_name, DurableChannels.ProviderGroup, int.MaxValue, retry, (message, _, stop) => reader.HandleAsync(message, stop), reader.GivenUp)
+        _stopping.Token.ThrowIfCancellationRequested();
+
+        // The calls have their own limit, and each partition limits its open messages.
+        _consumer = _services.GetRequiredService<Mesh>().Consume(new ConsumerSettings(_name, DurableChannels.ProviderGroup, int.MaxValue, Delivery.Retry, Handle: null, GivenUp: null)
         {
             HandoverTimeout = _handoverTimeout,
-            PartitionChanged = reader.Forget,
-            DeadLetterHeaders = reader.DeadLetterHeaders,
-        };
-        _consumer = _services.GetRequiredService<Mesh>().Consume(settings);
+            OpenPartition = (partition, next) => new EventReader(Delivery, partition, next),
+        });
     }
 
     private async Task StopAsync(CancellationToken cancellationToken)
     {
         using var consumer = _consumer;
         await Task.Run(() => consumer?.DisposeAsync().AsTask(), CancellationToken.None).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_delivery.IsValueCreated)
+        {
+            Delivery.Peers.Withdraw();
+        }
     }
 }

@@ -1,74 +1,98 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
-using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Consumers;
+using Chirps.Iggy.StreamSubscriptions;
 
 namespace Chirps.Grains.EventStream;
 
-/// <summary>The handler of a provider's consumer group: passes each message to its stream. Thread-safe.</summary>
-internal sealed class EventReader(DeliveryServices services)
+/// <summary>Passes the messages of one partition to their streams, while this silo owns it. Thread-safe.</summary>
+internal sealed class EventReader : IPartitionHandler
 {
-    private const int QuickAttemptsMax = 10;
+    private readonly Lock _gate = new();
+    private readonly CancellationTokenSource _closed = new();
+    private readonly PartitionStreams _streams;
+    private (CancellationToken Claim, CancellationTokenSource? Source) _work;
+    private Task? _synced;
 
-    private readonly ConcurrentDictionary<int, PartitionStreams> _partitions = new();
-
-    /// <summary>The streams of the messages that wait for a retry.</summary>
-    private readonly ConditionalWeakTable<ConsumedMessage, ActiveStream> _failing = [];
-
-    /// <inheritdoc cref="ActiveStream.DeliverAsync" />
-    public async ValueTask HandleAsync(ConsumedMessage consumed, CancellationToken cancellationToken)
+    public EventReader(DeliveryServices services, int partition, ulong next)
     {
-        var partition = _partitions.GetOrAdd(consumed.Partition, static (number, services) => new PartitionStreams(services, number), services);
-        partition.History.Keys.Record(consumed.Offset, consumed.Header?.OrderingKey ?? "");
-        var message = StreamMessage.Read(services.Serializer, consumed.Header, consumed.Payload, consumed.Offset, consumed.StoredAt);
-        var stream = partition.Find(message.Stored.Stream);
-        try
+        Services = services;
+        History = new PartitionHistory(services, partition, next, _closed.Token);
+        _streams = new PartitionStreams(this);
+        services.Registry.Records.Changed += OnChanged;
+    }
+
+    public DeliveryServices Services { get; }
+
+    public PartitionHistory History { get; }
+
+    /// <summary>The streams whose pumps may be ahead of the group, by the key of their messages.</summary>
+    public ConcurrentDictionary<string, ActiveStream> Stalled { get; } = new();
+
+    /// <summary>Completes when the subscriptions of all notices so far are known, also of those that a former owner has read.</summary>
+    public Task Synced
+    {
+        get
         {
-            for (var attempt = 1; !await TryDeliverAsync(stream, message, attempt, cancellationToken); attempt++)
+            lock (_gate)
             {
-                await Task.Delay(DurableBackoff.QuickPause(attempt), cancellationToken);
+                return _synced = _synced is { IsFaulted: false } running ? running : Task.Run(() => Services.Registry.SyncAsync(_closed.Token));
             }
         }
-        catch
+    }
+
+    public void Preview(IEnumerable<ConsumedMessage> messages)
+    {
+        var hasNotice = false;
+        foreach (var message in messages)
         {
-            _failing.AddOrUpdate(consumed, stream);
-            throw;
+            if (message.Header?.Topic == EventStreamAdapter.NoticeTopic && StreamMessage.TryRead(Services.Serializer, message) is { } notice)
+            {
+                lock (_gate)
+                {
+                    (_synced, hasNotice) = (hasNotice ? _synced : null, true);
+                }
+
+                _streams.Find(notice.Stored.Stream)?.Invalidate();
+            }
+
+            var key = message.Header?.OrderingKey ?? "";
+            History.Keys.Add(message.Offset, KeyIndex.HashOf(key));
+            Stalled.GetValueOrDefault(key)?.Wake();
         }
     }
 
-    /// <summary>Names the subscribers that have failed, so that a dead letter is resent only to them.</summary>
-    public byte[]? DeadLetterHeaders(ConsumedMessage consumed)
-        => _failing.TryGetValue(consumed, out var stream) && stream.Failed.Length > 0 ? StreamMessage.HeadersFor([.. stream.Failed.Select(static one => one.Grain)]) : null;
-
-    /// <summary>Tells the subscribers that have failed.</summary>
-    public void GivenUp(ConsumedMessage consumed, Exception cause)
+    public ValueTask<Task?> HandleAsync(ConsumedMessage message, CancellationToken cancellationToken)
     {
-        if (_failing.TryGetValue(consumed, out var stream))
+        var read = StreamMessage.Read(Services.Serializer, message);
+        return _streams.Use(read.Stored.Stream).DeliverAsync(read, WorkToken(cancellationToken));
+    }
+
+    public void Dispose()
+    {
+        Services.Registry.Records.Changed -= OnChanged;
+        _closed.Cancel();
+        History.Dispose();
+    }
+
+    private void OnChanged(SubscriptionRecord record)
+    {
+        if (record is ExplicitRecord changed)
         {
-            stream.GiveUp(consumed.Offset, cause);
+            _streams.Find(changed.StreamId())?.Invalidate();
         }
     }
 
-    /// <summary>Forgets what is known of a partition, because another silo reads it in between, or it has other messages now.</summary>
-    public void Forget(int partition)
+    /// <summary>Pumps outlast the attempts of the group, so they must also end with the partition.</summary>
+    private CancellationToken WorkToken(CancellationToken claim)
     {
-        if (_partitions.TryRemove(partition, out var streams))
+        lock (_gate)
         {
-            streams.Close();
-        }
-    }
+            if (_work.Source is null || _work.Claim != claim)
+            {
+                _work = (claim, CancellationTokenSource.CreateLinkedTokenSource(claim, _closed.Token));
+            }
 
-    /// <returns><see langword="false"/> if Orleans has rejected a call, as it does for a moment when a silo stops. That is no failure of a subscriber.</returns>
-    private static async ValueTask<bool> TryDeliverAsync(ActiveStream stream, StreamMessage message, int attempt, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await stream.DeliverAsync(message, cancellationToken);
-            return true;
-        }
-        catch (Exception exception) when (exception is OrleansMessageRejectionException or SiloUnavailableException && attempt < QuickAttemptsMax)
-        {
-            return false;
+            return _work.Source.Token;
         }
     }
 }

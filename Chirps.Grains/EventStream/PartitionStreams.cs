@@ -1,7 +1,7 @@
 namespace Chirps.Grains.EventStream;
 
 /// <summary>The streams of a partition that had messages recently. A stream that is forgotten looks up its subscribers again, and they tell it their positions. Thread-safe.</summary>
-internal sealed class PartitionStreams(DeliveryServices services, int partition)
+internal sealed class PartitionStreams(EventReader reader)
 {
     /// <summary>For all partitions together. Streams that were not used during a whole generation are forgotten.</summary>
     private const int GenerationStreams = 256 * 1024;
@@ -13,40 +13,38 @@ internal sealed class PartitionStreams(DeliveryServices services, int partition)
     private Dictionary<StreamId, ActiveStream> _older = [];
     private long _generationEnd;
 
-    public PartitionHistory History { get; } = new(services, partition);
-
-    public ActiveStream Find(StreamId id)
+    public ActiveStream? Find(StreamId id)
     {
         lock (_gate)
         {
-            if (_recent.Count >= GenerationStreams / services.Partitions || Environment.TickCount64 >= _generationEnd)
+            return _recent.GetValueOrDefault(id) ?? _older.GetValueOrDefault(id);
+        }
+    }
+
+    /// <summary>Finds or adds a stream, and keeps it for another generation.</summary>
+    public ActiveStream Use(StreamId id)
+    {
+        lock (_gate)
+        {
+            if (_recent.Count >= GenerationStreams / reader.Services.Options.Partitions || Environment.TickCount64 >= _generationEnd)
             {
                 NextGeneration();
             }
 
             if (!_recent.TryGetValue(id, out var stream))
             {
-                _recent[id] = stream = _older.Remove(id, out var known) ? known : new ActiveStream(services, History, new QualifiedStreamId(services.Provider, id));
+                _recent[id] = stream = _older.Remove(id, out var known) ? known : new ActiveStream(reader, id);
             }
 
             return stream;
         }
     }
 
-    public void Close()
-    {
-        lock (_gate)
-        {
-            NextGeneration();
-            NextGeneration();
-        }
-    }
-
     private void NextGeneration()
     {
-        foreach (var stream in _older.Values)
+        foreach (var (id, stream) in _older.Where(static one => one.Value.IsBusy))
         {
-            stream.Dispose();
+            _recent[id] = stream;
         }
 
         (_older, _recent, _generationEnd) = (_recent, [], Environment.TickCount64 + GenerationMilliseconds);

@@ -15,18 +15,18 @@ internal sealed record StreamMessage(StoredEvents Stored, ulong Offset, DateTime
 {
     private const string RecipientsHeader = "failed-grains";
 
-    /// <summary>So many fit into a header. If more have failed, the dead letter is for all subscribers.</summary>
-    private const int RecipientsMax = 800;
-
     public long Sequence => EventPosition.SequenceOf(Offset, StoredAt);
 
+    /// <summary>The message as the store has it.</summary>
+    public ConsumedMessage? Source { get; private init; }
+
     /// <exception cref="UnreadableMessageException">Something else than the provider has published the message.</exception>
-    public static StreamMessage Read(Serializer serializer, DurableHeader? header, byte[] payload, ulong offset, DateTimeOffset storedAt)
+    public static StreamMessage Read(Serializer serializer, ConsumedMessage message)
     {
         try
         {
-            var stored = serializer.Deserialize<StoredEvents>(payload) ?? throw new InvalidDataException("The payload is null.");
-            return new StreamMessage(stored, offset, storedAt, (header?.Headers).ToHeaders().GetValueOrDefault(RecipientsHeader));
+            var stored = serializer.Deserialize<StoredEvents>(message.Payload) ?? throw new InvalidDataException("The payload is null.");
+            return new StreamMessage(stored, message.Offset, message.StoredAt, (message.Header?.Headers).ToHeaders().GetValueOrDefault(RecipientsHeader)) { Source = message };
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
@@ -34,9 +34,23 @@ internal sealed record StreamMessage(StoredEvents Stored, ulong Offset, DateTime
         }
     }
 
-    /// <summary>Returns the headers of a dead letter that is for these grains only.</summary>
-    public static byte[]? HeadersFor(IReadOnlyCollection<GrainId> grains)
-        => grains.Count > RecipientsMax ? null : HeaderBlock.Encode([new(RecipientsHeader, string.Join(' ', grains.Select(HashOf)))]);
+    /// <returns><see langword="null"/> if the group makes it a dead letter, or it was resent to another group.</returns>
+    public static StreamMessage? TryRead(Serializer serializer, ConsumedMessage message)
+    {
+        try
+        {
+            return message.Header?.Group is null or DurableChannels.ProviderGroup ? Read(serializer, message) : null;
+        }
+        catch (UnreadableMessageException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns a dead letter that is for one grain only. It has its own id, or the store would drop that of a second grain.</summary>
+    public ConsumedMessage DeadLetterFor(GrainId grain) => Source!.Header is { } header
+        ? Source with { Header = header with { Headers = HeaderBlock.Encode([new(RecipientsHeader, HashOf(grain))]), ResentId = DerivedId.Of($"{header.StoredId} {grain}") } }
+        : Source;
 
     public bool IsFor(GrainId grain) => Recipients?.Contains(HashOf(grain), StringComparison.Ordinal) != false;
 

@@ -1,24 +1,16 @@
-using System.Diagnostics.CodeAnalysis;
 using Chirps.Grains.OrleansInternals;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 
 namespace Chirps.Grains.EventStream;
 
-/// <summary>Delivers to one subscription, in order, and follows the position that it asks for. Thread-safe: one delivery runs at a time.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "Its semaphore never creates a wait handle.")]
-internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscriptionState subscription)
+/// <summary>Offers messages to one subscriber, and follows the position that it asks for. One call at a time.</summary>
+internal sealed partial class Subscriber(DeliveryServices services, Subscription subscription)
 {
     /// <summary>A grain that deactivates during each rewind, and asks for the same one again, would never reach the message.</summary>
     private const int RewindsMax = 8;
 
-    private readonly IAddressable _consumer = stream.Services.Orleans.ConsumerOf(subscription.Consumer);
-    private readonly SemaphoreSlim _turn = new(1);
     private object? _handshake;
-    private EventPosition _next;
-
-    /// <summary>Whether there may be messages between <see cref="_next"/> and the one that is being delivered.</summary>
-    private bool _isBehind;
 
     /// <summary>The last event that the subscriber has accepted.</summary>
     private (long Sequence, int Index)? _accepted;
@@ -28,205 +20,225 @@ internal sealed partial class Subscriber(ActiveStream stream, PubSubSubscription
 
     /// <summary>The offsets of the messages that were given up, until a later one is accepted. The token of the subscriber's last handled event leads to them again.</summary>
     private (ulong First, ulong Last)? _skipped;
-    private ulong? _offered;
 
-    // Of the current delivery.
+    /// <summary>The end of the call with several messages that is running or has failed; otherwise 0.</summary>
+    private ulong _batchEnd;
+    private ulong _singlyUntil;
+    private bool _hasBegun;
+    private bool _wasActivated;
+
+    // Of the current attempt.
     private bool _hasAccepted;
     private int _rewinds;
 
-    /// <summary>When the first call began that the subscriber has not answered.</summary>
-    private long? _unansweredSince;
-
-    private bool _isGone;
-    private volatile Task _report = Task.CompletedTask;
-
-    public GuidId Id => subscription.SubscriptionId;
-
-    public GrainId Grain => subscription.Consumer;
-
-    public bool IsImplicit { get; } = stream.Services.Orleans.IsImplicit(subscription.SubscriptionId.Guid);
-
-    private DeliveryServices Services => stream.Services;
-
-    /// <summary>Delivers a message unless the subscriber has it, and first the earlier ones that it asks for.</summary>
-    public async Task DeliverAsync(StreamMessage message, CancellationToken cancellationToken)
+    public Subscription Subscription
     {
-        await _turn.WaitAsync(cancellationToken);
-        try
+        get;
+        set
         {
-            await _report.WaitAsync(cancellationToken);
-            (_hasAccepted, _rewinds) = (false, 0);
-            if (message.Stored.Subscription == Id.Guid && !_isGone)
+            if (value.Id != field.Id)
             {
-                await BeginAsync(message.Stored.Start, cancellationToken);
+                _handshake = null;
             }
 
-            while (!_isGone && _next.FirstIndexIn(message) != EventPosition.End)
-            {
-                if (_isBehind)
-                {
-                    _isBehind = !await TryCatchUpAsync(message.Offset, cancellationToken);
-                }
-                else
-                {
-                    Follow(await OfferAsync(message, cancellationToken));
-                }
-            }
+            field = value;
         }
-        catch (ClientNotAvailableException) when (Grain.IsClient() && !MayReturn())
-        {
-            await Services.Explicit.UnregisterConsumer(Id, stream.Id).WaitAsync(cancellationToken);
-            _isGone = true;
-            LogClientGone(Services.Log, Grain, stream.Id);
-        }
-        finally
-        {
-            _turn.Release();
-        }
-    }
+    } = subscription;
 
-    /// <summary>Gives up a message, and calls <c>OnErrorAsync</c>. The next delivery waits for that.</summary>
-    public void Skip(ulong offset, Exception cause)
+    public EventPosition Next { get; private set; } = subscription.Lineage.Start;
+
+    /// <summary>Whether there may be messages between <see cref="Next"/> and those that it is owed.</summary>
+    public bool IsBehind { get; set; }
+
+    /// <summary>Counts how often it has asked for another position.</summary>
+    public int Moves { get; private set; }
+
+    public bool Needs(StreamMessage message) => Next.FirstIndexIn(message) != EventPosition.End;
+
+    public void MoveTo(EventPosition position, bool isBehind = true) => (Next, IsBehind, _hasPosition, Moves) = (position, isBehind, true, Moves + 1);
+
+    public void BeginAttempt() => (_hasAccepted, _rewinds) = (false, 0);
+
+    /// <summary>Moves past a message if it needs no call.</summary>
+    public bool TryPassOver(StreamMessage message)
     {
-        // An unfinished rewind has not offered the messages in between.
-        var first = _skipped is { } earlier && earlier.Last < offset && offset == _offered ? earlier.First : offset;
-        _skipped = (first, offset);
-        _report = ReportAsync(new StreamEventDeliveryFailureException($"An event of stream {stream.Id} was skipped after its last attempt: {cause.Readable().Message}"));
-    }
-
-    private async Task ReportAsync(Exception error)
-    {
-        if (!Grain.IsClient())
+        if (!Needs(message))
         {
-            // Orleans calls OnSubscribed of a new activation only for a delivery, and drops an error that comes first.
-            await Services.Orleans.Deliver(_consumer, Id, stream.Id, EventBatch.Empty(stream.Id.StreamId, Services.Serializer), null).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return true;
         }
 
-        await Services.Orleans.Report(_consumer, Id, error).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if ((message.Stored.Subscription == Subscription.Id && !_hasBegun && !IsBehind) || HasEventsFor(message))
+        {
+            return false;
+        }
+
+        Next = EventPosition.After(message);
+        return true;
     }
+
+    /// <summary>Makes one call for a message that is not passed over.</summary>
+    /// <returns>How many messages the subscriber has accepted; 0 if it may have another position now.</returns>
+    public async ValueTask<int> OfferAsync(ArraySegment<StreamMessage> messages, CancellationToken cancellationToken)
+    {
+        if (_rewinds > RewindsMax)
+        {
+            throw new InvalidOperationException(
+                $"{Subscription.Grain} keeps asking for another position in stream {Subscription.State.Stream}. Resume the subscription with the token of the last handled event.");
+        }
+
+        if (messages[0].Stored.Count == 0 || (Subscription.IsInherited && !_wasActivated))
+        {
+            await (messages[0].Stored.Count == 0 ? BeginAsync(messages[0].Stored.Start, cancellationToken) : ActivateAsync(cancellationToken));
+            return 0;
+        }
+
+        var cluster = services.Classes.ClusterOf(Subscription);
+        var count = cluster == services.Cluster ? CountBatch(messages) : 1;
+        var last = messages[count - 1];
+        IBatchContainer batch = count == 1 ? BatchOf(last) : Combine(messages[..count]);
+        _batchEnd = count > 1 ? last.Offset + 1 : 0;
+        var expected = await services.Calls.DeliverAsync(cluster, Subscription, last, batch, _handshake, cancellationToken);
+        _batchEnd = 0;
+        if (expected is not null)
+        {
+            Follow(expected);
+            return 0;
+        }
+
+        _handshake = services.Orleans.HandshakeAfter.Call(batch.SequenceToken);
+        (Next, _accepted, _hasAccepted) = (EventPosition.After(last), (last.Sequence, last.Stored.Count - 1), true);
+        if (last.Offset > _skipped?.Last)
+        {
+            _skipped = null;
+        }
+
+        return count;
+    }
+
+    /// <summary>After a failure, returns whether the call had several messages. They are then offered singly.</summary>
+    public bool TrySplitBatch()
+    {
+        _singlyUntil = Math.Max(_singlyUntil, _batchEnd);
+        return Interlocked.Exchange(ref _batchEnd, 0) > 0;
+    }
+
+    /// <summary>Records that a message was given up.</summary>
+    public void Skip(StreamMessage message)
+    {
+        _skipped = (_skipped is { } earlier && earlier.Last < message.Offset ? earlier.First : message.Offset, message.Offset);
+        Next = EventPosition.After(message);
+    }
+
+    /// <summary>Calls <c>OnErrorAsync</c>, and ignores its failure.</summary>
+    public async Task ReportAsync(Exception error, CancellationToken cancellationToken)
+        => await services.Calls.ReportAsync(Subscription, error, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>Finds the position of a new subscription, which must not wait for the next event. The token of its notice applies unless the subscriber names another one.</summary>
     private async Task BeginAsync(StreamSequenceToken? start, CancellationToken cancellationToken)
     {
-        if (start is not null && !_hasPosition)
-        {
-            (_next, _isBehind, _hasPosition) = (PositionOf(start), true, true);
-        }
-
-        var handshake = await AnswerAsync(Services.Orleans.Ask(_consumer, Id), cancellationToken);
-        if (!Equals(handshake, _handshake))
+        var handshake = await services.Calls.AskAsync(Subscription, cancellationToken);
+        _hasBegun = true;
+        if (handshake is not null && !handshake.Equals(_handshake))
         {
             Follow(handshake);
+            IsBehind |= Subscription.Grain.IsClient() && services.Orleans.TokenOf.Call(handshake) is DeliveryMark;
+        }
+        else if (start is not null && !_hasPosition)
+        {
+            MoveTo(PositionOf(start));
+        }
+        else if (Subscription.Record is { IsRenewed: true } && !_hasPosition)
+        {
+            await ReportAsync(new StreamEventDeliveryFailureException($"This client may have missed events of stream {Subscription.State.Stream} while it had no connection."), cancellationToken);
         }
     }
 
-    /// <summary>Makes one attempt to deliver what the subscriber needs of a message.</summary>
-    /// <returns><see langword="null"/> if the subscriber is past the message now; otherwise the handshake that it expects.</returns>
-    private async ValueTask<object?> OfferAsync(StreamMessage message, CancellationToken cancellationToken)
+    /// <summary>A grain that subscribes again when it is activated would drop an event for its former subscription.</summary>
+    private async Task ActivateAsync(CancellationToken cancellationToken)
     {
-        var first = _next.FirstIndexIn(message);
-        if (first == EventPosition.End)
-        {
-            return null;
-        }
+        await services.Calls.AskAsync(Subscription, cancellationToken);
+        await services.Registry.SyncAsync(cancellationToken);
+        _wasActivated = true;
+    }
 
-        var batch = new EventBatch(message.Stored, new DeliveryMark(message.Sequence, message.StoredAt.UtcTicks, _isBehind), first, Services.Serializer);
+    private bool HasEventsFor(StreamMessage message)
+    {
         var isSkipped = message.Offset >= _skipped?.First && message.Offset <= _skipped?.Last;
-        if (first < message.Stored.Count && !isSkipped && message.IsFor(Grain) && PassesFilter(batch))
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            _offered = message.Offset;
-            batch.ImportRequestContext(); // ends with this method
-            if (await AnswerAsync(Services.Orleans.Deliver(_consumer, Id, stream.Id, batch, _handshake), cancellationToken) is { } expected)
-            {
-                return expected;
-            }
-
-            _handshake = Services.Orleans.HandshakeAfter(batch.SequenceToken);
-            (_accepted, _hasAccepted) = ((message.Sequence, message.Stored.Count - 1), true);
-            if (message.Offset > _skipped?.Last)
-            {
-                _skipped = null;
-            }
-        }
-
-        _next = EventPosition.After(message);
-        return null;
+        return Next.FirstIndexIn(message) < message.Stored.Count && !isSkipped && message.IsFor(Subscription.Grain) && PassesFilter(message);
     }
 
-    private async ValueTask<object?> AnswerAsync(Task call, CancellationToken cancellationToken)
+    private int CountBatch(ArraySegment<StreamMessage> messages)
     {
-        _unansweredSince ??= Services.Time.GetTimestamp();
-        try
+        var (first, count) = (messages[0], 1);
+        var room = first.Offset < _singlyUntil ? 0 : services.Options.EventsPerCallMax - first.Stored.Count;
+        while (count < messages.Count && messages[count].Stored.Count <= room && messages[count].Stored.Context.AsSpan().SequenceEqual(first.Stored.Context) && HasEventsFor(messages[count]))
         {
-            await call.WaitAsync(cancellationToken);
-        }
-        catch (Exception exception) when (exception is not (OrleansException or TimeoutException or OperationCanceledException))
-        {
-            _unansweredSince = null; // the exception of a handler is an answer too
-            throw;
+            room -= messages[count++].Stored.Count;
         }
 
-        _unansweredSince = null;
-        return Services.Orleans.AnswerOf(call);
+        return count;
     }
 
-    /// <summary>Whether an unavailable client may connect again. The client inside a silo has ended with that silo.</summary>
-    private bool MayReturn()
-        => Grain.IsExternalClient() && _unansweredSince is { } since && Services.Time.GetElapsedTime(since) < Services.ClientGrace;
+    private EventBatch BatchOf(StreamMessage message) => new(message.Stored, new DeliveryMark(message.Sequence, message.StoredAt.UtcTicks, IsBehind), Next.FirstIndexIn(message), services.Serializer);
 
-    /// <summary>Continues at the position of a handshake, if there is one.</summary>
-    private void Follow(object? handshake)
+    /// <summary>Orleans' own class, which older subscribers know too. It takes the mark of the part that it has when it is created.</summary>
+    private BatchContainerBatch Combine(ArraySegment<StreamMessage> messages)
     {
-        if (handshake is null)
-        {
-            return;
-        }
+        var combined = new BatchContainerBatch([BatchOf(messages[^1])]);
+        combined.BatchContainers.InsertRange(0, messages[..^1].Select(BatchOf));
+        return combined;
+    }
 
-        var isNew = !handshake.Equals(_handshake);
-        (_handshake, _hasPosition) = (handshake, true);
-        var token = Services.Orleans.TokenOf(handshake);
+    /// <summary>Continues at the position of a handshake.</summary>
+    private void Follow(object handshake)
+    {
+        var token = services.Orleans.TokenOf.Call(handshake);
 
         // As in Orleans, an implicit subscription continues after its token, and an explicit one with it. But not twice in a row, or a grain that deactivates after each event would never advance.
         var isLastAccepted = token is not (null or DeliveryMark) && (token.SequenceNumber, token.EventIndex) == _accepted;
-        if (isLastAccepted && isNew && (IsImplicit || _hasAccepted))
+        if (isLastAccepted && !handshake.Equals(_handshake) && (Subscription.IsImplicit || _hasAccepted))
         {
+            (_handshake, _hasPosition) = (handshake, true);
             return;
         }
 
-        if (_rewinds++ >= RewindsMax)
+        _rewinds++;
+        if (_rewinds > RewindsMax)
         {
-            throw new InvalidOperationException($"{Grain} keeps asking for another position in stream {stream.Id}. Resume the subscription with the token of the last handled event.");
+            // The owed message fails.
+            _handshake = null;
+            MoveTo(Next, isBehind: false);
+            return;
         }
 
-        _accepted = null;
-        (_next, _isBehind) = token switch
+        // A mark before the start is that of a client which has subscribed again.
+        (_handshake, _accepted) = (handshake, null);
+        var (next, isBehind) = token switch
         {
-            DeliveryMark mark => (new EventPosition(mark.SequenceNumber, EventPosition.End, mark.StoredTicks), _isBehind || mark.IsReplay),
+            DeliveryMark mark
+                => (new EventPosition(mark.SequenceNumber, EventPosition.End, mark.StoredTicks), IsBehind || mark.IsReplay || mark.SequenceNumber < Subscription.Lineage.Start.Sequence),
             not null => (PositionOf(token), true),
             null when OrleansStreams.WantsEarliest(handshake) => (default, true),
-            null => (_next, _isBehind),
+            null => (Next, IsBehind),
         };
+        MoveTo(next, isBehind);
     }
 
-    private EventPosition PositionOf(StreamSequenceToken token) => new(token.SequenceNumber, Math.Clamp(token.EventIndex, 0, EventPosition.End - 1) + (IsImplicit ? 1 : 0));
+    private EventPosition PositionOf(StreamSequenceToken token) => new(token.SequenceNumber, Math.Clamp(token.EventIndex, 0, EventPosition.End - 1) + (Subscription.IsImplicit ? 1 : 0));
 
     /// <summary>As in Orleans, all events of a message are delivered if one of them passes, or if the filter throws.</summary>
-    private bool PassesFilter(EventBatch batch)
+    private bool PassesFilter(StreamMessage message)
     {
         try
         {
-            return Services.Filter is null || batch.GetEvents<object>().Any(item => Services.Filter.ShouldDeliver(stream.Id.StreamId, item.Item1, subscription.FilterData));
+            return services.Filter is null || BatchOf(message).GetEvents<object>().Any(item => services.Filter.ShouldDeliver(Subscription.State.Stream, item.Item1, Subscription.State.FilterData));
         }
         catch (Exception exception)
         {
-            LogFilterFailed(Services.Log, stream.Id, exception);
+            LogFilterFailed(services.Log, Subscription.State.Stream, exception);
             return true;
         }
     }
-
-    [LoggerMessage(4180, LogLevel.Information, "The subscription of client {Client} to stream {Stream} was removed, because the client is no longer connected")]
-    private static partial void LogClientGone(ILogger logger, GrainId client, QualifiedStreamId stream);
 
     [LoggerMessage(4181, LogLevel.Warning, "The filter of stream {Stream} failed, so the event is delivered")]
     private static partial void LogFilterFailed(ILogger logger, QualifiedStreamId stream, Exception exception);

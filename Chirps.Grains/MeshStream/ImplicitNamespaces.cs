@@ -11,7 +11,7 @@ internal sealed class ImplicitNamespaces(IServiceProvider services)
     private static readonly string[] _all = [ChirpsStreams.MembershipNamespace, ChirpsStreams.MessagesNamespace, ChirpsStreams.NodeMessagesNamespace, ChirpsStreams.StateNamespace];
 
     private readonly IClusterManifestProvider _manifests = services.GetRequiredService<IClusterManifestProvider>();
-    private readonly IStreamPubSub _subscriptions = OrleansStreams.PubSub(services, StreamPubSubType.ImplicitOnly);
+    private readonly IStreamPubSub _subscriptions = OrleansTypes.PubSub(services, StreamPubSubType.ImplicitOnly);
     private volatile Known? _known;
 
     public bool Contains(string name)

@@ -1,9 +1,8 @@
-using System.Linq.Expressions;
-using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
+using Orleans.Streams.Core;
 
 namespace Chirps.Grains.OrleansInternals;
 
@@ -14,93 +13,100 @@ namespace Chirps.Grains.OrleansInternals;
 /// <remarks>A <i>handshake</i> is the position that a subscriber expects. It accepts a delivery only with that handshake, and returns it otherwise.</remarks>
 internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeResolver interfaces)
 {
-    public const string ConsumerInterface = "Orleans.Streams.IStreamConsumerExtension";
-    public const string RendezvousInterface = "Orleans.Streams.IPubSubRendezvousGrain";
+    private static readonly Type? _consumer = OrleansTypes.Find(OrleansTypes.Consumer);
+    private static readonly Type? _rendezvous = OrleansTypes.Find(OrleansTypes.Rendezvous);
+    private static readonly Type? _handshake = OrleansTypes.Find(OrleansTypes.Handshake);
+    private static readonly string[] _providerTypes = [OrleansTypes.ImplicitTable, OrleansTypes.ImplicitPubSub, OrleansTypes.RendezvousState];
 
-    private const string HandshakeClass = "Orleans.Streams.StreamHandshakeToken";
-
-    private readonly GrainInterfaceType _consumer = interfaces.GetGrainInterfaceType(Find(ConsumerInterface));
-    private readonly Func<object, QualifiedStreamId, Task<PubSubSubscriptionState[]>> _consumers
-        = Bind<Func<object, QualifiedStreamId, Task<PubSubSubscriptionState[]>>>(Find(RendezvousInterface), "DiagGetConsumers");
-
-    public static Type Consumer => field ??= Find(ConsumerInterface);
-
-    public static Type Rendezvous => field ??= Find(RendezvousInterface);
-
-    /// <summary>Delivers a batch with a handshake. Pass the completed task to <see cref="AnswerOf"/>.</summary>
-    public Func<IAddressable, GuidId, QualifiedStreamId, IBatchContainer, object?, Task> Deliver { get; }
-        = Bind<Func<IAddressable, GuidId, QualifiedStreamId, IBatchContainer, object?, Task>>(Find(ConsumerInterface), "DeliverBatch");
-
-    /// <summary>Asks for the handshake. Pass the completed task to <see cref="AnswerOf"/>.</summary>
-    public Func<IAddressable, GuidId, Task> Ask { get; } = Bind<Func<IAddressable, GuidId, Task>>(Find(ConsumerInterface), "GetSequenceToken");
+    private readonly Lazy<GrainInterfaceType> _consumerInterface = new(() => interfaces.GetGrainInterfaceType(OrleansTypes.Get(OrleansTypes.Consumer)));
+    private readonly OrleansMethod<Func<object, QualifiedStreamId, Task<PubSubSubscriptionState[]>>> _consumers = new(_rendezvous, "DiagGetConsumers");
+    private readonly OrleansMethod<Func<object, Task>> _validate = new(_rendezvous, "Validate");
+    private readonly OrleansMethod<Func<IAddressable, GuidId, Task>> _ask = new(_consumer, "GetSequenceToken");
+    private readonly OrleansMethod<Func<Task, object?>> _answerOf = new(_handshake is null ? null : typeof(Task<>).MakeGenericType(_handshake), "get_Result");
+    private readonly OrleansMethod<Func<IAddressable, GuidId, QualifiedStreamId, IBatchContainer, object?, Task>> _deliver = new(_consumer, "DeliverBatch");
+    private readonly OrleansMethod<Func<IAddressable, GuidId, QualifiedStreamId, GrainId, string?, Task>> _addSubscriber = new(OrleansTypes.Find(OrleansTypes.Producer), "AddSubscriber");
 
     /// <summary>Calls a subscriber's <c>OnErrorAsync</c>.</summary>
-    public Func<IAddressable, GuidId, Exception, Task> Report { get; } = Bind<Func<IAddressable, GuidId, Exception, Task>>(Find(ConsumerInterface), "ErrorInStream");
-
-    /// <summary>Returns the handshake that a subscriber has answered, if any.</summary>
-    public Func<Task, object?> AnswerOf { get; } = Bind<Func<Task, object?>>(typeof(Task<>).MakeGenericType(Find(HandshakeClass)), "get_Result");
+    public OrleansMethod<Func<IAddressable, GuidId, Exception, Task>> Report { get; } = new(_consumer, "ErrorInStream");
 
     /// <summary>Returns the handshake that a subscriber expects after it has accepted a batch with this token.</summary>
-    public Func<StreamSequenceToken, object> HandshakeAfter { get; } = Bind<Func<StreamSequenceToken, object>>(Find(HandshakeClass), "CreateDeliveyToken");
+    public OrleansMethod<Func<StreamSequenceToken, object>> HandshakeAfter { get; } = new(_handshake, "CreateDeliveyToken");
 
-    public Func<object, StreamSequenceToken?> TokenOf { get; } = Bind<Func<object, StreamSequenceToken?>>(Find(HandshakeClass), "get_Token");
+    public OrleansMethod<Func<object, StreamSequenceToken?>> TokenOf { get; init; } = new(_handshake, "get_Token");
 
-    public Func<Guid, bool> IsImplicit { get; } = Bind<Func<Guid, bool>>(Find("Orleans.Streams.SubscriptionMarker"), "IsImplicitSubscription");
+    public OrleansMethod<Action<object, StreamSequenceToken>> SetToken { get; } = new(_handshake, "set_Token");
+
+    public OrleansMethod<Func<Guid, bool>> IsImplicit { get; } = new(OrleansTypes.Find("Orleans.Streams.SubscriptionMarker"), "IsImplicitSubscription");
+
+    /// <summary>What Orleans lacks for a provider of <c>AddChirpsStreams</c>; <see langword="null"/> if it has everything.</summary>
+    public string? MissingForProvider
+        => _consumers.Missing ?? _validate.Missing ?? _ask.Missing ?? _deliver.Missing ?? Report.Missing ?? HandshakeAfter.Missing ?? TokenOf.Missing
+            ?? Array.Find(_providerTypes, static name => OrleansTypes.Find(name) is null)
+            ?? new OrleansMethod<Func<object, GuidId, QualifiedStreamId, GrainId, string, Task>>(_rendezvous, RendezvousCalls.Register).Missing
+            ?? new OrleansMethod<Func<object, GuidId, QualifiedStreamId, Task>>(_rendezvous, RendezvousCalls.Unregister).Missing
+            ?? new OrleansMethod<Func<object, QualifiedStreamId, GrainId, Task<List<StreamSubscription>>>>(_rendezvous, "GetAllSubscriptions").Missing;
+
+    /// <summary>The same for <c>chirps-durable</c>.</summary>
+    public string? MissingForDurable => TokenOf.Missing ?? SetToken.Missing ?? IsImplicit.Missing ?? _ask.Missing ?? _addSubscriber.Missing;
 
     /// <summary>Whether a handshake asks for the earliest available event, which is possible since Orleans 10.4.</summary>
     public static bool WantsEarliest(object handshake) => handshake.GetType().GetProperty("StartPosition")?.GetValue(handshake)?.ToString() == "EarliestAvailable";
 
-    /// <summary>Changes the position of a handshake.</summary>
-    public static void SetToken(object handshake, StreamSequenceToken token) => Find(HandshakeClass).GetProperty("Token")!.SetValue(handshake, token);
-
-    /// <summary>Returns Orleans' registry of subscriptions.</summary>
-    public static IStreamPubSub PubSub(IServiceProvider services, StreamPubSubType type)
-    {
-        var runtime = Find("Orleans.Streams.IStreamProviderRuntime");
-        return runtime.GetMethod("PubSub")?.Invoke(services.GetRequiredService(runtime), [type]) as IStreamPubSub ?? throw Unknown($"{runtime}.PubSub");
-    }
-
     /// <summary>Returns a registry of the implicit subscriptions of other classes than those of the running silos.</summary>
     public static IStreamPubSub ImplicitPubSub(IServiceProvider services, IClusterManifestProvider classes)
     {
-        var table = ActivatorUtilities.CreateInstance(services, Find("Orleans.Streams.ImplicitStreamSubscriberTable"), new GrainBindingsResolver(classes));
-        return (IStreamPubSub)ActivatorUtilities.CreateInstance(services, Find("Orleans.Streams.ImplicitStreamPubSub"), table);
+        var table = ActivatorUtilities.CreateInstance(services, OrleansTypes.Get(OrleansTypes.ImplicitTable), new GrainBindingsResolver(classes));
+        return (IStreamPubSub)ActivatorUtilities.CreateInstance(services, OrleansTypes.Get(OrleansTypes.ImplicitPubSub), table);
     }
+
+    public IAddressable ConsumerOf(GrainId grain) => grains.GetGrain(grain, _consumerInterface.Value);
+
+    /// <summary>Returns the handshake of a subscriber, if it has one.</summary>
+    public Task<object?> AskAsync(IAddressable consumer, GuidId subscription) => AnswerAsync(_ask.Call(consumer, subscription));
+
+    /// <returns><see langword="null"/> if the subscriber has accepted the batch; otherwise the handshake that it expects.</returns>
+    public async Task<object?> DeliverAsync(IAddressable consumer, PubSubSubscriptionState subscription, IBatchContainer batch, object? handshake)
+    {
+        batch.ImportRequestContext(); // ends with this method
+        var call = _deliver.Call(consumer, subscription.SubscriptionId, subscription.Stream, batch, handshake);
+        await call;
+        return _answerOf.Call(call);
+    }
+
+    /// <summary>Makes a pulling agent ask a subscriber for its position again.</summary>
+    public Task AddSubscriberAsync(GrainId agent, PubSubSubscriptionState one)
+        => _addSubscriber.Call(grains.GetGrain(agent, interfaces.GetGrainInterfaceType(OrleansTypes.Get(OrleansTypes.Producer))), one.SubscriptionId, one.Stream, one.Consumer, one.FilterData);
 
     /// <summary>Returns the token with which an activation of this silo is subscribing. It makes no grain call, which would wait for the activation.</summary>
     public async Task<StreamSequenceToken?> StartOfAsync(IGrainContext grain, GuidId subscription)
     {
-        if (grain.GetComponent(Find(ConsumerInterface)) is not IAddressable consumer)
+        if (grain.GetComponent(_consumer!) is not IAddressable consumer || await AskAsync(consumer, subscription) is not { } handshake)
         {
             return null;
         }
 
-        var asking = Ask(consumer, subscription);
-        await asking;
-        return AnswerOf(asking) switch
-        {
-            null => null,
-            var handshake when WantsEarliest(handshake) => new EventSequenceToken(0),
-            var handshake => TokenOf(handshake),
-        };
+        return WantsEarliest(handshake) ? new EventSequenceToken(0) : TokenOf.Call(handshake);
     }
-
-    public IAddressable ConsumerOf(GrainId grain) => grains.GetGrain(grain, _consumer);
 
     /// <summary>Returns the explicit subscriptions. The public ways to get them either lack the data for filters, or write to the storage for each stream.</summary>
-    public Task<PubSubSubscriptionState[]> ExplicitSubscriptionsAsync(QualifiedStreamId stream) => _consumers(grains.GetGrain(Rendezvous, stream.ToString()), stream);
+    public Task<PubSubSubscriptionState[]> ExplicitSubscriptionsAsync(QualifiedStreamId stream) => _consumers.Call(grains.GetGrain(_rendezvous!, stream.ToString()), stream);
 
-    private static Type Find(string name) => typeof(IStreamPubSub).Assembly.GetType(name) ?? throw Unknown(name);
-
-    /// <summary>Compiles a call of a method. The delegate's first parameter is the instance, unless the method is static. Further parameters of the method get their defaults.</summary>
-    private static TDelegate Bind<TDelegate>(Type type, string name)
+    /// <summary>Makes Orleans read the explicit subscriptions from their storage again.</summary>
+    public async Task ReloadAsync(QualifiedStreamId stream)
     {
-        var method = type.GetRuntimeMethods().FirstOrDefault(one => one.Name == name) ?? throw Unknown($"{type}.{name}");
-        ParameterExpression[] parameters = [.. typeof(TDelegate).GetMethod(nameof(Action.Invoke))!.GetParameters().Select(static one => Expression.Parameter(one.ParameterType))];
-        var (instance, given) = method.IsStatic ? (null, parameters) : (Expression.Convert(parameters[0], type), parameters[1..]);
-        var arguments = method.GetParameters().Select((one, at) => at < given.Length ? Expression.Convert(given[at], one.ParameterType) : (Expression)Expression.Default(one.ParameterType));
-        return Expression.Lambda<TDelegate>(Expression.Call(instance, method, arguments), parameters).Compile();
+        try
+        {
+            await _validate.Call(grains.GetGrain(_rendezvous!, stream.ToString()));
+        }
+        catch (OrleansException exception) when (exception.GetType() == typeof(OrleansException))
+        {
+            // That is how it reports that they have changed.
+        }
     }
 
-    private static NotSupportedException Unknown(string member) => new($"The streams of Chirps do not support this version of Orleans: it lacks {member}.");
+    private async Task<object?> AnswerAsync(Task call)
+    {
+        await call;
+        return _answerOf.Call(call);
+    }
 }

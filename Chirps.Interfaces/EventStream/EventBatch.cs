@@ -29,6 +29,9 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
 
     public StreamSequenceToken SequenceToken => _mark;
 
+    /// <summary>The index of the first event to deliver.</summary>
+    public int First => _first;
+
     /// <summary>The types of the events that <see cref="GetEvents"/> has left out, each with the requested type.</summary>
     [field: NonSerialized]
     public HashSet<(Type? Found, Type Wanted)>? LeftOut { get; private set; }

@@ -12,7 +12,7 @@ namespace Chirps.Grains.EventStream;
 /// <param name="store">Stores a message in the provider's channel.</param>
 internal sealed class EventStreamAdapter(string name, Serializer serializer, Func<DurableEntry, Task> store) : ClientStreamAdapter(name)
 {
-    private const string NoticeTopic = "chirps.subscription";
+    public const string NoticeTopic = "chirps.subscription";
 
     public override bool IsRewindable => true;
 

@@ -60,12 +60,13 @@ internal sealed class DurableDeliveryFilter(bool isSilo, OtherTypeReports otherT
         return batch switch
         {
             IDurableDelivery delivery => DeliverAsync(context, delivery),
+            IBatchContainerBatch { BatchContainers: [EventBatch first, ..] } several => DeliverAsync(context, first, several.BatchContainers),
             IBatchContainer => InvokeLiveSubscriberAsync(context),
             _ => context.Invoke(),
         };
     }
 
-    private async Task DeliverAsync(IIncomingGrainCallContext context, IDurableDelivery delivery)
+    private async Task DeliverAsync(IIncomingGrainCallContext context, IDurableDelivery delivery, List<IBatchContainer>? parts = null)
     {
         var key = (Subscription: context.Request.GetArgument(SubscriptionArgument), delivery.Identity);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -79,9 +80,12 @@ internal sealed class DurableDeliveryFilter(bool isSilo, OtherTypeReports otherT
         try
         {
             await InvokeLiveSubscriberAsync(context);
-            if (delivery is EventBatch { LeftOut: not null } batch)
+            if (parts is not null || delivery is EventBatch { LeftOut: not null })
             {
-                await otherTypes.ReportAsync(context, key.Subscription, batch);
+                foreach (var batch in parts?.Cast<EventBatch>() ?? [(EventBatch)delivery])
+                {
+                    await otherTypes.ReportAsync(context, key.Subscription, batch);
+                }
             }
         }
         finally

@@ -51,6 +51,7 @@ internal static class CommandTree
         ["channels"] = ChannelsCommand.Make,
         ["lag"] = LagCommand.Make,
         ["groups"] = GroupsCommand.Make,
+        ["subscriptions"] = SubscriptionsCommand.Make,
         ["lock"] = LockCommand.Make,
         ["leases"] = LeasesCommand.Make,
         ["config"] = static _ => ConfigCommand.Make(),

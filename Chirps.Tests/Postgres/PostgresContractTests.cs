@@ -103,3 +103,15 @@ public sealed class PostgresSteeringTests(SharedServer shared) : SteeringTests
         await base.InitializeAsync();
     }
 }
+
+[Collection(SharedServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class PostgresSubscriptionLogTests(SharedServer shared) : SubscriptionLogTests
+{
+    public override async Task InitializeAsync()
+    {
+        Hosts.Postgres = await shared.NewStoreAsync();
+        await base.InitializeAsync();
+    }
+}

@@ -1,5 +1,6 @@
 using System.Reflection;
 using Chirps.Grains.Cluster;
+using Chirps.Grains.OrleansInternals;
 using Chirps.Node;
 using Chirps.Tests.Cluster;
 using Chirps.Tests.Node;
@@ -51,6 +52,30 @@ public sealed class DeadClientTests
         await cluster.Outside.BroadcastAsync(new byte[1], Profile.Control, "orders");
 
         await MeshFixture.Eventually("the subscription has ended", () => !table.IsSubscribed(stream));
+    }
+
+    [Fact]
+    public async Task A_client_that_does_not_answer_delays_no_other_subscriber_of_a_channel_and_misses_nothing()
+    {
+        var answering = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var cluster = await SiloCluster.StartAsync(
+            silos: 1,
+            after: silo => silo.AddOutgoingGrainCallFilter(async call =>
+            {
+                await (call.TargetId.IsExternalClient() ? answering.Task.WaitAsync(2 * MeshFixture.WaitTimeout) : Task.CompletedTask);
+                await call.Invoke();
+            }),
+            options: SiloCluster.WithoutDeaths,
+            isDurable: true);
+        var hosted = cluster.Silos[0].ServiceProvider.GetRequiredKeyedService<IStreamProvider>(ChirpsStreams.DurableProvider);
+        await RelayingGrain.AttachAsync(cluster.Client.GetStreamProvider(hosted.Name), "client", _ledger, isNew: true);
+        await RelayingGrain.AttachAsync(hosted, "hosted", _ledger, isNew: true);
+
+        await hosted.GetStream<DurableEntry>(ChirpsStreams.Durable("orders")).OnNextAsync(new DurableEntry(new byte[] { 1 }));
+
+        await _ledger.Of("hosted").AssertGetsAsync(1);
+        answering.SetResult();
+        await _ledger.Of("client").AssertGetsAsync(1);
     }
 
     private static Task DeadClient()

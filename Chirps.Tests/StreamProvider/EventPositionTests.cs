@@ -38,16 +38,4 @@ public sealed class EventPositionTests
     [InlineData(101, 100, null)] // of a channel that was lost
     public void A_token_names_its_offset(ulong token, ulong current, ulong? expected)
         => Assert.Equal(expected, new EventPosition(EventPosition.SequenceOf(token, _noon), 0).OffsetBefore(current));
-
-    [Fact]
-    public void Only_offsets_with_the_key_and_unknown_ones_must_be_read()
-    {
-        var keys = new KeyCache(offsetsMax: 8192);
-        Enumerable.Range(0, 15_000).ToList().ForEach(offset => keys.Record((ulong)offset, offset is 9000 or 9002 ? "ann" : "bob"));
-
-        Assert.Equal((0ul, 512), keys.Find("ann", 0, 15_000, 512)); // forgotten
-        Assert.Equal((9000ul, 3), keys.Find("ann", 4096, 15_000, 512));
-        Assert.Equal((15_000ul, 0), keys.Find("ann", 9003, 15_000, 512));
-        Assert.Equal((15_000ul, 10), keys.Find("ann", 9003, 15_010, 512));
-    }
 }

@@ -27,6 +27,43 @@ public sealed class ProviderInterruptionTests : IAsyncLifetime
     public Task DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
+    public async Task A_grain_counts_once_from_the_token_of_another_provider()
+    {
+        await _cluster.InitializeAsync();
+        var state = new Documents.CountOnceExample { Token = new EventSequenceTokenV2(DateTime.UtcNow.Ticks) };
+        await _cluster.PublishAsync(_prices, 1, 10);
+        var handle = await _cluster.Stream<int>(_prices).SubscribeAsync(state.CountAsync, state.Token);
+        await _cluster.DrainAsync();
+
+        await handle.ResumeAsync(state.CountAsync, state.Token);
+        await _cluster.PublishAsync(_prices, 100);
+
+        await _cluster.DrainAsync();
+        Assert.Equal(111, state.Sum);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
+    public async Task Waiting_events_with_equal_contexts_share_a_call_and_are_retried_singly()
+    {
+        _cluster.Options = static options => (options.EventsPerCallMax, options.Retry) = (3, new RetryOptions { AttemptsMax = 1 });
+        await _cluster.InitializeAsync();
+        var calls = new Inbox<string> { Handler = static call => call.Contains('6', StringComparison.Ordinal) ? throw new FormatException() : Task.CompletedTask };
+        await _cluster.Stream<int>(_prices).SubscribeAsync(batch => calls.OnNextAsync(string.Concat(batch.Select(static one => one.Item))));
+        await _cluster.DrainAsync();
+        await _cluster.Channels.PauseGroupAsync(_cluster.Channel, "orleans");
+
+        await _cluster.PublishAsync(_prices, 1, 2, 3, 4);
+        RequestContext.Set("tenant", 42);
+        await _cluster.PublishAsync(_prices, 5, 6, 7, 8, 9);
+        RequestContext.Clear();
+        await _cluster.Channels.ResumeGroupAsync(_cluster.Channel, "orleans");
+
+        await calls.AssertGetsAsync("123", "4", "5", "7", "89");
+        Assert.Equal([null, null, 42, 42, 42], calls.Tenants);
+    }
+
+    [Fact]
     public async Task A_rewind_outlives_the_activation_that_subscribed()
     {
         await _cluster.InitializeAsync();
@@ -125,11 +162,11 @@ public sealed class ProviderInterruptionTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp, LogEvent.ImplicitClassGone, "Orleans", "Polly")]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp, "Orleans", "Polly")]
     public async Task Events_wait_for_the_class_of_their_implicit_subscriber_as_long_as_they_are_retried(bool returns)
     {
         _cluster.Options = options => options.Retry = new RetryOptions { Duration = TimeSpan.FromSeconds(returns ? 600 : 1), LongestPause = TimeSpan.FromSeconds(1) };
-        _cluster.Configure = static silo => silo.Services.PostConfigure<GrainTypeOptions>(static grains => grains.Classes.Remove(typeof(AccountReader)));
+        _cluster.Configure = StreamCluster.Without<AccountReader>;
         await _cluster.InitializeAsync();
         _cluster.Configure = null;
         var worker = await _cluster.Orleans.StartAdditionalSiloAsync();

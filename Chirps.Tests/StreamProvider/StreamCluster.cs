@@ -2,6 +2,7 @@ using Chirps.Grains;
 using Chirps.Iggy.Durable;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Streams;
 using Orleans.TestingHost;
 
@@ -15,10 +16,17 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
 
     private readonly MeshFixture _mesh = new();
     private readonly string _seed = MeshFixture.ReservedAddress();
+    private InProcessTestCluster? _stopped;
 
     public short Silos { get; init; } = 2;
 
     public string ServiceId { get; set; } = "bank";
+
+    /// <summary>By default, each start has a new one.</summary>
+    public string? ClusterId { get; set; }
+
+    /// <summary>Another cluster whose mesh this one joins.</summary>
+    public StreamCluster? Beside { get; init; }
 
     public Action<ChirpsStreamProviderOptions>? Options { get; set; }
 
@@ -34,6 +42,11 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     public string Channel => $"orleans/{ServiceId}/{Events}";
 
     public IDurableChannels Channels => Orleans.Silos[0].ServiceProvider.GetRequiredService<IDurableChannels>();
+
+    /// <summary>Removes a grain class from a silo.</summary>
+    public static void Without<TGrain>(ISiloBuilder silo) => silo.Services.PostConfigure<GrainTypeOptions>(static grains => grains.Classes.Remove(typeof(TGrain)));
+
+    public IAuditor Auditor(string key) => Orleans.Client.GetGrain<IAuditor>(key);
 
     public IAsyncStream<T> Stream<T>(StreamId id, string provider = Events) => Orleans.Client.GetStreamProvider(provider).GetStream<T>(id);
 
@@ -60,6 +73,7 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     {
         var builder = new InProcessTestClusterBuilder(Silos);
         (builder.Options.ServiceId, builder.Options.ConfigureFileLogging) = (ServiceId, false);
+        builder.Options.ClusterId = ClusterId ?? builder.Options.ClusterId;
         builder.ConfigureSilo((silo, orleans) =>
         {
             _mesh.Warnings.Watch(orleans.Services.AddSingleton(Ledger));
@@ -94,9 +108,9 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
 
     protected virtual void AddProviders(ISiloBuilder silo, string number)
     {
-        var options = _mesh.Options($"n{number}", _seed);
+        var options = Beside?._mesh.Options($"m{number}", Beside._seed) ?? _mesh.Options($"n{number}", _seed);
         options.Backends.Iggy.Url = ServerUrl;
-        if (number == "0")
+        if (number == "0" && Beside is null)
         {
             (options.Mesh.ListenAddress, options.Mesh.Seeds.Nodes) = (_seed, []);
         }
@@ -106,8 +120,13 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
 
     protected virtual void AddProviders(IClientBuilder client) => client.AddChirpsStreams(Events).AddChirpsStreams(Others);
 
-    private async Task StopAsync()
+    public async Task StopAsync()
     {
+        if (Interlocked.Exchange(ref _stopped, Orleans) == Orleans)
+        {
+            return;
+        }
+
         await Orleans.StopClusterClientAsync();
         foreach (var silo in Orleans.GetActiveSilos().OrderByDescending(static silo => silo.Name, StringComparer.Ordinal).ToArray())
         {

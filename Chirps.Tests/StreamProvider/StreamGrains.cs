@@ -12,6 +12,11 @@ public interface IAuditor : IGrainWithStringKey
 
     Task SubscribeFrom(StreamId stream, StreamSequenceToken token, bool deactivates);
 
+    /// <summary>Resumes all subscriptions to a stream, and returns their number.</summary>
+    Task<int> ResumeAll(StreamId stream, StreamSequenceToken? token = null);
+
+    Task Unsubscribe(StreamId stream);
+
     Task Publish(StreamId stream, int number);
 
     Task Deactivate();
@@ -41,6 +46,11 @@ public sealed class Auditor(Ledger ledger) : Grain, IAuditor, IStreamSubscriptio
         await (deactivates ? Deactivate() : Task.CompletedTask);
     }
 
+    public async Task<int> ResumeAll(StreamId stream, StreamSequenceToken? token)
+        => (await Task.WhenAll((await HandlesOf(stream)).Select(handle => handle.ResumeAsync(ledger.Of(this.GetPrimaryKeyString()), token)))).Length;
+
+    public async Task Unsubscribe(StreamId stream) => await Task.WhenAll((await HandlesOf(stream)).Select(static handle => handle.UnsubscribeAsync()));
+
     public Task Publish(StreamId stream, int number) => this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).OnNextAsync(number);
 
     public Task Deactivate()
@@ -50,6 +60,22 @@ public sealed class Auditor(Ledger ledger) : Grain, IAuditor, IStreamSubscriptio
     }
 
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<int>().ResumeAsync(ledger.Of(this.GetPrimaryKeyString()));
+
+    private Task<IList<StreamSubscriptionHandle<int>>> HandlesOf(StreamId stream) => this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).GetAllSubscriptionHandles();
+}
+
+public interface IForgetful : IGrainWithStringKey
+{
+    Task Activate();
+}
+
+/// <summary>Expects its subscription to be lost when the silos stop, and never resumes it.</summary>
+public sealed class Forgetful(Ledger ledger) : Grain, IForgetful
+{
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+        => this.GetStreamProvider(StreamCluster.Events).GetStream<int>("prices", "tea").SubscribeAsync(ledger.Of(this.GetPrimaryKeyString()));
+
+    public Task Activate() => Task.CompletedTask;
 }
 
 [ImplicitStreamSubscription(Namespace)]

@@ -99,6 +99,22 @@ public interface IDurableChannels
     Task<GroupMove> MoveGroupAsync(string channel, string group, ReplayStart position, GroupMoveSettings settings = default, CancellationToken cancellationToken = default)
         => throw new NotSupportedException();
 
+    /// <summary>Lists the stored subscriptions of a provider of <c>AddChirpsStreams</c>.</summary>
+    /// <param name="channel">The provider's channel, <c>orleans/SERVICE/PROVIDER</c>.</param>
+    /// <param name="streamPrefix">Selects the streams whose <c>NAMESPACE/KEY</c> begins with this.</param>
+    /// <param name="limit">The maximum number of explicit subscriptions to return.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="ChannelException">The server failed, or the channel does not exist.</exception>
+    Task<SubscriptionReport> SubscriptionsAsync(string channel, string streamPrefix = "", int limit = 100, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <summary>Ends all subscriptions of a grain class that was removed, so that events no longer wait for it. Silos notice that within seconds.</summary>
+    /// <param name="channel">The provider's channel.</param>
+    /// <param name="grainClass">The class, as <see cref="SubscriptionsAsync"/> reports it.</param>
+    /// <param name="cancellationToken">Stops waiting. The class may still be retired.</param>
+    /// <returns>The number of explicit subscriptions that have ended.</returns>
+    /// <exception cref="ChannelException">The server failed, the class is unknown, or a silo has it.</exception>
+    Task<int> RetireClassAsync(string channel, string grainClass, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
     /// <summary>Deletes the progress of a group or reader that no longer runs, so that it has no lag any longer. Offsets of other programs are never deleted.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="reader">The name, as <see cref="LagAsync"/> reports it. Stop the reader first. A group that runs is refused.</param>

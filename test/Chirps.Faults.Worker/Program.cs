@@ -7,7 +7,8 @@ using Chirps.Grains;
 using Chirps.Hosting;
 using Orleans.Configuration;
 
-// Settings beside those of Chirps: Process (its name), Journal (a file), Role (Mesh, Orleans or Idle), and for a silo its Silo and Gateway endpoints.
+// Settings beside those of Chirps: Process (its name), Journal (a file), Role (Mesh, Orleans or Idle), and for a silo its Silo and Gateway endpoints,
+// its Cluster, IsLater (than the first start) and IsUnlike (it lacks a grain class).
 var builder = WebApplication.CreateSlimBuilder(args);
 var settings = builder.Configuration;
 using var journal = new JournalWriter(settings["Journal"]!);
@@ -38,13 +39,18 @@ switch (settings["Role"])
         }
 
         builder.UseOrleans(silo => silo
-            .Configure<ClusterOptions>(static cluster => (cluster.ClusterId, cluster.ServiceId) = ("faults", "faults"))
+            .Configure<ClusterOptions>(cluster => (cluster.ClusterId, cluster.ServiceId) = (settings["Cluster"] ?? "faults", "faults"))
             .AddChirps()
             .UseChirpsClustering()
             .UseChirpsFailover());
         builder.Services.AddHostedService<OrleansWorkload>();
         builder.UseOrleans(static silo => silo.AddChirpsStreams(EventWorkload.Name));
         builder.Services.AddHostedService<EventWorkload>();
+        if (settings.GetValue<bool>("IsUnlike"))
+        {
+            builder.Services.PostConfigure<GrainTypeOptions>(static grains => grains.Classes.Remove(typeof(RareGrain)));
+        }
+
         break;
     default:
         builder.Services.AddChirps(settings);

@@ -46,6 +46,7 @@ internal static class CommandExamples
         ["chirps channels"] = ["chirps channels", "chirps channels orders --json", "chirps channels orders.dead --resend"],
         ["chirps channels copy"] = ["chirps channels copy --from run/iggy/node-1 --to 'iggy://iggy@db:8090?password-env=IGGY_PASSWORD'"],
         ["chirps lag"] = ["chirps lag orders", "chirps lag orders --max 1000 --json"],
+        ["chirps subscriptions"] = ["chirps subscriptions orleans/default/events", "chirps subscriptions orleans/default/events --retire invoice"],
         ["chirps groups"] = ["chirps groups pause orders billing", "chirps groups move orders billing --to beginning", "chirps groups resume orders billing"],
         ["chirps groups pause"] = ["chirps groups pause orders billing"],
         ["chirps groups resume"] = ["chirps groups resume orders billing"],

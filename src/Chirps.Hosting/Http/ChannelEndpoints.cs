@@ -8,7 +8,7 @@ using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting.Http;
 
-/// <summary>Durable channels: <c>/api/channels</c>, <c>/api/groups</c>, <c>/api/publish</c>, <c>/api/replay</c>, <c>/api/lag</c>.</summary>
+/// <summary>Durable channels: <c>/api/channels</c>, <c>/api/groups</c>, <c>/api/subscriptions</c>, <c>/api/publish</c>, <c>/api/replay</c>, <c>/api/lag</c>.</summary>
 internal static class ChannelEndpoints
 {
     public static void MapChannels(this IEndpointRouteBuilder api)
@@ -35,6 +35,10 @@ internal static class ChannelEndpoints
     {
         routes.MapPost("/channels/partitions", (string name, int count, IDurableChannels channels, CancellationToken cancellationToken, bool force = false)
             => channels.SetPartitionsAsync(name, count, force, cancellationToken));
+        routes.MapGet("/subscriptions", (string channel, IDurableChannels channels, CancellationToken cancellationToken, string stream = "", int limit = 100)
+            => channels.SubscriptionsAsync(channel, stream, limit, cancellationToken));
+        routes.MapPost("/subscriptions/retire", async (string channel, string @class, IDurableChannels channels, CancellationToken cancellationToken)
+            => new RetireReply(await channels.RetireClassAsync(channel, @class, cancellationToken)));
         routes.MapPost("/groups/pause", async (string channel, string group, IDurableChannels channels, CancellationToken cancellationToken)
             => new PauseReply(await channels.PauseGroupAsync(channel, group, cancellationToken)));
         routes.MapPost("/groups/resume", (string channel, string group, IDurableChannels channels, CancellationToken cancellationToken)

@@ -40,6 +40,9 @@ internal sealed record ConsumerLagReply(string Consumer, bool Group, ulong Lag, 
     public static ConsumerLagReply Of(ConsumerLag lag) => new(lag.Consumer, lag.IsGroup, lag.Lag, lag.Partitions) { Paused = lag.IsPaused };
 }
 
+/// <summary>The response of <c>/api/subscriptions/retire</c>.</summary>
+internal sealed record RetireReply(int EndedSubscriptions);
+
 /// <summary>The response of <c>/api/groups/pause</c>.</summary>
 /// <param name="HandlersEnded">Whether no handler is running.</param>
 internal sealed record PauseReply(bool HandlersEnded);

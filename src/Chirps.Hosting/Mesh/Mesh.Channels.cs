@@ -164,6 +164,9 @@ internal sealed partial class Mesh
         }
     }
 
+    /// <summary>Returns the reports of a group whose handler retries by itself.</summary>
+    internal FailureReports FailuresOf(string channel, string group) => new(_durable.Backend!, channel, group, _logger);
+
     /// <summary>Joins a group for a service of the node, which consumes until the node leaves.</summary>
     internal IMeshSubscription Consume(ConsumerSettings settings)
     {

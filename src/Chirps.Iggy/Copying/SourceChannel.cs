@@ -12,7 +12,7 @@ internal sealed record SourceChannel(string Name, ChannelState State, ChannelPro
     public ulong[] Ends { get; } = State.Ends();
 
     /// <summary>The first offset in each partition that some reader has not processed.</summary>
-    public ulong[] FirstUnread => [.. Ends.Select((end, partition) => Progress.FirstUnread((uint)partition, end))];
+    public ulong[] FirstUnread => [.. Ends.Select((end, partition) => Backend.DurableChannels.IsOfSubscriptions(Name) ? 0 : Progress.FirstUnread((uint)partition, end))];
 
     /// <summary>Whether it still has messages that all readers have processed.</summary>
     public bool HasProcessed => FirstUnread.Zip(State.Partitions).Any(static one => one.First > one.Second.CountedFirst);

@@ -55,6 +55,7 @@ public static class DurableChannels
     /// <summary>The prefix of channels that are being removed. For an inbox, the name of its node follows.</summary>
     internal const string RemovedPrefix = "chirps.removed.";
 
+    private const string SubscriptionsPrefix = "chirps.subscriptions/";
     private const string ArchivePrefix = "chirps.archive.";
     private const string InboxPrefix = "chirps.inbox.";
     private const string ConsumerPrefix = "chirps.node.";
@@ -76,6 +77,13 @@ public static class DurableChannels
 
     /// <summary>Whether a channel has the events of a provider of <c>AddChirpsStreams</c>.</summary>
     internal static bool IsOfProvider(string channel) => channel.StartsWith(ProviderPrefix, StringComparison.Ordinal) && channel.IndexOf('/', ProviderPrefix.Length) > 0;
+
+    /// <summary>Returns the prefix of the channels with the subscriptions of such a channel. The number of a generation follows.</summary>
+    internal static string SubscriptionsOf(string events)
+        => $"{SubscriptionsPrefix}{(Encoding.UTF8.GetByteCount(events) < 200 ? events[ProviderPrefix.Length..] : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(events))))}/";
+
+    /// <summary>Whether a channel has such subscriptions. They are never processed, and never unread.</summary>
+    internal static bool IsOfSubscriptions(string channel) => channel.StartsWith(SubscriptionsPrefix, StringComparison.Ordinal);
 
     /// <summary>Returns a unique ordering key for a message that needs no order.</summary>
     internal static string SingleKey(Guid id) => id.ToString("N");

@@ -8,7 +8,7 @@ namespace Chirps.Iggy.Consumers;
 /// <param name="Handle">Handles a message. The number is that of the attempt, starting at 1. Throws <see cref="UnreadableMessageException"/> if the message cannot be deserialized.</param>
 /// <param name="GivenUp">Called for each message that is no longer retried, with the last error.</param>
 internal sealed record ConsumerSettings(
-    string Channel, string Group, int Concurrency, RetryRule Retry, Func<ConsumedMessage, int, CancellationToken, ValueTask> Handle, Action<ConsumedMessage, Exception>? GivenUp)
+    string Channel, string Group, int Concurrency, RetryRule Retry, Func<ConsumedMessage, int, CancellationToken, ValueTask>? Handle, Action<ConsumedMessage, Exception>? GivenUp)
 {
     /// <summary>After how long <see cref="Handle"/> cancels the token of a handler; <see langword="null"/> for no limit.</summary>
     public TimeSpan? Timeout { get; init; }
@@ -25,11 +25,8 @@ internal sealed record ConsumerSettings(
     /// <summary>How long running handlers may delay the release of their partition.</summary>
     public required TimeSpan HandoverTimeout { get; init; }
 
-    /// <summary>Called when this member gets or releases a partition, and when its offsets start again.</summary>
-    public Action<int>? PartitionChanged { get; init; }
-
-    /// <summary>Returns the encoded headers for the dead letter of a message, or <see langword="null"/> to keep those of the sender.</summary>
-    public Func<ConsumedMessage, byte[]?>? DeadLetterHeaders { get; init; }
+    /// <summary>Replaces <see cref="Handle"/>. Gets a partition and the offset of the first message that its handler previews.</summary>
+    public Func<int, ulong, IPartitionHandler>? OpenPartition { get; init; }
 }
 
 /// <summary>The exception that is thrown when a message cannot be deserialized as the type that its handler expects. It is not retried.</summary>

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Node;
 using Chirps.Node.Tracing;
 using Microsoft.Extensions.Logging;
@@ -54,7 +53,7 @@ internal sealed partial class GroupConsumer
             }
 
             attempt.TimesOutAt = _settings.Timeout is { Ticks: >= 0 } timeout ? _services.Now + (long)timeout.TotalMilliseconds : long.MaxValue;
-            return (true, await HandleAsync(attempt.Item, attempt.Token).ConfigureAwait(false));
+            return (true, await HandleAsync(attempt).ConfigureAwait(false));
         }
         finally
         {
@@ -82,9 +81,9 @@ internal sealed partial class GroupConsumer
     private bool IsForOtherGroup(WorkItem item) => item.Message.Header?.Group is { } only && only != _settings.Group;
 
     /// <returns>The error; <see langword="null"/> if the message was handled.</returns>
-    private async Task<Exception?> HandleAsync(WorkItem item, CancellationToken cancellationToken)
+    private async Task<Exception?> HandleAsync(Attempt attempt)
     {
-        var header = item.Message.Header;
+        var (item, header) = (attempt.Item, attempt.Item.Message.Header);
         if (IsForOtherGroup(item))
         {
             return null;
@@ -95,7 +94,15 @@ internal sealed partial class GroupConsumer
             .SetTag("messaging.consumer.group.name", _settings.Group).SetTag("chirps.attempt", RetryRule.Next(item.Attempts));
         try
         {
-            await _settings.Handle(item.Message, RetryRule.Next(item.Attempts), cancellationToken).ConfigureAwait(false);
+            if (item.Handler is { } handler)
+            {
+                attempt.DeferredUntil = await handler.HandleAsync(item.Message, attempt.Token).ConfigureAwait(false);
+            }
+            else
+            {
+                await _settings.Handle!(item.Message, RetryRule.Next(item.Attempts), attempt.Token).ConfigureAwait(false);
+            }
+
             return null;
         }
         catch (Exception exception)
@@ -123,7 +130,7 @@ internal sealed partial class GroupConsumer
         }
 
         _lastFailure = failure;
-        LogRetry(_log, _settings.Channel, _settings.Group, item.Message.Partition, item.Message.Offset, item.Message.Header?.OrderingKey, item.Attempts, pause.Value, failure);
+        _failures.Retry(item.Message, item.Attempts, pause.Value, failure);
         return pause;
     }
 
@@ -131,32 +138,14 @@ internal sealed partial class GroupConsumer
     /// <returns>Whether the message is processed.</returns>
     private async Task<bool> GiveUpAsync(Attempt attempt, Exception failure)
     {
-        var (message, self) = (attempt.Item.Message, _node.Self);
-        var (reason, cause) = failure switch
-        {
-            UnreadableMessageException => (DeadLetterHeaders.Unreadable, failure.InnerException!),
-            CrashedHandlerException => (DeadLetterHeaders.Unanswered, failure),
-            _ => (DeadLetterHeaders.Refused, failure),
-        };
-        var dead = new DeadLetterHeaders(reason, _settings.Channel, message.Partition, message.Offset, _settings.Group)
-        {
-            Error = $"{cause.GetType()}: {cause.Readable().Message}",
-            Consumer = self.ToString(),
-            Attempts = attempt.Item.Attempts,
-        };
-        var header = message.Header ?? new DurableHeader(DurableCodec.MessageIdOf(message.Id == 0 ? 1 : message.Id), self, _settings.Channel, default);
-        header = header with { Headers = _settings.DeadLetterHeaders?.Invoke(message) ?? header.Headers };
-        var outcome = DeadLetterWriter.WhyNone(_settings.Channel)
-            ?? (await _backend.DeadLetterAsync(header, message.Payload, dead, _log, () => attempt.Partition.Claim.Revoked.IsCompleted).ConfigureAwait(false))?.ToString();
-        if (outcome is null)
+        if (!await _failures.GiveUpAsync(attempt.Item.Message, attempt.Item.Attempts, failure, () => attempt.Partition.Claim.Revoked.IsCompleted).ConfigureAwait(false))
         {
             return false;
         }
 
-        LogGivenUp(_log, _settings.Channel, _settings.Group, message.Partition, message.Offset, attempt.Item.Attempts, outcome, cause);
         try
         {
-            _settings.GivenUp?.Invoke(message, cause);
+            _settings.GivenUp?.Invoke(attempt.Item.Message, FailureReports.CauseOf(failure));
         }
         catch (Exception exception)
         {
@@ -165,14 +154,6 @@ internal sealed partial class GroupConsumer
 
         return true;
     }
-
-    [LoggerMessage(3270, LogLevel.Warning, "A consumer of channel {Channel}, group {Group}, failed with the message at partition {Partition}, "
-        + "offset {Offset}, key {Key}, attempt {Attempt}; it will be retried in {Pause}")]
-    private static partial void LogRetry(ILogger logger, string channel, string group, int partition, ulong offset, string? key, int attempt, TimeSpan pause, Exception exception);
-
-    [LoggerMessage(3271, LogLevel.Error, "A consumer of channel {Channel}, group {Group}, gave up the message at partition {Partition}, "
-        + "offset {Offset}, after {Attempts} attempts. Dead letter: {Outcome}")]
-    private static partial void LogGivenUp(ILogger logger, string channel, string group, int partition, ulong offset, int attempts, string outcome, Exception exception);
 
     [LoggerMessage(3274, LogLevel.Error, "The error handler of a consumer of channel {Channel} failed")]
     private static partial void LogBroken(ILogger logger, string channel, Exception exception);
@@ -187,6 +168,9 @@ internal sealed partial class GroupConsumer
         public long StartedAt { get; set; }
 
         public CancellationToken Token { get; set; }
+
+        /// <summary>Set if the handler has deferred the message.</summary>
+        public Task? DeferredUntil { get; set; }
 
         /// <summary>When the timeout cancels the token of the running handler.</summary>
         public long TimesOutAt { get; set; } = long.MaxValue;

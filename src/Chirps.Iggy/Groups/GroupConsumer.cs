@@ -9,7 +9,7 @@ namespace Chirps.Iggy.Consumers;
 internal sealed partial class GroupConsumer : IAsyncDisposable
 {
     private readonly INodeContext _node;
-    private readonly ChannelBackend _backend;
+    private readonly FailureReports _failures;
     private readonly ReadServices _services;
     private readonly ConsumerSettings _settings;
     private readonly ILogger _log;
@@ -34,7 +34,8 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     /// <exception cref="InvalidOperationException">This node is already a member of the group.</exception>
     public GroupConsumer(INodeContext node, ChannelBackend backend, ConsumerSettings settings, ILogger log)
     {
-        (_node, _backend, _services, _settings, _log) = (node, backend, backend.Reading, settings, log);
+        (_node, _services, _settings, _log) = (node, backend.Reading, settings, log);
+        _failures = new FailureReports(backend, settings.Channel, settings.Group, log);
         _older = new OlderConsumers(node, settings.Channel, settings.Group);
         _timer = new GuardedTimer(OnTimer, log, _services.Time);
         _ending = new Lazy<Task>(LeaveAsync);
@@ -80,18 +81,16 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
     private async Task ConsumeAsync(PartitionClaim claim)
     {
-        using var partition = new PartitionConsumer(_services, claim, Pump, _settings.PartitionChanged);
+        using var partition = new PartitionConsumer(_services, claim, Pump, _settings.OpenPartition);
         using var stopping = new CancellationTokenSource();
         lock (_gate)
         {
             _partitions.Add(partition);
         }
 
-        _settings.PartitionChanged?.Invoke(claim.Partition);
         var reading = partition.RunAsync(stopping.Token);
         await claim.FollowUntilRevokedAsync(Pump).ConfigureAwait(false);
         await _services.GuardAsync("Handing over a partition", () => DrainAsync(partition), CancellationToken.None).ConfigureAwait(false);
-        _settings.PartitionChanged?.Invoke(claim.Partition);
         await stopping.CancelAsync().ConfigureAwait(false);
         await reading.ConfigureAwait(false);
     }
@@ -119,7 +118,8 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
                 partition.Claim.Cancel();
             }
 
-            await Waits.ForAnyAsync([ended], _watchInterval, _services.Time, CancellationToken.None).ConfigureAwait(false);
+            var pause = TimeSpan.FromMilliseconds(Math.Clamp(_settings.HandoverTimeout.TotalMilliseconds / 20, 50, _watchInterval.TotalMilliseconds));
+            await Waits.ForAnyAsync([ended], pause, _services.Time, CancellationToken.None).ConfigureAwait(false);
         }
 
         lock (_gate)
@@ -271,7 +271,14 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             }
 
             attempt.Stuck?.Dispose();
-            attempt.Partition.End(attempt.Item, isHandled, retryAfter);
+            if (attempt.DeferredUntil is { } until)
+            {
+                _ = attempt.Partition.DeferAsync(attempt.Item, until);
+            }
+            else
+            {
+                attempt.Partition.End(attempt.Item, isHandled, retryAfter);
+            }
         }
 
         _attemptEnded.Raise();

@@ -5,21 +5,25 @@ using Chirps.Node;
 namespace Chirps.Iggy.Consumers;
 
 /// <summary>Reads one partition for a consumer while it owns it. <see cref="PartitionWork"/> decides which message is handled when. Thread-safe.</summary>
-/// <remarks>The callbacks run without the lock, so the consumer may call this class while it holds its own.</remarks>
+/// <remarks><paramref name="arrived"/> runs without the lock, so the consumer may call this class while it holds its own.</remarks>
 /// <param name="services">The services of the readers.</param>
 /// <param name="claim">The partition.</param>
 /// <param name="arrived">Called when there may be new messages to handle.</param>
-/// <param name="restarted">Called with the partition when it has other messages than those that were read.</param>
-internal sealed class PartitionConsumer(ReadServices services, PartitionClaim claim, Action arrived, Action<int>? restarted) : OwnedPartition(services, claim)
+/// <param name="open">See <see cref="ConsumerSettings.OpenPartition"/>.</param>
+internal sealed class PartitionConsumer(ReadServices services, PartitionClaim claim, Action arrived, Func<int, ulong, IPartitionHandler>? open) : OwnedPartition(services, claim)
 {
     private const int BatchMessages = 256;
+
+    /// <summary>Many messages are deferred together, as when all grains of a partition resume after a restart.</summary>
+    private const int DeferredMax = 16 * 1024;
 
     private static readonly TimeSpan _hotTime = TimeSpan.FromMilliseconds(PartitionWork.HotMilliseconds);
 
     private readonly Lock _gate = new();
-    private readonly PartitionWork _work = new();
+    private readonly PartitionWork _work = new() { BlockedMax = open is null ? PartitionWork.OpenMax : DeferredMax };
     private readonly ChangeSignal _room = new();
     private readonly ChangeSignal _refill = new();
+    private IPartitionHandler? _handler;
     private ulong _recordBefore;
     private int _recorded;
 
@@ -52,6 +56,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
 
         var storing = StoreAsync(stopping);
         await Services.GuardAsync("Reading a partition", () => KeepReadingAsync(stopping), stopping).ConfigureAwait(false);
+        _handler?.Dispose();
         await storing.ConfigureAwait(false);
     }
 
@@ -65,7 +70,9 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
                 return null;
             }
 
-            return isUntried ? _work.TryStartUntried() : _work.TryStart(now);
+            var item = isUntried ? _work.TryStartUntried() : _work.TryStart(now);
+            item?.Handler = _handler;
+            return item;
         }
     }
 
@@ -119,6 +126,16 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         }
     }
 
+    /// <summary>Ends an attempt without a result, and offers its message again when a task has ended.</summary>
+    public async Task DeferAsync(WorkItem item, Task until)
+    {
+        Change(work => work.Defer(item));
+        Signal.Passed();
+        await until.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        Change(work => work.Resume(item));
+        arrived();
+    }
+
     protected override (ulong Done, WorkProgress? Progress) CurrentProgress()
     {
         lock (_gate)
@@ -132,7 +149,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         lock (_gate)
         {
             _work.Begin(Services.Now, done, progress);
-            _recordBefore = recordBefore;
+            (_recordBefore, _handler) = (recordBefore, open?.Invoke(Claim.Partition, _work.Next));
         }
     }
 
@@ -213,6 +230,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         using var polled = answer.Messages;
         var messages = polled is null ? [] : ConsumedMessage.AllOf(Claim.Partition, polled);
         var to = messages.Count > 0 ? messages[^1].Offset + 1 : answer.Next;
+        _handler?.Preview(messages.Where(message => message.Offset >= _work.Next)); // only this loop changes Next
         lock (_gate)
         {
             _work.Add(Services.Now, from, messages, to);
@@ -242,6 +260,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
     /// <summary>Starts again if the partition has other messages from an offset on than those that were read.</summary>
     private void Restart(ulong? offset)
     {
+        var former = _handler;
         lock (_gate)
         {
             if (offset is not { } first || first >= _work.Next)
@@ -251,9 +270,10 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
 
             // Unprocessed messages before that offset may still exist.
             _work.Begin(Services.Now, Math.Min(first, _work.Done));
+            _handler = open?.Invoke(Claim.Partition, _work.Next);
         }
 
-        restarted?.Invoke(Claim.Partition);
+        former?.Dispose();
         RestartProgress();
         ChannelReader.LogEmptied(Services.Log, Claim.Partition, Claim.State.Channel, offset.Value);
     }

@@ -11,7 +11,7 @@ namespace Chirps.Iggy.Consumers;
 /// </summary>
 internal sealed partial class PartitionWork
 {
-    /// <summary>Reading pauses at this many messages that can be handled, and at this many blocked keys.</summary>
+    /// <summary>Reading pauses at this many messages that can be handled.</summary>
     public const int OpenMax = 1024;
 
     /// <summary>The same limit for the size of messages that can be handled, in bytes.</summary>
@@ -19,9 +19,6 @@ internal sealed partial class PartitionWork
 
     /// <summary>The same limit for the first messages of blocked keys.</summary>
     public const long BlockedBytesMax = 32 * 1024 * 1024;
-
-    /// <summary>New messages are not read while this many keys have unprocessed ones.</summary>
-    private const int KeysMax = 4 * OpenMax;
 
     /// <summary>Waiting messages of a key are read again when it has fewer than this many in memory.</summary>
     private const int RefillBelow = 64;
@@ -42,6 +39,9 @@ internal sealed partial class PartitionWork
     private bool _isFull;
     private bool _wasRefill;
 
+    /// <summary>Reading pauses at this many blocked keys.</summary>
+    public int BlockedMax { get; init; } = OpenMax;
+
     /// <summary>The first offset that was never read.</summary>
     public ulong Next { get; private set; }
 
@@ -56,6 +56,9 @@ internal sealed partial class PartitionWork
 
     /// <summary>Whether waiting messages should be read again.</summary>
     public bool NeedsRefill => RefillFrom() is not null;
+
+    /// <summary>New messages are not read while this many keys have unprocessed ones.</summary>
+    private int KeysMax => BlockedMax + (3 * OpenMax);
 
     /// <summary>Whether it knows of more unprocessed messages than a number of running ones.</summary>
     public bool HasMoreThan(int running) => InMemory > running || _behind.Count > 0;
@@ -105,7 +108,7 @@ internal sealed partial class PartitionWork
 
         var (count, bytes) = _isFull ? (OpenMax / 8 * 7, BytesMax / 8 * 7) : (OpenMax, BytesMax);
         _isFull = _open.Count >= count || _open.Bytes >= bytes;
-        if (_isFull || (_blocked.Count >= OpenMax && !IsProbing) || _blocked.Bytes >= BlockedBytesMax)
+        if (_isFull || (_blocked.Count >= BlockedMax && !IsProbing) || _blocked.Bytes >= BlockedBytesMax)
         {
             return null;
         }
@@ -214,6 +217,23 @@ internal sealed partial class PartitionWork
         {
             Block(item);
             _delayed.Enqueue(item, at);
+        }
+    }
+
+    /// <summary>Ends an attempt without a result. The message waits for <see cref="Resume"/>.</summary>
+    public void Defer(WorkItem item)
+    {
+        StopAwaiting(item);
+        (item.IsRecorded, item.Crashes) = (false, 0);
+        Block(item);
+    }
+
+    /// <summary>Lets a deferred message be handled again.</summary>
+    public void Resume(WorkItem item)
+    {
+        if (!item.Key.IsGone)
+        {
+            _ready.Enqueue(item);
         }
     }
 

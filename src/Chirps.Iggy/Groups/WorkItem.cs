@@ -1,6 +1,6 @@
 namespace Chirps.Iggy.Consumers;
 
-/// <summary>An unprocessed message of a partition. Modified only by <see cref="PartitionWork"/>.</summary>
+/// <summary>An unprocessed message of a partition. Modified only with the lock of its partition held.</summary>
 /// <param name="message">The message.</param>
 /// <param name="key">The messages with the same key.</param>
 internal sealed class WorkItem(ConsumedMessage message, KeyQueue key)
@@ -8,6 +8,9 @@ internal sealed class WorkItem(ConsumedMessage message, KeyQueue key)
     public ConsumedMessage Message => message;
 
     public KeyQueue Key => key;
+
+    /// <summary>The handler that its partition had when it was started, if it has its own.</summary>
+    public IPartitionHandler? Handler { get; set; }
 
     /// <summary>When it was read.</summary>
     public long ReadAt { get; init; }

@@ -63,7 +63,7 @@ internal static partial class UnusedStore
 
         var offsets = store.Offsets.All().ToLookup(static offset => offset.Key.TopicKey);
         var (stored, unread) = (0ul, 0ul);
-        foreach (var topic in store.State.Find(stream)?.Topics.Values.Where(static topic => ChannelCopy.IsCopied(topic.Name)) ?? [])
+        foreach (var topic in store.State.Find(stream)?.Topics.Values.Where(static topic => ChannelCopy.IsCopied(topic.Name) && !DurableChannels.IsOfSubscriptions(topic.Name)) ?? [])
         {
             var consumers = offsets[topic.Key].Select(static offset => offset.Key.Consumer).Distinct().ToArray();
             foreach (var partition in store.Find(topic)?.Partitions ?? [])

@@ -15,6 +15,8 @@ internal enum ProblemKind
     Outbox,
     NoPlace,
     NoSuccess,
+    Subscriptions,
+    AbsentClass,
 }
 
 /// <summary>The current problems of all readers. The status, the health check and a metric show them. Each is logged once, however many readers have it. Thread-safe.</summary>
@@ -76,6 +78,8 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
             ProblemKind.Progress => $"the progress in partition {partition} of channel {channel} cannot be stored",
             ProblemKind.Claims => $"groups get no messages, because their claims in channel {DurableChannels.GroupLog} cannot be renewed",
             ProblemKind.DeadLetter => $"a dead letter of {channel} cannot be stored, and later messages wait for it",
+            ProblemKind.Subscriptions => $"the subscriptions of channel {channel} cannot be read or stored, and its events wait for them",
+            ProblemKind.AbsentClass => $"no silo has {channel}",
             ProblemKind.Outbox => "the outbox does not move",
             ProblemKind.NoPlace or ProblemKind.NoSuccess => $"{channel} stands still",
             _ => $"a handler of partition {partition} of channel {channel} does not end although its token is canceled",

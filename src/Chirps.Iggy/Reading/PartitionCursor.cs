@@ -110,6 +110,16 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
             ? PartitionAnswer.Restart(first)
             : await PollAsync(store, from, count, cancellationToken).ConfigureAwait(false);
 
+    /// <summary>Reads at an offset before the end, where the answer must be messages, a gap or a restart.</summary>
+    /// <exception cref="StoreException">The store failed, or has answered with none of them.</exception>
+    public async Task<PartitionAnswer> ReadExistingAsync(IChannelStore store, ulong from, int count, CancellationToken cancellationToken)
+    {
+        var answer = await ReadAsync(store, from, count, cancellationToken).ConfigureAwait(false);
+        return answer.Messages is not null || answer.IsRestart || answer.Next > from
+            ? answer
+            : throw new StoreException(StoreFault.TimedOut, $"The store does not return offset {from} of channel {channel}.");
+    }
+
     /// <summary>Requests messages from an offset on. Call <see cref="CheckAsync"/> first. After a wait, the messages that ended it are returned, whatever their number.</summary>
     /// <exception cref="StoreException">The store failed, or can read nothing from the offset on.</exception>
     public async Task<PartitionAnswer> PollAsync(IChannelStore store, ulong from, int count, CancellationToken cancellationToken)

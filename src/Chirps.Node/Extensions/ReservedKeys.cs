@@ -14,6 +14,9 @@ internal static class ReservedKeys
     /// <summary>When the store of that server was created.</summary>
     public const string IggyStore = Iggy + "/store";
 
+    /// <summary>The prefix of the keys with which silos announce their stream providers.</summary>
+    public const string StreamProviders = Iggy + "/streams/";
+
     /// <summary>The prefix of the keys that name the shards which keep failing on a node.</summary>
     public const string FailingShards = "chirps/failing-shards/";
 

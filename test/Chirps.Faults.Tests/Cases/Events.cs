@@ -138,6 +138,23 @@ internal static class Events
         }
     }
 
+    /// <summary>A second Orleans cluster works beside the first one, which then stops.</summary>
+    public static async Task BlueGreenAsync(this Deployment deployment)
+    {
+        // Both clusters have each grain meanwhile, so readers of chirps-durable repeat messages.
+        using var fault = deployment.Begin(FaultKind.Stop, null);
+        var blue = deployment.Nodes;
+        var green = Array.ConvertAll(blue, _ => deployment.Add());
+        Array.ForEach(green, static node => node.Cluster = "green");
+        await deployment.StartAsync(green);
+        await deployment.ResumedAsync();
+        await deployment.WaitAsync(AwaySeconds);
+        foreach (var node in blue.Reverse())
+        {
+            await deployment.RemoveAsync(node);
+        }
+    }
+
     public static async Task RestartAllAsync(this Deployment deployment)
     {
         using var fault = deployment.Begin(FaultKind.Stop, null);

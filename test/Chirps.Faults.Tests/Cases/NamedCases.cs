@@ -36,6 +36,7 @@ internal static class NamedCases
         new("partition-with-server", static deployment => deployment.PartitionAsync(deployment.Nodes[^1])) { PrepareAsync = Preparations.UseServerAsync, Missing = _namespaces },
         new("rolling", static deployment => deployment.RollAsync()),
         new("new-names", Events.ReplaceAllAsync) { PrepareAsync = Preparations.UseServerAsync },
+        new("blue-green", Events.BlueGreenAsync) { PrepareAsync = Preparations.UseServerAsync, Nodes = 2, Setups = [Checkers.Setup.Orleans] },
         .. ReleaseCases.All,
         new("setting", static deployment => deployment.RollAsync(ChangeSettings)),
         new("scale", ScaleAsync) { Nodes = 1 },

@@ -33,7 +33,7 @@ internal static partial class ExpectedLogs
         if (!entry.Category.StartsWith("Chirps", StringComparison.Ordinal))
         {
             // Orleans reports each message that a stopping or lost silo did not answer.
-            return entry.Category.Split('.')[0] is "Orleans" or "Polly";
+            return entry.Category.Split('.')[0] is "Orleans" or "Polly" && !(fault.IsGraceful && entry.Text.Contains("Etag mismatch", StringComparison.OrdinalIgnoreCase));
         }
 
         if (entry.EventId is LogEvent.StoreLostAtStop or LogEvent.OutboxLostAtStop or LogEvent.StoreMoveFailed)

@@ -206,6 +206,9 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             $"--Role={(History.Nodes.Contains(node.Name) ? Setup : "Idle")}",
             $"--Silo={node.SiloAddress}",
             $"--Gateway={node.GatewayAddress}",
+            $"--Cluster={node.Cluster}",
+            $"--IsLater={History.Faults.Count > 0}",
+            $"--IsUnlike={node.Name == "n2" && !History.Processes.Exists(static process => process.IsReleased)}", // the last release loses events then
             $"--urls={node.Url}",
             .. settings.Concat(node.Settings).Select(static setting => $"--Chirps:{setting.Key}={setting.Value}"),
         ];

@@ -130,6 +130,7 @@ internal static class LogEvent
     public const int StreamDeadLetter = 4100;
     public const int ProgressNotStored = 4111;
     public const int ImplicitClassDoesNotFit = 4113;
+    public const int DurableProviderUnsupported = 4114;
     public const int SiloWithoutNode = 4127;
     public const int SilosInOtherMesh = 4129;
     public const int ClusterNameInUse = 4133;

@@ -10,16 +10,16 @@ using Orleans.Serialization.Serializers;
 namespace Chirps.Grains.OrleansInternals;
 
 /// <summary>Gives the references of one interface their own outgoing call filters. Orleans has only one list for all calls of a silo.</summary>
-internal sealed class FilteredReferences(IServiceProvider services, Type grainInterface, Func<IServiceProvider, IOutgoingGrainCallFilter[]> filters) : IGrainReferenceActivatorProvider
+internal sealed class FilteredReferences(IServiceProvider services, Type? grainInterface, Func<IServiceProvider, IOutgoingGrainCallFilter[]> filters) : IGrainReferenceActivatorProvider
 {
-    /// <summary>Registers the filters of an interface without versions. Orleans asks the providers in order.</summary>
-    public static void AddTo(IServiceCollection services, Type grainInterface, Func<IServiceProvider, IOutgoingGrainCallFilter[]> filters)
+    /// <summary>Registers the filters of an interface without versions, if this version of Orleans has it. Orleans asks the providers in order.</summary>
+    public static void AddTo(IServiceCollection services, Type? grainInterface, Func<IServiceProvider, IOutgoingGrainCallFilter[]> filters)
         => services.Insert(0, ServiceDescriptor.Singleton<IGrainReferenceActivatorProvider>(provider => new FilteredReferences(provider, grainInterface, filters)));
 
     public bool TryGet(GrainType grainType, GrainInterfaceType interfaceType, [NotNullWhen(true)] out IGrainReferenceActivator? activator)
     {
         activator = null;
-        if (interfaceType != services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(grainInterface))
+        if (grainInterface is null || interfaceType != services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(grainInterface))
         {
             return false;
         }

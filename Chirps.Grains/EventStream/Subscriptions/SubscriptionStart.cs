@@ -11,14 +11,6 @@ internal sealed class SubscriptionStart(IServiceProvider services) : IOutgoingGr
 {
     private const string Key = "chirps.start";
 
-    // The positions among the arguments of that call.
-    private const int SubscriptionArgument = 0;
-    private const int StreamArgument = 1;
-    private const int ConsumerArgument = 2;
-
-    public static void AddTo(IServiceCollection services)
-        => FilteredReferences.AddTo(services, OrleansStreams.Rendezvous, static provider => [.. provider.GetServices<IOutgoingGrainCallFilter>(), new SubscriptionStart(provider)]);
-
     /// <summary>Returns the token of the current call, if it has one, and removes it from the context of further calls.</summary>
     public static EventSequenceToken? Take()
     {
@@ -29,11 +21,11 @@ internal sealed class SubscriptionStart(IServiceProvider services) : IOutgoingGr
 
     public async Task Invoke(IOutgoingGrainCallContext context)
     {
-        if (context is { MethodName: "RegisterConsumer", SourceContext: { } grain }
-            && grain.GrainId.Equals(context.Request.GetArgument(ConsumerArgument))
-            && services.GetKeyedService<EventChannel>(((QualifiedStreamId)context.Request.GetArgument(StreamArgument)!).ProviderName) is not null)
+        if (context is { MethodName: RendezvousCalls.Register, SourceContext: { } grain }
+            && grain.GrainId == context.Argument<GrainId>()
+            && services.GetKeyedService<EventChannel>(context.Argument<QualifiedStreamId>().ProviderName) is not null)
         {
-            var token = await services.GetRequiredService<OrleansStreams>().StartOfAsync(grain, (GuidId)context.Request.GetArgument(SubscriptionArgument)!);
+            var token = await services.GetRequiredService<OrleansStreams>().StartOfAsync(grain, context.Argument<GuidId>()!);
             if (token is not null)
             {
                 RequestContext.Set(Key, new EventSequenceToken(token.SequenceNumber, token.EventIndex));

@@ -1,0 +1,55 @@
+namespace Chirps.Grains.EventStream;
+
+/// <summary>What a pump does about the <see cref="HeadMessage"/>.</summary>
+internal enum PumpState
+{
+    Passed,
+
+    /// <summary>It pauses before a retry, rewinds, or waits for its subscriber, which can take minutes.</summary>
+    Waiting,
+    Working,
+}
+
+/// <summary>The message of a stream at which the group stands, until all pumps have passed it. Guarded by the lock of its stream.</summary>
+internal sealed class HeadMessage(StreamMessage message, CancellationToken token)
+{
+    private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource? _passed;
+    private int _open;
+    private int _working;
+
+    public StreamMessage Message => message;
+
+    /// <summary>Canceled before another silo can take the partition over.</summary>
+    public CancellationToken Token => token;
+
+    /// <summary>Whether pumps continue without the group.</summary>
+    public bool IsStalled { get; set; }
+
+    /// <summary>Whether a pump was canceled before it had passed the message.</summary>
+    public bool IsInterrupted { get; set; }
+
+    public bool IsOpen => _open > 0;
+
+    /// <summary>Completes when no pump is <see cref="PumpState.Working"/>.</summary>
+    public Task Settled => _settled.Task;
+
+    /// <summary>Completes when it is no longer open.</summary>
+    public Task Passed => IsOpen ? (_passed ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
+
+    /// <summary>Counts the change of one pump.</summary>
+    public void Count(PumpState before, PumpState after)
+    {
+        _open += Convert.ToInt32(after != PumpState.Passed) - Convert.ToInt32(before != PumpState.Passed);
+        _working += Convert.ToInt32(after == PumpState.Working) - Convert.ToInt32(before == PumpState.Working);
+        if (_working == 0)
+        {
+            _settled.TrySetResult();
+        }
+
+        if (_open == 0)
+        {
+            _passed?.TrySetResult();
+        }
+    }
+}

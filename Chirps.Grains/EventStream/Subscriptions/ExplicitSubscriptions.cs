@@ -1,0 +1,87 @@
+using Chirps.Grains.DurableStream;
+using Chirps.Iggy.StreamSubscriptions;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Storage;
+using Orleans.Streams;
+
+namespace Chirps.Grains.EventStream;
+
+/// <summary>Finds the explicit subscriptions of a stream: in the log, in a persistent <c>PubSubStore</c>, and on older silos. Thread-safe.</summary>
+internal sealed class ExplicitSubscriptions(DeliveryServices services)
+{
+    private const int QuickAttemptsMax = 10;
+
+    /// <summary>Whether the application's storage decides which subscriptions exist. The log then only adds where and when they were made.</summary>
+    public bool HasOwnStore { get; } = services.Silo.GetKeyedService<IGrainStorage>(services.Provider) is not NoStorage;
+
+    public ClusterRuns Runs => new(services.Cluster, services.Table.Run, services.Peers.Current.OtherClusters);
+
+    private SubscriptionSet Records => services.Registry.Records;
+
+    /// <summary>Returns all records of a stream, including those that do not apply.</summary>
+    public ExplicitRecord[] Stored(StreamId stream) => Array.FindAll(Records.Of<ExplicitRecord>(stream.ToString()), one => one.StreamId() == stream);
+
+    /// <summary>Call it after the log was read.</summary>
+    public async ValueTask<IEnumerable<Subscription>> FindAsync(QualifiedStreamId stream)
+    {
+        if (services.Options.PubSubType == StreamPubSubType.ImplicitOnly)
+        {
+            return [];
+        }
+
+        if (HasOwnStore)
+        {
+            return await FindInOwnStoreAsync(stream);
+        }
+
+        // An older silo stores its notice first, and its grain answers only after the change.
+        var asked = services.Table.HasOlder ? await AskAsync(stream) : [];
+        await services.Older.ImportAsync(services.Stopping);
+        Subscription[] unknown = [.. asked.Where(one => RecordOf(one) is null).Select(static one => new Subscription(one))];
+        var runs = Runs;
+        return runs.Applying(Stored(stream)).Select(one => new Subscription(one.ToState(services.Provider)) { Record = one, IsInherited = runs.IsInherited(one) })
+            .Concat(unknown).DistinctBy(static one => one.Id);
+    }
+
+    private async Task<IEnumerable<Subscription>> FindInOwnStoreAsync(QualifiedStreamId stream)
+    {
+        // The grain does not notice what another cluster changes in their storage.
+        var foreign = Array.FindAll(Stored(stream), one => one.Cluster != services.Cluster);
+        IEnumerable<PubSubSubscriptionState> found = await AskAsync(stream);
+        if (foreign.ExceptBy(found.Select(static one => one.SubscriptionId.Guid), static one => one.Id).Any() || found.Any(one => RecordOf(one) is EndedRecord))
+        {
+            await services.Orleans.ReloadAsync(stream);
+            found = await AskAsync(stream);
+        }
+
+        // The storage can be ahead of this copy of the log, and behind a change that another cluster is making.
+        if (found.Any(one => RecordOf(one) is null))
+        {
+            await services.Registry.SyncAsync(services.Stopping);
+        }
+
+        if (Runs.Others is [_, ..] others)
+        {
+            found = found.Where(one => RecordOf(one) is not EndedRecord).Union(foreign.Where(one => others.Contains(one.Cluster)).Select(one => one.ToState(services.Provider)));
+        }
+
+        return found.Select(one => new Subscription(one) { Record = RecordOf(one) as ExplicitRecord });
+    }
+
+    private SubscriptionRecord? RecordOf(PubSubSubscriptionState state) => Records.Find(state.Stream.StreamId.ToString(), state.SubscriptionId.Guid);
+
+    private async Task<PubSubSubscriptionState[]> AskAsync(QualifiedStreamId stream)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await services.Orleans.ExplicitSubscriptionsAsync(stream);
+            }
+            catch (Exception exception) when (exception is OrleansMessageRejectionException or SiloUnavailableException && attempt < QuickAttemptsMax)
+            {
+                await Task.Delay(DurableBackoff.QuickPause(attempt));
+            }
+        }
+    }
+}

@@ -1,0 +1,32 @@
+using Chirps.Iggy.StreamSubscriptions;
+using Orleans.Streams;
+
+namespace Chirps.Grains.EventStream;
+
+/// <summary>An explicit or implicit subscription, as a lookup has found it.</summary>
+internal sealed class Subscription(PubSubSubscriptionState state)
+{
+    public PubSubSubscriptionState State => state;
+
+    public Guid Id => state.SubscriptionId.Guid;
+
+    public GrainId Grain => state.Consumer;
+
+    /// <summary>The record of an explicit subscription. One that only a <c>PubSubStore</c> has, has none.</summary>
+    public ExplicitRecord? Record { get; init; }
+
+    /// <summary>The bindings of the class of an implicit subscription.</summary>
+    public string? Bindings { get; init; }
+
+    public bool IsImplicit => Bindings is not null;
+
+    /// <inheritdoc cref="ClusterRuns.IsInherited"/>
+    public bool IsInherited { get; init; }
+
+    /// <summary>Equal for the subscriptions that continue each other.</summary>
+    public (Guid Origin, EventPosition Start) Lineage
+        => (Record?.Origin ?? Id, Record is { After: ( > 0 and var sequence, var ticks) } ? new EventPosition(sequence, EventPosition.End, ticks) : default);
+
+    /// <summary>Caches the reference to the subscriber.</summary>
+    public IAddressable? Reference { get; set; }
+}

@@ -1,0 +1,107 @@
+using Chirps.Grains.OrleansInternals;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Streams;
+
+namespace Chirps.Tests.StreamProvider;
+
+/// <summary>Each subscription has its own position, retries and dead letters.</summary>
+[Trait("Group", "waits")]
+public sealed class PumpTests : IAsyncLifetime
+{
+    private readonly StreamId _prices = StreamId.Create("prices", "tea");
+    private readonly StreamCluster _cluster = new() { Silos = 1 };
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task A_subscription_without_a_token_begins_at_its_notice_although_the_provider_lags()
+    {
+        await _cluster.InitializeAsync();
+        await _cluster.PublishAsync(_prices, 1);
+        await _cluster.DrainAsync();
+        await _cluster.Channels.PauseGroupAsync(_cluster.Channel, "orleans");
+        await _cluster.PublishAsync(_prices, 2);
+
+        var inbox = await _cluster.SubscribeAsync<int>(_prices);
+        await _cluster.PublishAsync(_prices, 3);
+        await _cluster.Channels.ResumeGroupAsync(_cluster.Channel, "orleans");
+
+        await inbox.AssertGetsAsync(3);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
+    public async Task Subscribers_retry_and_give_up_by_themselves_while_another_one_holds_the_progress()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { Decide = static failure => failure is FormatException ? RetryDecision.DeadLetter : default };
+        await _cluster.InitializeAsync();
+        string[] keys = ["stuck", "ann", "bob"];
+        await Task.WhenAll(keys.Select(key => _cluster.Auditor(key).Subscribe(_prices)));
+        await _cluster.DrainAsync();
+        var (stuck, others, attempts) = (_cluster.Ledger.Of("stuck"), keys[1..].Select(_cluster.Ledger.Of).ToList(), 0);
+        stuck.Handler = static _ => throw new IOException("The database is away.");
+        others.ForEach(inbox => inbox.Handler = number => number switch
+        {
+            2 when Interlocked.Increment(ref attempts) <= 2 => throw new IOException("The database is away."),
+            3 when inbox.Errors.IsEmpty => throw new FormatException(),
+            _ => Task.CompletedTask,
+        });
+
+        await _cluster.PublishAsync(_prices, 1, 2, 3, 4);
+
+        await Task.WhenAll(others.Select(static inbox => inbox.AssertGetsAsync(1, 2, 4)));
+        Assert.Equal(4ul, (await _cluster.Channels.LagAsync(_cluster.Channel)).Single(static reader => reader.IsGroup).Lag);
+        Assert.Equal(2, await _cluster.Channels.ResendAsync($"{_cluster.Channel}.dead"));
+        stuck.Handler = static _ => Task.CompletedTask;
+        await _cluster.DrainAsync();
+        await Task.WhenAll([stuck.AssertGetsAsync(1, 2, 3, 4), .. others.Select(static inbox => inbox.AssertGetsAsync(1, 2, 4, 3))]);
+    }
+
+    [Fact]
+    public async Task A_client_that_has_lost_its_subscriptions_continues_after_its_last_event_or_is_told()
+    {
+        await _cluster.InitializeAsync();
+        var known = await _cluster.SubscribeAsync<int>(_prices);
+        await _cluster.PublishAsync(_prices, 1);
+        var fresh = await _cluster.SubscribeAsync<int>(_prices);
+        await _cluster.DrainAsync();
+        var registry = OrleansTypes.PubSub(_cluster.Orleans.Silos[0].ServiceProvider, StreamPubSubType.ExplicitGrainBasedOnly);
+        await Task.WhenAll(new[] { known, fresh }.Select(inbox => registry.UnregisterConsumer(GuidId.GetGuidId(inbox.Handle.HandleId), new(StreamCluster.Events, _prices))));
+        await _cluster.PublishAsync(_prices, 2);
+        await _cluster.DrainAsync();
+
+        var observer = _cluster.Orleans.Client.ServiceProvider.GetRequiredService<Chirps.Grains.DurableStream.ClientSubscriptions>();
+        observer.NotifyClusterConnectionLost();
+        observer.NotifyGatewayCountChanged(1, 0, connectionRecovered: true);
+
+        await known.AssertGetsAsync(1, 2);
+        await MeshFixture.Eventually("it is told", () => fresh.Errors.Count == 1);
+        await _cluster.PublishAsync(_prices, 3);
+        await Task.WhenAll(known.AssertGetsAsync(1, 2, 3), fresh.AssertGetsAsync(3));
+        Assert.Empty(known.Errors);
+    }
+
+    [Fact]
+    public async Task A_handler_can_await_another_event_although_it_takes_the_last_place()
+    {
+        _cluster.Options = static options => options.ConcurrentCallsMax = 1;
+        await _cluster.InitializeAsync();
+        var (outer, inner) = (StreamId.Create(AccountReader.Namespace, Guid.NewGuid()), StreamId.Create(AccountReader.Namespace, Guid.NewGuid()));
+        var (watch, began) = (System.Diagnostics.Stopwatch.StartNew(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        _cluster.Ledger.Of(outer).Handler = _ =>
+        {
+            began.SetResult();
+            return _cluster.Ledger.Of(inner).AssertGetsAsync(2);
+        };
+
+        await _cluster.PublishAsync(outer, 1);
+        await began.Task.WaitAsync(MeshFixture.WaitTimeout);
+        await _cluster.PublishAsync(inner, 2);
+
+        await _cluster.Ledger.Of(outer).AssertGetsAsync(1);
+        Assert.True(watch.Elapsed >= Chirps.Grains.EventStream.CallLimit.CountedTime);
+    }
+}

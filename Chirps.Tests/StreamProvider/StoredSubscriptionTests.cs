@@ -1,0 +1,121 @@
+using Chirps.Iggy.Durable;
+using Chirps.Tests.Node;
+using Orleans.Providers.Streams.Common;
+
+namespace Chirps.Tests.StreamProvider;
+
+/// <summary>Subscriptions last as long as their events, without a <c>PubSubStore</c>.</summary>
+[Trait("Group", "waits")]
+public sealed class StoredSubscriptionTests : IAsyncLifetime
+{
+    private readonly StreamId _prices = StreamId.Create("prices", "tea");
+    private readonly StreamId _account = StreamId.Create(AccountReader.Namespace, Guid.NewGuid());
+    private readonly StreamCluster _cluster = new() { Silos = 1 };
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _cluster.DisposeAsync();
+
+    [Theory]
+    [InlineData("same")]
+    [InlineData(null)]
+    public async Task Grains_get_each_event_once_after_a_stop_of_all_silos_whether_or_not_they_subscribe_again(string? clusterId)
+    {
+        _cluster.ClusterId = clusterId;
+        await _cluster.InitializeAsync();
+        string[] subscribers = ["resuming", "repeating", "forgetful"];
+        await Task.WhenAll(subscribers[..2].Append("gone").Select(key => _cluster.Auditor(key).Subscribe(_prices)));
+        await _cluster.Orleans.Client.GetGrain<IForgetful>("forgetful").Activate();
+        await _cluster.Auditor("gone").Unsubscribe(_prices);
+        await _cluster.DrainAsync();
+        await _cluster.Channels.PauseGroupAsync(_cluster.Channel, "orleans");
+        await _cluster.PublishAsync(_prices, 1);
+
+        await _cluster.RestartAsync();
+        await _cluster.Auditor("repeating").Subscribe(_prices);
+        await _cluster.Channels.ResumeGroupAsync(_cluster.Channel, "orleans");
+        await _cluster.PublishAsync(_prices, 2);
+
+        await _cluster.DrainAsync();
+        Assert.All(subscribers, key => Assert.Equal([1, 2], _cluster.Ledger.Of(key).Items));
+        Assert.Empty(_cluster.Ledger.Of("gone").Items);
+        Assert.Equal((1, 3), (await _cluster.Auditor("resuming").ResumeAll(_prices), (await _cluster.Channels.SubscriptionsAsync(_cluster.Channel)).ExplicitCount));
+    }
+
+    [Fact]
+    [Expects(LogEvent.DurableHeldUp, "Orleans")]
+    public async Task After_a_cold_start_events_wait_for_the_silo_with_their_subscriber()
+    {
+        await RestartWithoutClassesAsync();
+        var witness = await _cluster.SubscribeAsync<int>(_account);
+        await _cluster.PublishAsync(_account, 1, 2);
+        await witness.AssertGetsAsync(1, 2);
+
+        _cluster.Configure = null;
+        await _cluster.Orleans.StartAdditionalSiloAsync();
+
+        await Task.WhenAll(_cluster.Ledger.Of(_account).AssertGetsAsync(1, 2), _cluster.Ledger.Of("ann").AssertGetsAsync(1, 2));
+    }
+
+    [Fact]
+    public async Task Only_an_absent_class_can_be_retired_and_its_events_then_wait_no_longer()
+    {
+        await RestartWithoutClassesAsync();
+        await _cluster.PublishAsync(_account, 1);
+        await MeshFixture.Eventually("both are missed", async () => (await ClassesAsync()).Count(static one => one.AbsentSince is not null) == 2);
+        Assert.Contains(await ClassesAsync(), static one => one is { Class: "accountreader", Patterns: ["namespace:accounts"] });
+
+        var refusal = await Assert.ThrowsAsync<ChannelException>(() => _cluster.Channels.RetireClassAsync(_cluster.Channel, "neighbor"));
+        var ended = (await _cluster.Channels.RetireClassAsync(_cluster.Channel, "accountreader"), await _cluster.Channels.RetireClassAsync(_cluster.Channel, "auditor"));
+
+        await _cluster.DrainAsync();
+        Assert.Equal((ChannelFault.Conflict, (0, 1)), (refusal.Fault, ended));
+        Assert.Null(await _cluster.Channels.FindAsync($"{_cluster.Channel}.dead"));
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerGaveUp, LogEvent.ImplicitClassGone)]
+    public async Task The_events_of_an_absent_class_become_dead_letters_until_the_retention_retires_it()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { Duration = TimeSpan.FromMilliseconds(500) };
+        await RestartWithoutClassesAsync();
+
+        await _cluster.PublishAsync(_account, 1, 2, 3);
+        await _cluster.DrainAsync();
+        await _cluster.Channels.RetainAsync(_cluster.Channel, TimeSpan.FromSeconds(1));
+
+        await MeshFixture.Eventually("both are retired", async () => !(await ClassesAsync()).Any(static one => one.Class is "accountreader" or "auditor"));
+        Assert.Equal(6ul, (await _cluster.Channels.FindAsync($"{_cluster.Channel}.dead"))!.Messages);
+    }
+
+    [Fact]
+    [Expects(LogEvent.RewindRetried)]
+    public async Task A_restart_does_not_end_the_rewind_of_a_resumed_subscription()
+    {
+        await _cluster.InitializeAsync();
+        await _cluster.PublishAsync(_prices, 1, 2);
+        await _cluster.Auditor("ann").Subscribe(_prices);
+        await _cluster.DrainAsync();
+        var (inbox, first) = (_cluster.Ledger.Of("ann"), _cluster.Orleans);
+        inbox.Handler = number => number == 2 && _cluster.Orleans == first ? throw new IOException("The database is away.") : Task.CompletedTask;
+        await _cluster.Auditor("ann").ResumeAll(_prices, new EventSequenceToken(0));
+        await _cluster.PublishAsync(_prices, 3);
+        await inbox.AssertGetsAsync(1);
+
+        await _cluster.RestartAsync();
+
+        await inbox.AssertGetsAsync(1, 1, 2, 3);
+    }
+
+    private async Task<IReadOnlyList<SubscriberClassReport>> ClassesAsync() => (await _cluster.Channels.SubscriptionsAsync(_cluster.Channel)).Classes;
+
+    private async Task RestartWithoutClassesAsync()
+    {
+        await _cluster.InitializeAsync();
+        await _cluster.Auditor("ann").Subscribe(_account);
+        await _cluster.DrainAsync();
+        _cluster.Configure = StreamCluster.Without<AccountReader>;
+        _cluster.Configure += StreamCluster.Without<Auditor>;
+        await _cluster.RestartAsync();
+    }
+}
