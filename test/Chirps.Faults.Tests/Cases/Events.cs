@@ -13,6 +13,8 @@ internal static class Events
     /// <summary>Longer than the time after which connections, streams and silos are given up.</summary>
     private const double OutageSeconds = 12;
 
+    private const int ReaderNameInUse = 3258;
+
     public static async Task StopAndStartAsync(this Deployment deployment, Node node)
     {
         using var fault = deployment.Begin(FaultKind.Stop, node);
@@ -141,7 +143,8 @@ internal static class Events
     /// <summary>A second Orleans cluster works beside the first one, which then stops.</summary>
     public static async Task BlueGreenAsync(this Deployment deployment)
     {
-        // Both clusters have each grain meanwhile, so readers of chirps-durable repeat messages.
+        // Both clusters have each grain meanwhile, so readers of chirps-durable repeat messages, and say so.
+        deployment.History.ExpectedEvents.Add(ReaderNameInUse);
         using var fault = deployment.Begin(FaultKind.Stop, null);
         var blue = deployment.Nodes;
         var green = Array.ConvertAll(blue, _ => deployment.Add());
