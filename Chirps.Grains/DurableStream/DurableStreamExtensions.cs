@@ -86,6 +86,7 @@ public static class DurableStreamExtensions
         SubscriptionFilter.CheckOrleans(services);
         var adapter = Create(services, name);
         services.GetRequiredService<StreamStop>().Add(adapter.Stop);
+        services.GetRequiredService<StreamStop>().Add(services.GetRequiredService<LateClients>().Stop);
         return adapter;
     }
 

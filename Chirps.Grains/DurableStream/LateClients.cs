@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text;
 using Chirps.Grains.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
@@ -7,15 +8,24 @@ namespace Chirps.Grains.DurableStream;
 
 /// <summary>
 /// A pulling agent that takes a stream over asks all subscribers for their positions. Until the last one has answered, it neither delivers nor stops, and a client that has ended never does.
-/// This answers for a late client that it has no position, and makes the agent ask again later. Meanwhile the client refuses deliveries from a wrong position. Thread-safe.
+/// This answers for a late client that it has no position, and makes the agent ask again later. Meanwhile the client refuses deliveries from a wrong position.
+/// A stopping agent also waits for its running calls, so this ends the late ones. The next agent repeats them. Thread-safe.
 /// </summary>
-internal sealed class LateClients(IServiceProvider services) : IOutgoingGrainCallFilter
+internal sealed class LateClients(IServiceProvider services) : IOutgoingGrainCallFilter, IDisposable
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
+    private static readonly byte[] _provider = Encoding.UTF8.GetBytes(ChirpsStreams.DurableProvider);
 
     private readonly ConcurrentDictionary<(GrainId? Agent, GuidId? Subscription), bool> _late = new();
 
+    /// <summary>Canceled shortly after delivery has stopped.</summary>
+    private readonly CancellationTokenSource _stopped = new();
+
     private OrleansStreams Orleans => field ??= services.GetRequiredService<OrleansStreams>();
+
+    public void Stop() => _stopped.CancelAfter(_timeout);
+
+    public void Dispose() => _stopped.Cancel();
 
     public Task Invoke(IOutgoingGrainCallContext context)
     {
@@ -27,8 +37,29 @@ internal sealed class LateClients(IServiceProvider services) : IOutgoingGrainCal
                 context.Result = null;
                 return Task.CompletedTask;
             default:
-                return context.Invoke();
+                return context.TargetId.IsExternalClient() && IsAgent(context.SourceId) ? CallUntilStoppedAsync(context) : context.Invoke();
         }
+    }
+
+    /// <summary>The key of an agent contains the name of its provider.</summary>
+    private static bool IsAgent(GrainId? source) => source is { } id && id.IsSystemTarget() && id.Key.AsSpan().IndexOf(_provider) >= 0;
+
+    private async Task CallUntilStoppedAsync(IOutgoingGrainCallContext context)
+    {
+        if (!_stopped.IsCancellationRequested)
+        {
+            var call = context.Invoke();
+            await call.WaitAsync(_stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            if (call.IsCompleted)
+            {
+                await call;
+                return;
+            }
+
+            call.Ignore();
+        }
+
+        throw new TimeoutException("The client did not answer before this silo stopped. It gets the message again from the next silo that delivers the channel.");
     }
 
     private async Task RegisterAsync(IOutgoingGrainCallContext context, GrainId agent)

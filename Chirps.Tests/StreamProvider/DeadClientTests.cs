@@ -78,6 +78,35 @@ public sealed class DeadClientTests
         await _ledger.Of("client").AssertGetsAsync(1);
     }
 
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_silo_stops_while_a_client_does_not_answer_a_delivery()
+    {
+        var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var cluster = await SiloCluster.StartAsync(silos: 1, after: silo => silo.AddOutgoingGrainCallFilter(HangAsync), options: SiloCluster.WithoutDeaths, isDurable: true);
+        var streams = cluster.Client.GetStreamProvider(ChirpsStreams.DurableProvider);
+        await RelayingGrain.AttachAsync(streams, "client", _ledger, isNew: true);
+        await streams.GetStream<DurableEntry>(ChirpsStreams.Durable("orders")).OnNextAsync(new DurableEntry(new byte[] { 1 }));
+        await called.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        await cluster.Silos[0].StopSiloAsync(stopGracefully: true).WaitAsync(MeshFixture.WaitTimeout / 2);
+
+        await cluster.StartSiloAsync();
+        await RelayingGrain.AttachAsync(cluster.Silos[^1].ServiceProvider.GetRequiredKeyedService<IStreamProvider>(streams.Name), "client", _ledger, isNew: true);
+        await _ledger.Of("client").AssertGetsAsync(1);
+
+        Task HangAsync(IOutgoingGrainCallContext call)
+        {
+            if (!call.TargetId.IsExternalClient() || call.MethodName == "GetSequenceToken")
+            {
+                return call.Invoke();
+            }
+
+            called.TrySetResult();
+            return new TaskCompletionSource().Task.WaitAsync(2 * MeshFixture.WaitTimeout);
+        }
+    }
+
     private static Task DeadClient()
         => Task.FromException((Exception)Activator.CreateInstance(typeof(ClientNotAvailableException), BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic, null, ["gone"], null)!);
 }
