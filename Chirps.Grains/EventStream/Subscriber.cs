@@ -179,7 +179,10 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
         return count;
     }
 
-    private EventBatch BatchOf(StreamMessage message) => new(message.Stored, new DeliveryMark(message.Sequence, message.StoredAt.UtcTicks, IsBehind), Next.FirstIndexIn(message), services.Serializer);
+    private EventBatch BatchOf(StreamMessage message) => new(message.Stored, new DeliveryMark(message.Sequence, message.StoredAt.UtcTicks, IsBehind), Next.FirstIndexIn(message), services.Serializer)
+    {
+        NeedsObserver = Subscription.IsInherited && services.Explicit.AwaitsRenewals,
+    };
 
     /// <summary>Orleans' own class, which older subscribers know too. It takes the mark of the part that it has when it is created.</summary>
     private BatchContainerBatch Combine(ArraySegment<StreamMessage> messages)

@@ -23,6 +23,9 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
     [NonSerialized]
     private Serializer _serializer;
 
+    [NonSerialized]
+    private bool _wasRead;
+
     public EventBatch(StoredEvents stored, DeliveryMark mark, int first, Serializer serializer) => (_stored, _mark, _first, _serializer) = (stored, mark, first, serializer);
 
     public StreamId StreamId => _stored.Stream;
@@ -31,6 +34,10 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
 
     /// <summary>The index of the first event to deliver.</summary>
     public int First => _first;
+
+    /// <summary>Whether the delivery fails if the subscription has no observer. Otherwise Orleans logs and drops the events, as with other providers.</summary>
+    [Id(3)]
+    public bool NeedsObserver { get; set; }
 
     /// <summary>The types of the events that <see cref="GetEvents"/> has left out, each with the requested type.</summary>
     [field: NonSerialized]
@@ -44,6 +51,7 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
     /// <summary>Returns new copies of the events of a type. Their tokens are of Orleans' own type, which every grain storage can keep.</summary>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
+        _wasRead = true;
         var events = ReadEvents();
         for (var index = _first; index < events.Length; index++)
         {
@@ -69,8 +77,7 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
         return true;
     }
 
-    /// <summary>As with other providers, Orleans logs and drops the events of a subscription that has no observer.</summary>
-    bool IDurableDelivery.StaysUnread(bool isSilo) => false;
+    bool IDurableDelivery.StaysUnread(bool isSilo) => NeedsObserver && !_wasRead;
 
     void IOnDeserialized.OnDeserialized(DeserializationContext context) => _serializer = context.ServiceProvider.GetRequiredService<Serializer>();
 

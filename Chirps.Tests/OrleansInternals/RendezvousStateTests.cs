@@ -29,7 +29,7 @@ public sealed class RendezvousStateTests
     [Fact]
     public void A_record_with_an_unknown_format_is_a_clear_error()
         => Assert.Contains(
-            "does not support this version of Orleans",
+            "this version of Orleans lacks or has changed",
             Assert.Throws<NotSupportedException>(static () => RendezvousState.Consumers("something else")).Message,
             StringComparison.Ordinal);
 

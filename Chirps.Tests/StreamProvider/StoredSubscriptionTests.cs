@@ -43,6 +43,29 @@ public sealed class StoredSubscriptionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.ConsumerFailed, "Orleans")]
+    public async Task After_a_cold_start_events_wait_until_the_program_makes_their_grain_subscribe_again()
+    {
+        await _cluster.InitializeAsync();
+        await _cluster.Orleans.Client.GetGrain<IPrompted>("prompted").Subscribe(_prices);
+        await _cluster.DrainAsync();
+        var offered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _cluster.Configure = silo => silo.AddIncomingGrainCallFilter(call =>
+        {
+            _ = call is { MethodName: "DeliverBatch", TargetContext.GrainInstance: Prompted } && offered.TrySetResult();
+            return call.Invoke();
+        });
+        await _cluster.RestartAsync();
+        await _cluster.PublishAsync(_prices, 1);
+        await offered.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        await _cluster.Orleans.Client.GetGrain<IPrompted>("prompted").Subscribe(_prices);
+        await _cluster.PublishAsync(_prices, 2);
+
+        await _cluster.Ledger.Of("prompted").AssertGetsAsync(1, 2);
+    }
+
+    [Fact]
     [Expects(LogEvent.DurableHeldUp, "Orleans")]
     public async Task After_a_cold_start_events_wait_for_the_silo_with_their_subscriber()
     {

@@ -64,6 +64,17 @@ public sealed class Auditor(Ledger ledger) : Grain, IAuditor, IStreamSubscriptio
     private Task<IList<StreamSubscriptionHandle<int>>> HandlesOf(StreamId stream) => this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).GetAllSubscriptionHandles();
 }
 
+public interface IPrompted : IGrainWithStringKey
+{
+    Task Subscribe(StreamId stream);
+}
+
+/// <summary>Has an observer only after its program has called it.</summary>
+public sealed class Prompted(Ledger ledger) : Grain, IPrompted
+{
+    public Task Subscribe(StreamId stream) => this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).SubscribeAsync(ledger.Of(this.GetPrimaryKeyString()));
+}
+
 public interface IForgetful : IGrainWithStringKey
 {
     Task Activate();
