@@ -14,7 +14,10 @@ namespace Chirps.Engine.Messaging;
 public sealed class FrameAssembler(int frameBytesMax)
 {
     /// <summary>A larger buffer is rented from the shared pool and returned once its frame was used, so that an idle stream costs little.</summary>
-    private const int KeptBytesMax = 64 * 1024;
+    private const int KeptBytesMax = 2048;
+
+    /// <summary>Up to this size, a frame gets its whole buffer at once, if the peer has sent one as large before.</summary>
+    private const int TrustedBytesMax = 256 * 1024;
 
     private const int SmallestBytes = 1024;
 
@@ -22,6 +25,7 @@ public sealed class FrameAssembler(int frameBytesMax)
     // field: _held bytes of it. Empty while all received frames are complete.
     private byte[] _partial = [];
     private int _held;
+    private int _trusted = SmallestBytes;
 
     /// <summary>The longest frame accepted, without its length field. A change applies from the next frame on.</summary>
     public int FrameBytesMax { get; set; } = frameBytesMax;
@@ -127,7 +131,7 @@ public sealed class FrameAssembler(int frameBytesMax)
         }
 
         frame = _partial.AsSpan(FrameCodec.LengthBytes, (int)length);
-        _held = 0;
+        (_held, _trusted) = (0, Math.Clamp(whole, _trusted, TrustedBytesMax));
         return true;
     }
 
@@ -148,7 +152,7 @@ public sealed class FrameAssembler(int frameBytesMax)
     /// <summary>Grows with the bytes received, not with the length announced: a peer that announces much and sends little must not exhaust the memory.</summary>
     private void Grow(int needed, int whole)
     {
-        var larger = Math.Max(SmallestBytes, _partial.Length * (_partial.Length < KeptBytesMax ? 2 : 4));
+        var larger = Math.Max(_trusted, _partial.Length * 4);
         var size = Math.Min(whole, Math.Max(needed, larger));
         var buffer = size > KeptBytesMax ? ArrayPool<byte>.Shared.Rent(size) : new byte[size];
         _partial.AsSpan(0, _held).CopyTo(buffer);

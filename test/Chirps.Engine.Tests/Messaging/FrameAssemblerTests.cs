@@ -50,6 +50,7 @@ public sealed class FrameAssemblerTests
 
     [Theory]
     [InlineData(200_000, true)]
+    [InlineData(4096, true)]
     [InlineData(1_000, false)]
     public void The_buffer_of_a_large_frame_can_be_detached_and_keeps_its_bytes(int size, bool given)
     {
@@ -67,6 +68,27 @@ public sealed class FrameAssemblerTests
         if (given)
         {
             Assert.True(first.AsSpan(10).SequenceEqual(buffer.AsSpan(offset, size - 10)));
+        }
+    }
+
+    [Fact]
+    public void A_large_frame_in_small_packets_allocates_nothing_after_the_first()
+    {
+        var (assembler, packets) = (new FrameAssembler(1 << 20), Framed(new byte[65_536]).Chunk(1400).ToArray());
+
+        Assert.Equal(0, Enumerable.Range(0, 3).Min(_ => Allocated()));
+
+        long Allocated()
+        {
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            foreach (var packet in packets)
+            {
+                for (ReadOnlySpan<byte> bytes = packet; assembler.TryTake(ref bytes, out _, out _);)
+                {
+                }
+            }
+
+            return GC.GetAllocatedBytesForCurrentThread() - before;
         }
     }
 
