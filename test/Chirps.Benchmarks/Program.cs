@@ -89,7 +89,7 @@ static int Micro(string[] args)
 static int Usage()
 {
     Console.Error.WriteLine(
-        "bench [rivals [quick] [ROW...] | loopback | quick [latency messages lanes topics members] | transport [quick] [latency messages bulk urgent handshakes "
+        "bench [rivals [quick] [BYTES...] [ROW...] | loopback | quick [latency messages lanes topics members] | transport [quick] [latency messages bulk urgent handshakes "
             + "flood memory many] | transport against Chirps.Quic.dll [echo echo1 messages bulk ethernet connect early memory urgent] | transport peers [echo1 echo "
             + "messages bulk ethernet connect loss1 loss3 loss10] | membership [quick] [simulator crash growth loss pause spread survivors traffic partition newcomer flood "
             + "real] | network [fault | silos] | network crowd [quick] [NODES...] | network quota [MILLICORES...] | "

@@ -12,6 +12,9 @@ internal sealed class Contenders(string directory, string natsServer) : IDisposa
 {
     private readonly List<LoggedProcess> _started = [];
 
+    /// <summary>The folder of another build of this program. If it is set, its Chirps is the only rival.</summary>
+    public static string? Baseline { get; } = Environment.GetEnvironmentVariable("CHIRPS_BASELINE");
+
     /// <summary>Writes the certificate that NATS and gRPC use.</summary>
     public static void CreateCertificate(string directory)
     {
@@ -23,6 +26,13 @@ internal sealed class Contenders(string directory, string natsServer) : IDisposa
 
     /// <summary>Starts a system without servers.</summary>
     public Task<Contender> StartAsync(string name, string system, string variant, int workers) => StartAsync(name, system, variant, workers, TakePorts(workers), []);
+
+    /// <summary>Starts Chirps, and then its rivals or the <see cref="Baseline"/>.</summary>
+    public async Task<Contender[]> StartChirpsAndAsync(string system, string variant, int workers, Func<Task<Contender[]>> rivals) =>
+    [
+        await StartAsync("Chirps", system, variant, workers),
+        .. Baseline is null ? await rivals() : [await StartAsync("baseline", system, variant, workers, TakePorts(workers), [], Baseline)],
+    ];
 
     public Task<Contender> StartNatsAsync(string name, bool usesTls, int workers)
     {
@@ -67,12 +77,11 @@ internal sealed class Contenders(string directory, string natsServer) : IDisposa
 
     private static int[] TakePorts(int count) => [.. Enumerable.Range(0, count).Select(static _ => FreePort.Take())];
 
-    private async Task<Contender> StartAsync(string name, string system, string variant, int workers, int[] ports, LoggedProcess[] servers)
+    private async Task<Contender> StartAsync(string name, string system, string variant, int workers, int[] ports, LoggedProcess[] servers, string? build = null)
     {
+        var program = Path.GetFullPath(Path.Combine(build ?? AppContext.BaseDirectory, Path.GetFileName(typeof(Contenders).Assembly.Location)));
         var started = Enumerable.Range(0, workers)
-            .Select(
-                index
-                    => Start($"{system}-{ports[0]}-{index}", "dotnet", [typeof(Contenders).Assembly.Location, "worker", .. new WorkerSettings(system, variant, index, directory, ports).ToArguments()]))
+            .Select(index => Start($"{system}-{ports[0]}-{index}", "dotnet", [program, "worker", .. new WorkerSettings(system, variant, index, directory, ports).ToArguments()]))
             .ToArray();
         await Task.WhenAll(started.Select(static worker => worker.NextAnswerAsync()));
         return new Contender(name, started, servers);

@@ -9,28 +9,32 @@ internal static class DurableComparison
 {
     private const int Backlog = 32_768;
 
+    /// <summary>Keeps large messages from filling the disk.</summary>
+    private const int RoundBytesMax = 128 << 20;
+
     private static readonly TimeSpan _failoverTimeout = TimeSpan.FromSeconds(15);
 
     public static string[] Names { get; } = ["publishes", "publish", "consume", "handler", "failover"];
 
-    public static async Task RunAsync(Contenders contenders, RowRunner runner, IReadOnlyCollection<string> names, bool syncs)
+    public static async Task RunAsync(Contenders contenders, RowRunner runner, IReadOnlyCollection<string> names, bool syncs, int size)
     {
-        Contender[] all =
+        var all = await contenders.StartChirpsAndAsync("chirps", syncs ? "Fsync" : "Interval", workers: 3, async () =>
         [
-            await contenders.StartAsync("Chirps", "chirps", syncs ? "Fsync" : "Interval", workers: 3),
             await contenders.StartJetStreamAsync("JetStream, 1", servers: 1, syncs),
             await contenders.StartJetStreamAsync("JetStream, 3", servers: 3, syncs),
-        ];
+        ]);
         foreach (var contender in all)
         {
             await PrepareAsync(contender);
+            await contender.Sender.AskAsync($"size {size}");
         }
 
-        var durability = syncs ? "with fsync" : "without fsync";
+        var durability = $"{(syncs ? "with" : "without")} fsync, {size:N0} bytes";
+        var limit = Math.Max(256, RoundBytesMax / size);
         Row[] rows =
         [
-            new("publishes", $"publish, 256 at a time, {durability}", all, static (system, time) => system.Sender.MeasureAsync($"publish work 256 {time} {int.MaxValue}")),
-            new("publish", $"publish, one at a time, {durability}", all, static (system, time) => system.Sender.MeasureAsync($"publish work 1 {time} {int.MaxValue}")),
+            new("publishes", $"publish, 256 at a time, {durability}", all, (system, time) => system.Sender.MeasureAsync($"publish work 256 {time} {limit}")),
+            new("publish", $"publish, one at a time, {durability}", all, (system, time) => system.Sender.MeasureAsync($"publish work 1 {time} {limit}")),
             new("handler", $"from publish to handler, {durability}", all, PublishToHandlerAsync) { ComparesTimes = true },
         ];
         foreach (var row in rows.Where(row => names.Contains(row.Name)))
@@ -40,13 +44,13 @@ internal static class DurableComparison
 
         if (names.Contains("consume"))
         {
-            await ConsumeAsync(runner, $"consume a backlog, {durability}", all);
+            await ConsumeAsync(runner, $"consume a backlog, {durability}", all, Math.Min(Backlog, limit));
         }
 
         if (syncs && names.Contains("failover"))
         {
             Console.WriteLine("\nthe process that stores the channel is killed: a new message is stored / handled after");
-            await Task.WhenAll(FailoverAsync(all[0]), FailoverAsync(all[2]));
+            await Task.WhenAll(FailoverAsync(all[0]), FailoverAsync(all[^1]));
         }
     }
 
@@ -61,13 +65,13 @@ internal static class DurableComparison
         await contender.Receiver.AskAsync("follow live");
     }
 
-    private static async Task ConsumeAsync(RowRunner runner, string title, Contender[] contenders)
+    private static async Task ConsumeAsync(RowRunner runner, string title, Contender[] contenders, int backlog)
     {
         // A system that publishes slowly gets a shorter backlog.
         var stored = new Dictionary<Contender, double>();
         foreach (var contender in contenders)
         {
-            stored[contender] = (await contender.Sender.MeasureAsync($"publish backlog 256 2 {Backlog}")).Count;
+            stored[contender] = (await contender.Sender.MeasureAsync($"publish backlog 256 2 {backlog}")).Count;
         }
 
         await runner.RunAsync(new Row("consume", title, contenders, (system, time) => system.Receiver.MeasureAsync($"consume backlog {stored[system]} {time}")) { TimeName = "first message" });

@@ -6,7 +6,7 @@ using Chirps.Rivals.Workers;
 
 namespace Chirps.Rivals.Comparison;
 
-/// <summary>The command <c>./chirps bench rivals [quick] [ROW...]</c>.</summary>
+/// <summary>The command <c>./chirps bench rivals [quick] [BYTES...] [ROW...]</c>.</summary>
 internal static class RivalsBench
 {
     /// <summary>The rows that need other servers than NATS, and run only if they are named.</summary>
@@ -16,16 +16,22 @@ internal static class RivalsBench
 
     public static async Task<int> RunAsync(string[] arguments)
     {
-        string[] named = [.. arguments.Where(static argument => argument != "quick")];
+        string[] named = [.. arguments.Where(static argument => argument != "quick" && SizeOf(argument) == 0)];
+        int[] sizes = [.. arguments.Select(SizeOf).Where(static size => size > 0)];
         if (named.Except([.. _rows, .. _optional]).Any())
         {
-            await Console.Error.WriteLineAsync($"bench rivals [quick] [{string.Join(' ', _rows)} {string.Join(' ', _optional)}]");
+            await Console.Error.WriteLineAsync($"bench rivals [quick] [BYTES from 16 to 100000...] [{string.Join(' ', _rows)} {string.Join(' ', _optional)}]");
             return 2;
+        }
+
+        if (await EthernetLoopback.TryRunAsync(arguments) is { } code)
+        {
+            return code;
         }
 
         var names = named.Length == 0 ? _rows : named;
         var natsServer = Environment.GetEnvironmentVariable("CHIRPS_NATS_SERVER") ?? "nats-server";
-        var hasNats = names.All(_optional.Contains) || await IsInstalledAsync(natsServer, new Version(2, 10), "CHIRPS_NATS_SERVER");
+        var hasNats = Contenders.Baseline is not null || names.All(_optional.Contains) || await IsInstalledAsync(natsServer, new Version(2, 10), "CHIRPS_NATS_SERVER");
         var hasRedis = !names.Contains(HubComparison.Name) || await IsInstalledAsync(HubComparison.RedisServer, new Version(6, 0), "CHIRPS_REDIS_SERVER");
         if (!hasNats || !hasRedis)
         {
@@ -34,12 +40,12 @@ internal static class RivalsBench
 
         var (rounds, seconds) = arguments.Contains("quick") ? (3, 0.7) : (5, 1.5);
         Machine.Print();
-        Console.WriteLine($"{Bodies.Size} bytes; {rounds} rounds of {seconds} s. The ratio is the median of the rounds; above 1, Chirps is ahead.");
+        Console.WriteLine($"Loopback with an MTU of {EthernetLoopback.Mtu}; {rounds} rounds of {seconds} s. The ratio is the median of the rounds; above 1, Chirps is ahead.");
         Console.WriteLine("Processor time is per operation, in all processes of a system. Allocation is per operation, in the process that measures.");
 
         var directory = Directory.CreateTempSubdirectory("chirps-rivals-").FullName;
         var runner = new RowRunner(rounds, seconds);
-        await CompareAsync(directory, natsServer, runner, names);
+        await CompareAsync(directory, natsServer, runner, names, sizes.Length > 0 ? sizes : [Bodies.DefaultSize, 4096, 65_536]);
         if (runner.HasFailed)
         {
             Console.WriteLine($"\nThe logs are in {directory}.");
@@ -50,21 +56,24 @@ internal static class RivalsBench
         return 0;
     }
 
-    private static async Task CompareAsync(string directory, string natsServer, RowRunner runner, string[] names)
+    /// <summary>Returns 0 unless the argument is a size that all systems accept with their defaults.</summary>
+    private static int SizeOf(string argument) => int.TryParse(argument, out var size) && size is >= 16 and <= 100_000 ? size : 0;
+
+    private static async Task CompareAsync(string directory, string natsServer, RowRunner runner, string[] names, int[] sizes)
     {
         Contenders.CreateCertificate(directory);
         if (names.Intersect(MessageComparison.Names).Any())
         {
             using var contenders = new Contenders(directory, natsServer);
-            await MessageComparison.RunAsync(contenders, runner, names);
+            await MessageComparison.RunAsync(contenders, runner, names, sizes);
         }
 
         if (names.Intersect(DurableComparison.Names).Any())
         {
-            foreach (var syncs in (bool[])[true, false])
+            foreach (var (size, syncs) in sizes.SelectMany(static size => new[] { (size, true), (size, false) }))
             {
                 using var contenders = new Contenders(directory, natsServer);
-                await DurableComparison.RunAsync(contenders, runner, names, syncs);
+                await DurableComparison.RunAsync(contenders, runner, names, syncs, size);
             }
         }
 

@@ -11,12 +11,18 @@ internal static class StreamComparison
 
     public static async Task RunAsync(Contenders contenders, RowRunner runner)
     {
-        Contender[] all =
+        var all = await contenders.StartChirpsAndAsync("silo", "chirps", workers: 1, async () =>
         [
-            await contenders.StartAsync("Chirps", "silo", "chirps", workers: 1),
             await contenders.StartAsync("memory streams", "silo", "memory", workers: 1),
             await contenders.StartNatsSiloAsync("NATS"),
-        ];
+        ]);
+        Console.WriteLine("\nOrleans streams: the first ten seconds of a silo");
+        foreach (var contender in all)
+        {
+            var first = await contender.Sender.MeasureAsync("publish 256 10");
+            Console.WriteLine($"  {contender.Name,-18} {first.Count / first.Seconds,9:N0} /s");
+        }
+
         await runner.RunAsync(
             new Row(Name, "Orleans streams: events of 256 streams, until they are handled", all, static (system, time) => system.Sender.MeasureAsync($"publish 256 {time}")) { WarmUps = 12 });
         await runner.RunAsync(

@@ -3,15 +3,15 @@ namespace Chirps.Rivals.Workers;
 /// <summary>The same flow control for all systems: a receiver answers each marked message with the number that it has received. That also shows a loss.</summary>
 internal sealed class FlowControl(int worker) : IDisposable
 {
-    /// <summary>Messages that a sender may have unconfirmed.</summary>
-    public const int Window = 4096;
-
     private const int Workers = 5;
 
     private readonly long[] _sent = new long[Workers];
     private readonly long[] _confirmed = new long[Workers];
     private readonly SemaphoreSlim _progress = new(0);
     private long _received;
+
+    /// <summary>Messages that a sender may have unconfirmed: 4,096, or 4 MiB.</summary>
+    public static int Window => Math.Clamp((4 << 20) / Bodies.Size, 16, 4096);
 
     /// <summary>Counts a message at a receiver, and returns the answer to it if it is marked.</summary>
     public byte[]? Receive(ReadOnlySpan<byte> message)

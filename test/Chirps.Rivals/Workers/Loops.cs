@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace Chirps.Rivals.Workers;
 
@@ -30,4 +31,35 @@ internal static class Loops
             return count;
         }
     }
+
+    /// <summary>Starts so many operations a second, whether or not the earlier ones have ended, and times each from its start.</summary>
+    public static async Task<Measurement> RunAtRateAsync(int rate, TimeSpan time, Func<ValueTask> operation)
+    {
+        var (start, operations) = (Stopwatch.GetTimestamp(), new Task<double>[(int)(rate * time.TotalSeconds)]);
+        await Task.Factory.StartNew(StartAll, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        return Measurement.Of(operations.Length, time, [.. await Task.WhenAll(operations).WaitAsync(WorkerProcess.Timeout)], allocated: 0);
+
+        void StartAll()
+        {
+            for (var number = 0; number < operations.Length; number++)
+            {
+                if ((number * 1e6 / rate) - Stopwatch.GetElapsedTime(start).TotalMicroseconds is > 0 and var early)
+                {
+                    _ = Sleep((uint)early);
+                }
+
+                operations[number] = TimeAsync(Stopwatch.GetTimestamp());
+            }
+        }
+
+        async Task<double> TimeAsync(long begun)
+        {
+            await operation();
+            return Stopwatch.GetElapsedTime(begun).TotalMicroseconds;
+        }
+    }
+
+    /// <summary>The runtime cannot wait for less than a millisecond without taking a core.</summary>
+    [DllImport("libc", EntryPoint = "usleep"), DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int Sleep(uint microseconds);
 }

@@ -6,15 +6,11 @@ namespace Chirps.Rivals.Workers;
 /// <summary>Requests and messages that are not stored.</summary>
 internal sealed class MessageWorkloads(IClient client, FlowControl flow)
 {
-    private const int Block = 256;
+    private static int Block => FlowControl.Window / 16;
 
-    public Task<Measurement> RequestAsync(int concurrency, TimeSpan time) => Loops.RunAsync(concurrency, time, async () =>
-    {
-        if ((await client.RequestAsync(Bodies.Unmarked)).Length != Bodies.Size)
-        {
-            throw new InvalidDataException("The reply has another length than the request.");
-        }
-    });
+    public Task<Measurement> RequestAsync(int concurrency, TimeSpan time) => Loops.RunAsync(concurrency, time, RequestOnceAsync);
+
+    public Task<Measurement> RequestAtRateAsync(int rate, TimeSpan time) => Loops.RunAtRateAsync(rate, time, RequestOnceAsync);
 
     /// <summary>Sends as fast as the flow control allows, and ends when every receiver has handled every message.</summary>
     public async Task<Measurement> SendAsync(string topic, TimeSpan time)
@@ -54,5 +50,13 @@ internal sealed class MessageWorkloads(IClient client, FlowControl flow)
         }
 
         return longest;
+    }
+
+    private async ValueTask RequestOnceAsync()
+    {
+        if ((await client.RequestAsync(Bodies.Unmarked)).Length != Bodies.Size)
+        {
+            throw new InvalidDataException("The reply has another length than the request.");
+        }
     }
 }

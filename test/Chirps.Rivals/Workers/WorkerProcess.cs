@@ -71,6 +71,8 @@ internal static class WorkerProcess
     private static async Task<object> ExecuteAsync(string[] words, MessageWorkloads messages, DurableWorkloads? durable) => (words, durable) switch
     {
         (["request", var concurrency, var time], _) => await messages.RequestAsync(Number(concurrency), Seconds(time)),
+        (["request-at", var rate, var time], _) => await messages.RequestAtRateAsync(Number(rate), Seconds(time)),
+        (["size", var bytes], _) => Bodies.Resize(Number(bytes)),
         (["send", var topic, var time], _) => await messages.SendAsync(topic, Seconds(time)),
         (["longest", var time], _) => (await messages.LongestPublishAsync(Seconds(time))).TotalMilliseconds,
         (["create", var channel], { } store) => await store.CreateAsync(channel),
