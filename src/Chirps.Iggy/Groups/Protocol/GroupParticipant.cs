@@ -99,7 +99,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
             return false;
         }
 
-        // An entry that is still on its way must not renew it: the members would wait for a leave that nobody writes.
+        // A late confirmation must not renew the ended session, or a stopping member would wait forever.
         Unload();
         return true;
     }
