@@ -1,5 +1,7 @@
+using Chirps.Hosting.Http;
 using Chirps.Hosting.Page;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Durable;
 using DemoTools;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -246,6 +248,7 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
 
         await Expect(page.Locator("#durable tbody tr")).ToContainTextAsync("orders");
         await Expect(page.Locator("#durable .behind")).ToContainTextAsync("3 chirps.stream.node-1");
+        await Expect(page.Locator("#durable .owners")).ToHaveTextAsync("node-2 owns 0");
         await Expect(page.Locator("#durable td.bad")).ToHaveTextAsync("2");
         await Expect(page.Locator("#problems .problem")).ToHaveTextAsync("2 dead letters wait in orders.dead.");
         await Expect(page.Locator("#problems .remedy")).ToContainTextAsync("chirps channels orders.dead --resend");
@@ -259,8 +262,9 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
         app.MapGet("/api/channels", () => Results.Content(
             """{"server":{"connected":true,"url":"127.0.0.1:40123","host":"node-1","stream":"demo"},"outbox":{"messages":0,"bytes":0,"messagesMax":100000,"bytesMax":268435456},"channels":[{"name":"orders","messages":1812,"sizeBytes":345622,"partitions":[]},{"name":"orders.dead","messages":5,"sizeBytes":900,"partitions":[]}]}""",
             "application/json"));
+        var partition = new PartitionLag(0, StoredOffset: 1808, NextOffset: 1812, Lag: 3) { Owner = "node-2" };
         app.MapGet("/api/lag", (string channel, string? consumer) => Results.Json(
-            new { channel, consumers = new[] { new { consumer = consumer ?? "chirps.stream.node-1", group = false, lag = consumer == DurableChannels.Resender ? 2 : 3 } } }));
+            new LagReply(channel, [new ConsumerLagReply(consumer ?? "chirps.stream.node-1", Group: false, consumer == DurableChannels.Resender ? 2u : 3u, [partition])])));
     }
 
     private static async Task TabTo(IPage page, string selector)
