@@ -30,11 +30,12 @@ public sealed class SharedPassTests
     [InlineData(2, 30)]
     [InlineData(3, 3000)]
     [InlineData(4, 30_000)]
-    public async Task No_event_and_no_expired_offset_is_missed_however_little_the_index_keeps(int seed, int keys)
+    [InlineData(5, 30_000, 1 << 20)]
+    public async Task No_event_and_no_expired_offset_is_missed_however_little_the_index_keeps(int seed, int keys, int offsetsMax = 8192)
     {
         var random = new Random(seed);
         int[] partition = [.. Enumerable.Range(0, 100_000).Select(offset => offset < 5000 ? KeyIndex.Unknown : random.Next(keys) + 1)];
-        var index = new KeyIndex(70_001, offsetsMax: 8192, keysMax: 5000);
+        var index = new KeyIndex(70_001, offsetsMax, keysMax: 5000);
         var pass = PassOver(index, offset => partition[offset], Task.CompletedTask);
         for (var end = 72_000; end <= partition.Length; end += 4000)
         {
@@ -49,6 +50,23 @@ public sealed class SharedPassTests
             Assert.Equal(0, found[0][0]);
             Assert.All(searches, (search, at) => Assert.Empty(Enumerable.Range(search.From, end - search.From).Where(offset => partition[offset] == search.Hash).Except(found[at])));
         }
+    }
+
+    [Theory]
+    [InlineData(10, 20)]
+    [InlineData(4096, 12_288)]
+    [InlineData(16_384, 20_480)]
+    [InlineData(12_288, 65_536)]
+    public async Task A_search_for_any_key_finds_the_offsets_that_the_store_has_lost(int first, int end)
+    {
+        var index = new KeyIndex(0, 1 << 20, 5000);
+        var lost = Enumerable.Range(first, end - first).ToList();
+        foreach (var offset in Enumerable.Range(0, 100_000).Except(lost))
+        {
+            index.Add((ulong)offset, 1);
+        }
+
+        Assert.Equal(lost, await FindAsync(PassOver(index, static _ => 1, Task.CompletedTask), 3, 0, 100_000));
     }
 
     /// <summary>Returns the offsets that a pump would read.</summary>

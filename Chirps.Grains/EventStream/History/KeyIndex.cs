@@ -17,6 +17,9 @@ internal sealed class KeyIndex(ulong first, int offsetsMax, int keysMax)
     /// <summary>Reading this many messages of other keys costs less than another request.</summary>
     public const int NearDistance = 16;
 
+    /// <summary>A search skips this many offsets at once. It holds the lock, so thousands that look at every block would stop the partition's reader for seconds.</summary>
+    private readonly uint _sectionLength = (uint)Math.Max(BlockLength, 1 << int.Log2(offsetsMax / 64));
+
     private readonly Lock _gate = new();
     private readonly SortedList<ulong, KeyBlock> _blocks = [];
     private readonly Dictionary<int, ulong> _lastOffsets = [];
@@ -42,13 +45,13 @@ internal sealed class KeyIndex(ulong first, int offsetsMax, int keysMax)
             if (!_blocks.TryGetValue(number, out var block))
             {
                 MakeRoom();
-                _blocks[number] = block = new KeyBlock();
+                block = AddBlock(number);
             }
 
             if (offset > _end)
             {
-                block.HasGap = true;
-                _blocks.GetValueOrDefault(_end / BlockLength)?.HasGap = true;
+                block.MarkGap();
+                _blocks.GetValueOrDefault(_end / BlockLength)?.MarkGap();
             }
 
             block.Set((int)index, [hash]);
@@ -70,8 +73,7 @@ internal sealed class KeyIndex(ulong first, int offsetsMax, int keysMax)
             hashes = hashes[..(int)(_floor - from)];
             if (_floor == _recent && (HasRoom || _blocks.ContainsKey(number)))
             {
-                _blocks.TryAdd(number, new KeyBlock());
-                _blocks[number].Set((int)index, hashes);
+                (_blocks.GetValueOrDefault(number) ?? AddBlock(number)).Set((int)index, hashes);
                 _floor = _recent = from;
             }
             else if (_lastOffsets.Count < keysMax)
@@ -96,8 +98,14 @@ internal sealed class KeyIndex(ulong first, int offsetsMax, int keysMax)
             for (from = Math.Max(from, _recent); from < to;)
             {
                 var (number, index) = Math.DivRem(from, BlockLength);
+                if (_blocks.TryGetValue(number, out var block) && !block.Section.MayHave(hash))
+                {
+                    from += _sectionLength - (from % _sectionLength);
+                    continue;
+                }
+
                 var length = (int)Math.Min(BlockLength - index, to - from);
-                var (start, end) = _blocks.TryGetValue(number, out var block) ? block.FindRun(hash, (int)index, length) : (0, length);
+                var (start, end) = block?.FindRun(hash, (int)index, length) ?? (0, length);
                 if (start >= 0)
                 {
                     return (new OffsetRange(from + (ulong)start, from + (ulong)end), false);
@@ -108,6 +116,14 @@ internal sealed class KeyIndex(ulong first, int offsetsMax, int keysMax)
 
             return (new OffsetRange(to, to), false);
         }
+    }
+
+    /// <summary>Adds a block before or after all others.</summary>
+    private KeyBlock AddBlock(ulong number)
+    {
+        var nearest = _blocks.Count > 0 && number < _blocks.Keys[0] ? 0 : _blocks.Count - 1;
+        var isSameSection = nearest >= 0 && _blocks.Keys[nearest] * BlockLength / _sectionLength == number * BlockLength / _sectionLength;
+        return _blocks[number] = new KeyBlock(isSameSection ? _blocks.Values[nearest].Section : new KeyFilter((int)_sectionLength));
     }
 
     private void MakeRoom()

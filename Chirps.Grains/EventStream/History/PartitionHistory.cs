@@ -10,7 +10,7 @@ namespace Chirps.Grains.EventStream;
 /// <summary>Reads a partition for the pumps that are behind or ahead of the group. Thread-safe.</summary>
 internal sealed class PartitionHistory : IDisposable
 {
-    // For all partitions together: 40 MiB, and about as much again if there are so many streams.
+    // For all partitions together: 48 MiB, and about as much again if there are so many streams.
     private const int IndexedOffsetsMax = 8 * 1024 * 1024;
     private const int IndexedKeysMax = 1024 * 1024;
 
