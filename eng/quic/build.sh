@@ -48,7 +48,7 @@ esac
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/chirps
-cached=$cache/quic-$(cat "$here"/* - <<<"${CC:-}${LIST:+ with all sources}" | sha256sum | cut -c1-16)/$processor
+cached=$cache/quic-$(cat "$here"/* - <<<"${CC:-}${LIST:+ with all sources}${CHIRPS_SYMBOLS:+ with symbols}" | sha256sum | cut -c1-16)/$processor
 if [ -e "$cached" ] && [ -z "${LIST:-}" ]; then install_result; exit 0; fi
 
 # shellcheck source-path=SCRIPTDIR

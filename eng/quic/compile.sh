@@ -2,8 +2,8 @@
 
 # Without fortify, whose helpers musl lacks. Each function gets its own section, so that the linker can drop unused ones.
 flags='-std=gnu11 -w -pipe -fPIC -fvisibility=hidden -ffunction-sections -fdata-sections -fstack-protector-strong -U_FORTIFY_SOURCE -Wa,--noexecstack'
-# ngtcp2 without its pools (NOMEMPOOL): they would add 12 KiB to the memory of an idle connection, both ends together.
-ngtcp2_options="-O3 -D_GNU_SOURCE -DHAVE_CONFIG_H -DBUILDING_NGTCP2 -DNOMEMPOOL $(echo -I../chirps -I../ngtcp2/{lib,crypto}{,/includes} -I. -Iinclude -Iproviders/{common,implementations}/include)"
+# ngtcp2 without its pools (NOMEMPOOL), which would add 12 KiB to an idle connection, both ends together. They gain no measurable speed.
+ngtcp2_options="-O3 -fno-semantic-interposition -D_GNU_SOURCE -DHAVE_CONFIG_H -DBUILDING_NGTCP2 -DNOMEMPOOL $(echo -I../chirps -I../ngtcp2/{lib,crypto}{,/includes} -I. -Iinclude -Iproviders/{common,implementations}/include)"
 
 # Generates OpenSSL's headers and the table of its sources, and applies the two changes to the sources.
 configure() {
@@ -30,11 +30,21 @@ compile() {
   rm -f ../objects/*
   perl "$here/units.pl" "$1" "$here" <sources.tsv >units.tsv 2>build.log || return
   {
+    for source in $(ngtcp2_units "$1") ../ngtcp2/crypto/{shared,ossl/ossl}.c ../chirps/{tls,provider,oldlibc}.c; do job "$source" "$ngtcp2_options"; done
     while IFS=$'\t' read -r source options generator; do job "$source" "$common $options" "$generator"; done <units.tsv
-    for source in ../ngtcp2/lib/*.c ../ngtcp2/crypto/{shared,ossl/ossl}.c ../chirps/{tls,provider,oldlibc}.c; do job "$source" "$ngtcp2_options"; done
   } >jobs.txt
   # Exit code 255 makes xargs stop at the first error.
   xargs -d '\n' -n 1 -P "$(nproc)" sh -c 'eval "$0" || exit 255' <jobs.txt >build.log 2>&1
+}
+
+# ngtcp2_units fast|plain: prints the sources to compile. A packet passes through a hundred small functions, which are inlined only within one unit.
+# Two sources stay separate, because they have private names in common with others.
+ngtcp2_units() {
+  local source
+  for source in ../ngtcp2/lib/*.c; do
+    if [[ $1 == plain || $source == *_cc.c || $source == *_dcidtr.c ]]; then echo "$source"; else echo "#include \"$source\"" >&3; fi
+  done 3>ngtcp2.c
+  echo ngtcp2.c
 }
 
 # job SOURCE OPTIONS [GENERATOR]: prints the command that compiles a source. The object's name is its path, with + for /.

@@ -22,6 +22,8 @@ replacements() {
 }
 
 link_library() {
+  local strip=(-s)
+  [ -z "${CHIRPS_SYMBOLS:-}" ] || strip=()
   # Exports only the functions of ngtcp2 and Chirps, so that this OpenSSL cannot conflict with another one in the process.
   echo '{ global: ngtcp2_*; chirps_*; local: *; };' >exports.map
   rm -f objects.a
@@ -29,7 +31,7 @@ link_library() {
     replacements >replacements.txt &&
       "${prefix}ar" qcS objects.a ../objects/*.o &&
       "${prefix}objcopy" --redefine-syms=replacements.txt objects.a &&
-      $cc -shared -s -o "$library" -Wl,-soname,libchirps_quic.so,--version-script=exports.map,--gc-sections,--no-undefined,--build-id=sha1,-Map=map.txt \
+      $cc -shared "${strip[@]}" -o "$library" -Wl,-soname,libchirps_quic.so,--version-script=exports.map,--gc-sections,--no-undefined,--build-id=sha1,-Map=map.txt \
         -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--whole-archive objects.a -Wl,--no-whole-archive,--as-needed -ldl -lpthread &&
       link_smoke
   } 2>build.log
