@@ -51,7 +51,7 @@ internal sealed class KeyIndex(ulong first, int offsetsMax, int keysMax)
             if (offset > _end)
             {
                 block.MarkGap();
-                _blocks.GetValueOrDefault(_end / BlockLength)?.MarkGap();
+                _blocks.GetValueOrDefault((_end - 1) / BlockLength)?.MarkGap();
             }
 
             block.Set((int)index, [hash]);
