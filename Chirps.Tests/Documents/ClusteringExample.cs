@@ -4,7 +4,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Chirps.Tests.Documents;
 
-/// <summary>The examples of docs/reference/orleans.md, "Without a database".</summary>
+/// <summary>The examples of docs/reference/orleans-clustering.md, "Without a database".</summary>
 internal static class ClusteringExample
 {
     public static void AddSilo(HostApplicationBuilder builder)

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Chirps.Tests.Documents;
 
-/// <summary>The example of docs/reference/orleans.md, "A silo dies".</summary>
+/// <summary>The example of docs/reference/orleans-clustering.md, "A silo dies".</summary>
 internal static class FailoverExample
 {
     public static void Configure(HostApplicationBuilder builder)

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Chirps.Tests.Documents;
 
-/// <summary>The examples of docs/reference/leases.md and schedules.md.</summary>
+/// <summary>The examples of docs/reference/leases.md, values-and-owners.md and schedules.md.</summary>
 internal static class LeaseExample
 {
     public static void Configure(HostApplicationBuilder builder)

@@ -14,7 +14,7 @@ public interface IPrices : IGrainWithIntegerKey
     Task<decimal> Price();
 }
 
-/// <summary>The examples of <c>docs/reference/orleans.md</c>.</summary>
+/// <summary>The examples of <c>docs/reference/orleans*.md</c>.</summary>
 internal static class OrleansExample
 {
     public static void ConfigureOtherSilo(ISiloBuilder silo)

@@ -3,7 +3,7 @@ using Chirps.Faults.Lab;
 
 namespace Chirps.Faults.Cases;
 
-/// <summary>Cases in which an operator moves the durable messages, as <c>docs/operations/durable-server.md</c> describes it.</summary>
+/// <summary>Cases in which an operator moves the durable messages, as <c>docs/operations/move-the-store.md</c> describes it.</summary>
 internal static class StoreCases
 {
     public static IReadOnlyList<FaultCase> All { get; } = [new("moving-store", MoveThenCopyAsync)];
