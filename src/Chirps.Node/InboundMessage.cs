@@ -68,4 +68,7 @@ public sealed class InboundMessage : IDisposable
 
     /// <summary>Releases this subscriber's share of the buffer. A Durable message then counts as processed. Repeated calls have no effect.</summary>
     public void Dispose() => (Interlocked.Exchange(ref _content, null) as MessageBody)?.Release();
+
+    /// <inheritdoc cref="MessageBody.Compact"/>
+    internal void Compact() => Body?.Compact();
 }

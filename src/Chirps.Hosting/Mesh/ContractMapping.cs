@@ -175,7 +175,7 @@ internal static class ContractMapping
         message.Topic,
         message.Profile.ToContract(),
         message.MessageId,
-        message.Payload.ToArray())
+        message.Payload.Span.ToOwnArray())
     {
         To = self,
         IsBroadcast = message.IsBroadcast,

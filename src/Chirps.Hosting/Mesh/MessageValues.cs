@@ -68,7 +68,7 @@ internal sealed class MessageValues(IMeshSerializer common, IReadOnlyDictionary<
     {
         if (IsBytes<T>())
         {
-            return Wrap<T>(bytes.ToArray());
+            return Wrap<T>(bytes.Span.ToOwnArray());
         }
 
         return typeof(T) == typeof(string) ? (T)(object)_text.GetString(bytes.Span) : Deserialize<T>(topic, bytes.Span);

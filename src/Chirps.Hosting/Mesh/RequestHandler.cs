@@ -107,6 +107,11 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
             return true;
         }
 
+        if (_queue.WantsCompact(request.Body.Length))
+        {
+            request.Compact();
+        }
+
         return _queue.TryWrite(request, request.Message.Bytes);
     }
 

@@ -4,8 +4,8 @@ namespace Chirps.Node.Requests;
 internal sealed class InboundRequest : IDisposable
 {
     private readonly NodeRequests _requests;
-    private readonly RequestFrame _frame;
     private readonly CancellationTokenSource _ending = new();
+    private RequestFrame _frame;
 
     // Set if this node canceled the handler, not the requester: the requester still waits, and is told what became of its request.
     private volatile bool _isEndedHere;
@@ -42,6 +42,13 @@ internal sealed class InboundRequest : IDisposable
     /// <param name="body">The body. It is copied before this returns.</param>
     /// <param name="detail">See <see cref="RequestFrame.StoppedDetail"/> and <see cref="RequestFrame.NullDetail"/>.</param>
     public void Answer(RequestKind kind, ReadOnlyMemory<byte> body, string detail = "") => _requests.Answer(this, kind, body, detail);
+
+    /// <inheritdoc cref="MessageBody.Compact"/>
+    public void Compact()
+    {
+        Message.Compact();
+        _frame = _frame with { Body = Message.Payload[^Body.Length..] };
+    }
 
     /// <summary>Whether the requester still waits for the answer.</summary>
     public bool IsAwaited => _isEndedHere || !_ending.IsCancellationRequested;

@@ -12,11 +12,12 @@ internal sealed class MessageBody
     private const int PooledMax = 16_384;
 
     /// <summary>A pooled body keeps a buffer up to this size, because the shared array pool holds too few for a full queue.</summary>
-    private const int KeptBytesMax = 1024;
+    public const int KeptBytesMax = 1024;
 
     private byte[] _buffer = [];
     private int _start;
     private int _length;
+    private bool _isCompacted;
 
     // One for each InboundMessage, and one for the code that creates them: otherwise a fast first subscriber could free the body before the second has it.
     private int _references;
@@ -74,6 +75,15 @@ internal sealed class MessageBody
     /// <summary>Sets the source that is notified when a stored message is finished. Such a body belongs to one subscriber only.</summary>
     public void SetSource(IStoredSource? source, ulong offset, Guid? resentId = null) => (_source, _offset, ResentId) = (source, offset, resentId);
 
+    /// <summary>Moves a large payload out of its pooled buffer, which can be twice its size. Only before another thread has the body.</summary>
+    public void Compact()
+    {
+        if (_length > KeptBytesMax && _buffer.Length - _length > _length / 16)
+        {
+            ReplaceBuffer(Bytes.Span.ToOwnArray());
+        }
+    }
+
     public void AddReference() => Interlocked.Increment(ref _references);
 
     public void Release()
@@ -98,11 +108,20 @@ internal sealed class MessageBody
         Headers = null;
         if (_buffer.Length > KeptBytesMax)
         {
-            ArrayPool<byte>.Shared.Return(_buffer);
-            (_buffer, _start) = ([], 0);
+            ReplaceBuffer([]);
         }
 
         Pool<MessageBody>.Return(this, PooledMax);
+    }
+
+    private void ReplaceBuffer(byte[] exact)
+    {
+        if (!_isCompacted)
+        {
+            ArrayPool<byte>.Shared.Return(_buffer);
+        }
+
+        (_buffer, _start, _isCompacted) = (exact, 0, exact.Length > 0);
     }
 
     private void Copy(ReadOnlySpan<byte> payload)

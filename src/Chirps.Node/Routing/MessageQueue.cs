@@ -55,6 +55,9 @@ internal sealed class MessageQueue<T>
         }
     }
 
+    /// <summary>Whether a large payload should be compacted, so that the queue holds little more memory than it counts. While its reader keeps up, that is not worth a copy.</summary>
+    public bool WantsCompact(int bytes) => bytes > MessageBody.KeptBytesMax && Volatile.Read(ref _added.Bytes) - _reader.Read.Bytes > BytesMax / 8;
+
     /// <returns><see langword="false"/>, with nothing changed, if the queue is full or completed.</returns>
     public bool TryWrite(T item, int bytes)
     {

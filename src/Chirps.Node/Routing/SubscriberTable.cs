@@ -118,6 +118,8 @@ internal sealed partial class SubscriberTable(int defaultCapacity, long capacity
             {
                 // One activity for the receipt, however many subscribers there are. It ends with the body, when the last subscriber is done.
                 body = MessageBody.Rent(payload, headers, trace, frames);
+                CompactFor(named, body);
+                CompactFor(toAll, body);
                 message = new InboundMessage(from, name, profile, id, isBroadcast, body);
                 body.StartTrace(node, message);
             }
@@ -177,6 +179,7 @@ internal sealed partial class SubscriberTable(int defaultCapacity, long capacity
         ReadOnlySpan<byte> headers = default, Guid? resentId = null)
     {
         var body = MessageBody.Rent(payload, headers, trace);
+        CompactFor([subscription], body);
         var message = new InboundMessage(from, topic, Profile.Durable, id, isBroadcast, body);
         body.StartTrace(node, message);
         body.SetSource(source, offset, resentId);
@@ -252,6 +255,17 @@ internal sealed partial class SubscriberTable(int defaultCapacity, long capacity
         }
 
         return RefusalReason.NoSubscriber;
+    }
+
+    private static void CompactFor(ReadOnlySpan<MeshSubscription> subscriptions, MessageBody body)
+    {
+        foreach (var subscription in subscriptions)
+        {
+            if (subscription.Queue.WantsCompact(body.Bytes.Length))
+            {
+                body.Compact();
+            }
+        }
     }
 
     private RefusalReason? DeliverInternal(Func<InboundMessage, RefusalReason?> take, in Arrival arrival, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> headers, FrameAssembler? frames)
