@@ -47,27 +47,31 @@ internal sealed class DurableWriter : IPublishRules
     public async Task WriteAsync(string channel, IReadOnlyList<DurableEntry> entries)
     {
         // Throws if a name is too long, before any of the messages is sent.
-        var messages = entries.Select(entry => ToOutgoing(channel, entry)).ToArray();
+        var messages = new OutgoingMessage[entries.Count];
+        for (var index = 0; index < messages.Length; index++)
+        {
+            messages[index] = ToOutgoing(channel, entries[index]);
+        }
+
         foreach (var message in messages)
         {
             _batcher.Add(message);
         }
 
-        var ended = Task.WhenAll(messages.Select(message => message.Result));
-        await ((Task)ended).WaitAsync(_shortestWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task ended = messages is [var single] ? single.Result : Task.WhenAll(messages.Select(static message => message.Result));
+        await ended.WaitAsync(_shortestWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!ended.IsCompleted)
         {
-            await ((Task)ended).WaitAsync(_furtherWait, _stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ended.WaitAsync(_furtherWait, _stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _batcher.Withdraw(messages);
         }
 
-        var results = await ended;
-        var stored = results.Count(result => result.Outcome == Outcome.Persisted);
+        var stored = messages.Count(static message => message.Outcome == Outcome.Persisted);
         if (stored < messages.Length)
         {
             var failure = messages.Select(message => message.Failure).OfType<Exception>().FirstOrDefault();
             var cause = failure is null or OperationCanceledException ? ExplainSilence() : failure.Message;
-            var isUnknown = results.Any(result => result.Outcome == Outcome.Unknown);
+            var isUnknown = messages.Any(static message => message.Outcome == Outcome.Unknown);
             var verdict = isUnknown ? "were not confirmed to be stored" : "were not stored";
             throw new DurablePublishException($"{messages.Length - stored} of {messages.Length} messages for channel {channel} {verdict}: {cause}", stored > 0 || isUnknown);
         }

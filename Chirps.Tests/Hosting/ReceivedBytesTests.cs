@@ -18,6 +18,8 @@ public sealed class ReceivedBytesTests : IAsyncLifetime
     [InlineData(1)]
     [InlineData(1024)]
     [InlineData(1025)]
+    [InlineData(4096)]
+    [InlineData(70_000)]
     public async Task Each_handler_gets_an_array_that_it_can_keep(int length)
     {
         using var first = _meshes[1].Subscribe<byte[]>("t", (bytes, _, stop) => _received.Writer.WriteAsync(bytes, stop));

@@ -26,7 +26,7 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     internal ChannelBackend? Backend => _backend;
 
     /// <summary>The services of all readers on this node.</summary>
-    internal ReadServices Reading => LazyInitializer.EnsureInitialized(ref _reading, CreateReading);
+    internal ReadServices Reading => _reading ?? LazyInitializer.EnsureInitialized(ref _reading, CreateReading);
 
     /// <summary>The channels that are not created by the configuration of the node, by name.</summary>
     internal ConcurrentDictionary<string, ChannelLayout> Layouts { get; } = new(StringComparer.Ordinal);

@@ -322,5 +322,5 @@ public sealed class PartitionWorkTests
     }
 
     private static ConsumedMessage Message(ulong offset, string key)
-        => new(0, offset, DateTimeOffset.UnixEpoch, offset + 1, new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "jobs", default, OrderingKey: key), []);
+        => new(0, offset, DateTimeOffset.UnixEpoch, offset + 1, new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "jobs", default, OrderingKey: key), default);
 }

@@ -103,10 +103,8 @@ public static class DurableCodec
             return false;
         }
 
-        if (!UserHeaders.TryFind(userHeaders, "chirps.id"u8, out var id)
-            || !UserHeaders.TryFind(userHeaders, "chirps.from"u8, out var sender)
-            || !UserHeaders.TryFind(userHeaders, "chirps.topic"u8, out var topic)
-            || !UserHeaders.TryFind(userHeaders, "chirps.hlc"u8, out var timestamp))
+        var known = new KnownHeaders(userHeaders);
+        if (known.Id.Value.IsEmpty || known.Sender.Value.IsEmpty || known.Topic.Value.IsEmpty || known.Timestamp.Value.IsEmpty)
         {
             fault = DurableFault.Foreign;
             return false;
@@ -114,29 +112,28 @@ public static class DurableCodec
 
         var target = default(MemberId);
         fault = DurableFault.Malformed;
-        if (id.Value.Length != IdBytes
-            || !MemberId.TryParse(sender.Value, out var from)
-            || !TryReadText(topic, out var name)
-            || timestamp.ValueKind != HeaderKind.Unsigned64
-            || (UserHeaders.TryFind(userHeaders, "chirps.to"u8, out var to) && !MemberId.TryParse(to.Value, out target)))
+        if (known.Id.Value.Length != IdBytes
+            || !MemberId.TryParse(known.Sender.Value, out var from)
+            || !TryReadText(known.Topic, out var name)
+            || known.Timestamp.ValueKind != HeaderKind.Unsigned64
+            || (!known.Target.Value.IsEmpty && !MemberId.TryParse(known.Target.Value, out target)))
         {
             return false;
         }
 
-        string? key = null;
-        if (UserHeaders.TryFind(userHeaders, "chirps.key"u8, out var ordering) && !TryReadText(ordering, out key))
+        if (!TryReadText(known.OrderingKey, out var key) && !known.OrderingKey.Value.IsEmpty)
         {
             return false;
         }
 
-        var trace = UserHeaders.TryFind(userHeaders, "traceparent"u8, out var parent) && TryReadText(parent, out var text) ? MeshTracing.FromText(text) : default;
+        var trace = TryReadText(known.Trace, out var text) ? MeshTracing.FromText(text) : default;
         fault = DurableFault.None;
-        header = new DurableHeader(new Guid(id.Value, bigEndian: true), from, name, new HybridTimestamp(timestamp.Unsigned64), target, key, trace)
+        header = new DurableHeader(new Guid(known.Id.Value, bigEndian: true), from, name, new HybridTimestamp(known.Timestamp.Unsigned64), target, key, trace)
         {
-            Group = UserHeaders.TryFind(userHeaders, "chirps.group"u8, out var group) && TryReadText(group, out var only) ? only : null,
+            Group = TryReadText(known.Group, out var only) ? only : null,
             Headers = StoredHeaders.Read(userHeaders),
         };
-        if (UserHeaders.TryFind(userHeaders, "chirps.original"u8, out var original) && original.Value.Length == IdBytes && original.Value.ContainsAnyExcept((byte)0))
+        if (known.OriginalId is { Value.Length: IdBytes } original && original.Value.ContainsAnyExcept((byte)0))
         {
             header = header with { MessageId = new Guid(original.Value, bigEndian: true), ResentId = header.MessageId };
         }
@@ -163,7 +160,7 @@ public static class DurableCodec
     /// <summary>Reads UTF-8 text. Chirps only writes valid UTF-8, so another program wrote anything else.</summary>
     private static bool TryReadText(in UserHeader header, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out string? text)
     {
-        text = System.Text.Unicode.Utf8.IsValid(header.Value) ? Encoding.UTF8.GetString(header.Value) : null;
+        text = !header.Value.IsEmpty && System.Text.Unicode.Utf8.IsValid(header.Value) ? Encoding.UTF8.GetString(header.Value) : null;
         return text is not null;
     }
 }

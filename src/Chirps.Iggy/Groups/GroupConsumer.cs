@@ -190,7 +190,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         var isWatching = _running.Count > 0 || _noPlace.IsReported || _noSuccess.IsReported;
         foreach (var partition in _partitions)
         {
-            if (partition.Read(static work => work.NextDue) is { } retry && retry > now)
+            if (partition.HasWaiting && partition.Read(static work => work.NextDue) is { } retry && retry > now)
             {
                 (due, isWatching) = (Math.Min(due, retry), true);
             }
@@ -220,7 +220,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         {
             _turn = (_turn + 1) % _partitions.Count;
             var partition = _partitions[_turn];
-            if (partition.TryStart(now, isUntried) is not { } item)
+            if (!partition.HasWaiting || partition.TryStart(now, isUntried) is not { } item)
             {
                 continue;
             }

@@ -21,7 +21,7 @@ internal sealed class OlderRetries(IChannelStore store, string channel, string g
     public async Task<WorkProgress?> ReadAsync(CancellationToken cancellationToken)
     {
         var note = await PollAsync(_name, 0, Seek.Newest, cancellationToken).ConfigureAwait(false);
-        if (Encoding.UTF8.GetString(note?.Payload ?? []).Split(' ') is not ["1", var id, var end, _, ..] parts || !TryRead(end, out var next) || next == 0)
+        if (Encoding.UTF8.GetString(note is null ? [] : note.Payload.Span).Split(' ') is not ["1", var id, var end, _, ..] parts || !TryRead(end, out var next) || next == 0)
         {
             return null;
         }

@@ -23,9 +23,16 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
     private readonly PartitionWork _work = new() { BlockedMax = open is null ? PartitionWork.OpenMax : DeferredMax };
     private readonly ChangeSignal _room = new();
     private readonly ChangeSignal _refill = new();
+
+    /// <summary>None for an <see cref="IPartitionHandler"/>, which may keep its messages.</summary>
+    private readonly SparePayloads? _spare = open is null ? new() : null;
     private IPartitionHandler? _handler;
     private ulong _recordBefore;
     private int _recorded;
+
+    /// <inheritdoc cref="PartitionWork.HasWaiting"/>
+    /// <remarks>It takes no lock, because the consumer asks every partition after each message. Whoever adds work makes it ask again.</remarks>
+    public bool HasWaiting => _work.HasWaiting;
 
     /// <summary>Runs a function that reads the work.</summary>
     public T Read<T>(Func<PartitionWork, T> read)
@@ -124,6 +131,12 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
             Signal.Finished();
             SignalRoom();
         }
+
+        // The error handler of a message that was given up may keep its payload.
+        if (isHandled)
+        {
+            _spare?.Return(item.Message.Payload);
+        }
     }
 
     /// <summary>Ends an attempt without a result, and offers its message again when a task has ended.</summary>
@@ -214,6 +227,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         }
         else if (!needsRefill && !answer.IsRestart && (!hasMoved || next >= Cursor.End))
         {
+            _spare?.Clear();
             await Cursor.WaitAsync(store, next, [reconnected, refill], stopping).ConfigureAwait(false);
         }
     }
@@ -228,7 +242,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         }
 
         using var polled = answer.Messages;
-        var messages = polled is null ? [] : ConsumedMessage.AllOf(Claim.Partition, polled);
+        var messages = polled is null ? [] : ConsumedMessage.AllOf(Claim.Partition, polled, _spare);
         var to = messages.Count > 0 ? messages[^1].Offset + 1 : answer.Next;
         _handler?.Preview(messages.Where(message => message.Offset >= _work.Next)); // only this loop changes Next
         lock (_gate)

@@ -51,6 +51,9 @@ internal sealed partial class PartitionWork
     /// <summary>The number of messages in memory.</summary>
     public int InMemory => _open.Count + _blocked.Count;
 
+    /// <summary>Whether a message waits for a place or for its retry.</summary>
+    public bool HasWaiting => _ready.Count > 0 || _delayed.Count > 0;
+
     /// <summary>When the next message is retried; <see langword="null"/> if none is waiting.</summary>
     public long? NextDue => _delayed.TryPeek(out _, out var due) ? due : null;
 

@@ -36,6 +36,9 @@ internal sealed class OutgoingMessage(string channel, in DurableHeader header, R
 
     public Task<SendResult> Result => _result.Task;
 
+    /// <summary>That of the <see cref="Result"/>, which must have been set.</summary>
+    public Outcome Outcome => _result.Task.Result.Outcome;
+
     /// <summary>Sets the result. Later calls have no effect.</summary>
     public void Complete(Outcome outcome, FailureReason reason = FailureReason.None, uint? partition = null, ulong? offset = null)
         => _result.TrySetResult(new SendResult(outcome, Id, reason, offset, (int?)partition));

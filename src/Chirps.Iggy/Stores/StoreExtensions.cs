@@ -7,7 +7,7 @@ namespace Chirps.Iggy.Channels;
 internal static class StoreExtensions
 {
     /// <summary>Returns an id for a new message. It begins with the time if that makes the store faster.</summary>
-    public static Guid NewMessageId(this IStoreSource source) => source.Store is { Traits.SortsIds: true } ? Guid.CreateVersion7() : Guid.NewGuid();
+    public static Guid NewMessageId(this IStoreSource source) => source.Store is { Traits.SortsIds: true } ? Guid.CreateVersion7() : RandomIds.Next();
 
     /// <exception cref="StoreException">No store is known.</exception>
     public static IChannelStore Required(this IStoreSource source) => source.Store ?? throw StoreException.NoStore();
