@@ -50,6 +50,23 @@ public sealed class ReceivedBytesTests : IAsyncLifetime
         Assert.Equal([7, 7], await NextAsync());
     }
 
+    [Fact]
+    [Expects(LogEvent.DurableHandlerFailed)]
+    public async Task The_retry_of_a_durable_message_gets_it_as_it_was_sent_after_the_handler_has_changed_it()
+    {
+        using var subscription = _meshes[1].Subscribe<byte[]>("t", (bytes, message, _) =>
+        {
+            _received.Writer.TryWrite([.. bytes]);
+            Array.Clear(bytes);
+            return message.Attempt == 1 ? throw new InvalidOperationException() : default;
+        });
+
+        (await _meshes[0].SendToAsync(_meshes[1].Self.Id, new byte[] { 7, 7 }, MessageProfile.Durable, "t")).EnsureAccepted();
+
+        Assert.Equal([7, 7], await NextAsync());
+        Assert.Equal([7, 7], await NextAsync());
+    }
+
     private async Task SendAsync(byte value, int length)
         => (await _meshes[0].SendToAsync(_meshes[1].Self.Id, Enumerable.Repeat(value, length).ToArray(), MessageProfile.Control, "t")).EnsureAccepted();
 

@@ -101,19 +101,15 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
         var isProcessed = true;
         using (MeshTracing.Enter(message))
         {
-            MeshMessage<T> read = default!;
-            var isRead = false;
             long? begun = null; // when the first attempt failed
             for (var attempt = 1; ; attempt = RetryRule.Next(attempt))
             {
+                var isRead = false;
                 try
                 {
-                    if (!isRead)
-                    {
-                        read = message.ToMessage(_values.ReadMessage<T>(message));
-                        isRead = true;
-                    }
-
+                    // For each attempt, because a failed one may have changed its value.
+                    var read = message.ToMessage(_values.ReadMessage<T>(message));
+                    isRead = true;
                     _ending.Token.ThrowIfCancellationRequested();
                     using (_metrics.TimeHandler(HandlerCall.Message))
                     {
