@@ -81,6 +81,7 @@ internal sealed partial class ClientCore
         try
         {
             var (server, isOutdated) = (Servers.Default, false);
+            IggyException? refusal = null; // of the previous attempt
             for (var repeats = 0; ; repeats = Math.Min(repeats + 1, RetryPolicy.RepeatsCounted))
             {
                 Route? route = null;
@@ -118,12 +119,19 @@ internal sealed partial class ClientCore
 
                     return answer;
                 }
+                catch (IggyException late) when (late is { Failure: IggyFailure.DeadlinePassed, MayHaveTakenEffect: false } && refusal is not null)
+                {
+                    // The time has ended before the repeat was sent, as in the search for a primary. That must not hide the cause.
+                    route?.Fail();
+                    throw GiveUp(call, refusal, RetryStep.Fail);
+                }
                 catch (IggyException thrown)
                 {
                     failure = thrown;
                 }
 
                 route?.Fail();
+                refusal = failure.Status == IggyStatus.TransientNotAccepted ? failure : null;
                 var step = RetryPolicy.Decide(failure, kind, traits, Servers.IsLeader(server), isDeletion: call.Command == IggyCommand.DeleteConsumerOffset);
                 if (write is not null && (failure.MayHaveTakenEffect || step == RetryStep.StartAgain))
                 {
