@@ -23,6 +23,9 @@ public sealed class LateAnnouncementTests
         await using var asking = new NodeRequests(node);
         await MeshFixture.Eventually("it knows the member", () => node.Membership.Count(MemberStatus.Alive) == 2);
 
+        // Others see the key until its deletion is signed.
+        await MeshFixture.Eventually("it knows the deletion", () => asking.Announces(late.Membership.Self.Id, "t") && !asking.Announces(late.Membership.Self.Id, ""));
+
         var pending = asking.AskAsync(late.Membership.Self.Id, "t", default, MeshFixture.WaitTimeout, CancellationToken.None);
         using var hasty = await asking.AskAsync(late.Membership.Self.Id, "t", default, TimeSpan.FromSeconds(1), CancellationToken.None).WaitAsync(MeshFixture.WaitTimeout);
         await late.SetStateAsync(NodeRequests.KeyPrefix, default);
