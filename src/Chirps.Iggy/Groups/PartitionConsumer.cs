@@ -31,7 +31,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
     private int _recorded;
 
     /// <inheritdoc cref="PartitionWork.HasWaiting"/>
-    /// <remarks>It takes no lock, because the consumer asks every partition after each message. Whoever adds work makes it ask again.</remarks>
+    /// <remarks>Read without the lock, because the consumer checks every partition after each message. A stale value is harmless: adding work triggers another check.</remarks>
     public bool HasWaiting => _work.HasWaiting;
 
     /// <summary>Runs a function that reads the work.</summary>
