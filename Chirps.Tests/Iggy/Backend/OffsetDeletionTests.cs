@@ -78,7 +78,7 @@ public sealed class OffsetDeletionTests : IAsyncLifetime
     [IndependentServerFact]
     public async Task A_send_that_a_cluster_does_not_accept_is_not_blamed_on_its_disk()
     {
-        await StartAsync(commitSeconds: "0.4"); // so that the time ends during a search for the primary
+        await StartAsync();
         await _cluster!.RunAsync("fail 101 58 1000000");
 
         var refusal = await Assert.ThrowsAsync<IggyException>(() => Client.FailingAtOnce().SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(2)).AsTask());
@@ -87,9 +87,9 @@ public sealed class OffsetDeletionTests : IAsyncLifetime
     }
 
     /// <summary>Starts three clients that know the primary of a partition with one message. Deletions take long enough to overlap.</summary>
-    private async Task StartAsync(string commitSeconds = "0.2")
+    private async Task StartAsync()
     {
-        _cluster = await ImitatedCluster.StartAsync("--release", "0.9-edge", "--change", "0", "--commit", commitSeconds, "--lag", "0");
+        _cluster = await ImitatedCluster.StartAsync("--release", "0.9-edge", "--change", "0", "--commit", "0.2", "--lag", "0");
         _nodes.AddRange("abc".Select(name => new IggyStore(new IggyClient(_cluster.Options with { SearchName = $"{name}" }), "s")));
         await _nodes[0].EnsureAsync("t", new ChannelLayout(1, TimeSpan.Zero), default);
         foreach (var node in _nodes)
