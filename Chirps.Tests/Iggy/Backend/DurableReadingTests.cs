@@ -165,6 +165,22 @@ public sealed class DurableReadingTests : IAsyncLifetime
 
     [EmbeddedFact]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.PartitionUnreadable)]
+    public async Task No_message_is_skipped_if_a_fault_ends_during_the_search_for_the_end_of_the_damage()
+    {
+        await using var server = await ServerKit.StartAsync();
+        await using var faulty = new FaultyServer(server);
+        var node = await StartAsync(Configured(faulty));
+        await SendAsync(node, "t", 0, 5);
+        var refusals = 11; // ten polls for ever fewer messages, and the first step of the search
+        faulty.Rule = (command, text) => IsOfInbox(command, text) && Interlocked.Decrement(ref refusals) >= 0 ? IggyStatus.InvalidOffset : IggyStatus.Ok;
+
+        Assert.Equal(Numbers(0, 3), await DurableMesh.TakeAsync(node.Subscribe("t"), 3));
+
+        static bool IsOfInbox(IggyCommand command, string text) => command == IggyCommand.PollMessages && text.Contains(Inbox, StringComparison.Ordinal);
+    }
+
+    [EmbeddedFact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.PartitionUnreadable)]
     public async Task An_unreadable_partition_is_reported_and_does_not_affect_others()
     {
         await using var server = await ServerKit.StartAsync();

@@ -27,7 +27,7 @@ internal sealed class DamageFinder(string channel, uint partition)
     /// <param name="why">The error of the server.</param>
     /// <param name="cancellationToken">Stops the search.</param>
     /// <returns>The first readable offset; the end if there is none before it.</returns>
-    /// <exception cref="IggyException"><paramref name="why"/>, if not even the end can be read. The whole partition is then unreadable.</exception>
+    /// <exception cref="IggyException"><paramref name="why"/>, if not even the end can be read, or the error has not lasted.</exception>
     public async Task<ulong> BehindAsync(IggyClient client, string stream, ulong damaged, ulong end, IggyException why, CancellationToken cancellationToken)
     {
         // Invariant: bad cannot be read, good can.
@@ -44,7 +44,10 @@ internal sealed class DamageFinder(string channel, uint partition)
             (bad, good) = await IsReadableAsync(client, stream, middle, cancellationToken).ConfigureAwait(false) ? (bad, middle) : (middle, good);
         }
 
-        return good;
+        // If the fault has ended during the search, these messages are not damaged.
+        var hasPassed = await IsReadableAsync(client, stream, damaged, cancellationToken).ConfigureAwait(false)
+            || await IsReadableAsync(client, stream, bad, cancellationToken).ConfigureAwait(false);
+        return hasPassed ? throw why : good;
     }
 
     private async Task<bool> IsReadableAsync(IggyClient client, string stream, ulong offset, CancellationToken cancellationToken)
