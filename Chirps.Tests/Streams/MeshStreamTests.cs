@@ -261,6 +261,54 @@ public sealed class MeshStreamTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.StreamHandlerFailed)]
+    public async Task A_handler_that_throws_inside_a_using_statement_gives_the_other_node_no_normal_end()
+    {
+        var (a, b) = await StartPairAsync(TransportProvider.Auto);
+        using var accepting = b.AcceptStreams("s", async (stream, lost) =>
+        {
+            try
+            {
+                await using var used = stream;
+                await used.WriteAsync("half"u8.ToArray(), lost);
+                throw new IOException("The disk has failed.");
+            }
+            finally
+            {
+                // A cleanup that takes a round trip on the same connection.
+                await Assert.ThrowsAsync<MeshStreamException>(() => b.OpenStreamAsync(a.Self.Id, "none", CancellationToken.None));
+            }
+        });
+
+        var error = await Assert.ThrowsAsync<MeshStreamException>(async () =>
+        {
+            await using var stream = await a.OpenStreamAsync(b.Self.Id, "s");
+            await stream.CopyToAsync(Stream.Null);
+        });
+
+        Assert.Equal(MeshStreamFailure.Closed, error.Failure);
+    }
+
+    [Fact]
+    [Trait("Group", "waits")]
+    public async Task A_stream_ends_although_the_handler_that_has_disposed_of_it_keeps_running()
+    {
+        var (a, b) = await StartPairAsync(TransportProvider.Auto);
+        var read = new TaskCompletionSource();
+        using var accepting = b.AcceptStreams("s", async (stream, lost) =>
+        {
+            await stream.WriteAsync("all"u8.ToArray(), lost);
+            await stream.DisposeAsync();
+            await Assert.ThrowsAsync<MeshStreamException>(() => stream.WriteAsync("more"u8.ToArray(), lost).AsTask());
+            await read.Task;
+        });
+        await using var stream = await a.OpenStreamAsync(b.Self.Id, "s");
+
+        Assert.Equal("all", await new StreamReader(stream).ReadToEndAsync().WaitAsync(MeshFixture.WaitTimeout));
+        read.SetResult();
+    }
+
+    [Fact]
     public async Task A_node_opens_its_endpoint_for_streams_with_the_first_one()
     {
         var (a, b) = await StartPairAsync(TransportProvider.Auto);

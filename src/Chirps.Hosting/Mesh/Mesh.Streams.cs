@@ -7,8 +7,14 @@ namespace Chirps.Hosting;
 /// <content>Byte streams.</content>
 internal sealed partial class Mesh
 {
+    /// <summary>How long the end of a stream that its handler has disposed of waits for the handler's result. It is limited, because the handler may in turn wait for the other node.</summary>
+    private static readonly TimeSpan _resultWait = TimeSpan.FromSeconds(2);
+
     public async Task<MeshStream> OpenStreamAsync(NodeId target, string service, CancellationToken cancellationToken)
-        => new MeshNodeStream(await _node.Streams.OpenAsync(target.ToMemberId(), service, cancellationToken).ConfigureAwait(false));
+    {
+        var stream = await _node.Streams.OpenAsync(target.ToMemberId(), service, cancellationToken).ConfigureAwait(false);
+        return new MeshNodeStream(stream, stream.Dispose);
+    }
 
     public IDisposable AcceptStreams(string service, Func<MeshStream, CancellationToken, Task> handler)
     {
@@ -23,10 +29,10 @@ internal sealed partial class Mesh
 
     private async Task HandleAsync(NodeStream stream, Func<MeshStream, CancellationToken, Task> handler)
     {
-        using var shown = new MeshNodeStream(stream);
+        using var ending = new GuardedTimer(stream.Dispose, _logger);
         try
         {
-            await handler(shown, stream.Lost).ConfigureAwait(false);
+            await handler(new MeshNodeStream(stream, EndSoon), stream.Lost).ConfigureAwait(false);
         }
         catch (Exception exception)
         {
@@ -36,6 +42,17 @@ internal sealed partial class Mesh
             {
                 LogStreamFailed(_logger, stream.Service, stream.Peer.ToString(), exception);
             }
+        }
+        finally
+        {
+            await stream.DisposeAsync().ConfigureAwait(false);
+        }
+
+        // A using statement disposes of the stream before an exception leaves the handler.
+        void EndSoon()
+        {
+            stream.EndUse();
+            ending.Change(_resultWait, Timeout.InfiniteTimeSpan);
         }
     }
 

@@ -3,7 +3,9 @@ using Chirps.Node.Streams;
 namespace Chirps.Hosting.Streams;
 
 /// <summary>Adapts a stream of the node to the public API.</summary>
-internal sealed class MeshNodeStream(NodeStream stream) : MeshStream
+/// <param name="stream">The stream.</param>
+/// <param name="dispose">Called when the application disposes of it.</param>
+internal sealed class MeshNodeStream(NodeStream stream, Action dispose) : MeshStream
 {
     public override NodeId Peer => stream.Peer.ToNodeId();
 
@@ -54,7 +56,7 @@ internal sealed class MeshNodeStream(NodeStream stream) : MeshStream
     {
         if (disposing)
         {
-            stream.Dispose();
+            dispose();
         }
 
         base.Dispose(disposing);

@@ -46,6 +46,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
     private SendLimit _sendLimit;
     private int _isFlushDue;
     private int _disposed;
+    private bool _isReleased;
     private volatile bool _areWritesComplete;
     private volatile bool _isWriteUnfinished; // the last write still waits, or was canceled
     private volatile IOException? _lostConnection; // thrown after the bytes that had arrived before
@@ -96,7 +97,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
     public long Acknowledged => _sendLimit.Total - _stream.BufferedBytes;
 
     /// <summary>Whether this side has ended its direction, and the transport still holds bytes or the end.</summary>
-    public bool IsEnding => _areWritesComplete && !_stream.IsFlushed;
+    public bool IsEnding => _areWritesComplete ? !_stream.IsFlushed : IsDisposed && _stream.IsOpen;
 
     public PipeReader Input { get; }
 
@@ -128,6 +129,23 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
         _stream.Complete();
     }
 
+    /// <summary>Fails waiting and later reads and writes, as disposing does, but leaves open how the stream ends for the peer.</summary>
+    public void EndUse()
+    {
+        if (Interlocked.Exchange(ref _disposed, 1) != 0)
+        {
+            return;
+        }
+
+        if (_isWriteUnfinished)
+        {
+            CompleteWrites();
+        }
+
+        _arrived.Reader.CancelPendingRead();
+        _readable.Raise();
+    }
+
     /// <summary>Ends both directions at once.</summary>
     /// <param name="code">The code that the peer's application receives.</param>
     public void Abort(int code) => _stream.Reset(ApplicationCodes + (ulong)code);
@@ -146,7 +164,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
         var now = Stopwatch.GetTimestamp();
         var isAlone = now - _written > _soon || buffer.Length > SmallMax;
         _written = now;
-        if (buffer.Length > PieceMax || !_stream.TryWrite(buffer.Span, default, isAlone))
+        if (buffer.Length > PieceMax || IsDisposed || !_stream.TryWrite(buffer.Span, default, isAlone))
         {
             return WriteSlowAsync(buffer, cancellationToken);
         }
@@ -295,11 +313,10 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
 
     protected override void Dispose(bool disposing)
     {
-        if (disposing && Interlocked.Exchange(ref _disposed, 1) == 0)
+        if (disposing && !Interlocked.Exchange(ref _isReleased, true))
         {
+            EndUse();
             CompleteWrites(); // what was written still arrives
-            _arrived.Reader.CancelPendingRead();
-            _readable.Raise();
             if (!_ended.IsCancellationRequested)
             {
                 _connection.AddLingering(this);
@@ -342,6 +359,11 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
     /// <returns>What to wait for before the rest is written; <see langword="null"/> if there is no rest.</returns>
     private Task? WriteUntilFull(ref ReadOnlyMemory<byte> data)
     {
+        if (IsDisposed && !data.IsEmpty)
+        {
+            throw _connection.ErrorOfDisposed(Service);
+        }
+
         _isWriteUnfinished = true;
         while (data.Length > 0)
         {

@@ -30,6 +30,7 @@ internal static class LogEvent
     public const int PeerHasSameName = 2107;
     public const int AnnouncedAddressSilent = 2111;
     public const int ClockDiffers = 2112;
+    public const int RequestCycle = 2115;
     public const int NewCertificatesUnusable = 2301;
     public const int CertificateExpiresSoon = 2303;
     public const int CertificateExpired = 2304;
@@ -52,10 +53,12 @@ internal static class LogEvent
     public const int DurableHandlerFailed = 2701;
     public const int MessageUnreadable = 2702;
     public const int DurableMessageGivenUp = 2703;
+    public const int RequestQueued = 2704;
     public const int ReplaySkippedUnreadable = 2706;
     public const int OnMissedFailed = 2707;
     public const int DecideFailed = 2708;
     public const int HandlerRunsLong = 2709;
+    public const int StreamHandlerFailed = 2720;
     public const int NameInvalidInUri = 2721;
     public const int OptionIgnored = 2730;
     public const int EmitToConsumedName = 2731;
@@ -129,7 +132,7 @@ internal static class LogEvent
     public const int StreamsNotDrained = 4012;
     public const int StreamDeadLetter = 4100;
     public const int ProgressNotStored = 4111;
-    public const int ImplicitClassDoesNotFit = 4113;
+    public const int ImplicitClassDoesNotFit = 4115;
     public const int DurableProviderUnsupported = 4114;
     public const int SiloWithoutNode = 4127;
     public const int SilosInOtherMesh = 4129;
@@ -143,6 +146,7 @@ internal static class LogEvent
     public const int RewindSkipped = 4183;
     public const int ImplicitClassGone = 4184;
     public const int EventsOfOtherType = 4185;
+    public const int ImplicitClassUnusable = 4187;
     public const int HttpsCertificateUnusable = 5031;
     public const int RestartNeeded = 5101;
     public const int ChangedConfigurationInvalid = 5102;
@@ -170,6 +174,7 @@ internal static class LogEvent
     public const int ScheduledRunCrashed = 6104;
     public const int ScheduledRunGivenUp = 6105;
     public const int BothDayFields = 6106;
+    public const int SchedulePaused = 6107;
     public const int LeaseClassFailed = 6110;
     public const int ShardCountsDiffer = 6111;
     public const int WorkInterrupted = 6112;
