@@ -4,7 +4,7 @@ namespace Chirps;
 [GenerateSerializer, Alias("Chirps.MeshRequestFailure")]
 public enum MeshRequestFailure
 {
-    /// <summary>No reply was received before the deadline.</summary>
+    /// <summary>No reply was received before the deadline, or none could be, because responders wait for each other.</summary>
     DeadlinePassed,
 
     /// <summary>The node does not answer the topic.</summary>

@@ -104,6 +104,8 @@ internal sealed partial class Mesh
         {
             RequestOutcome.NoHandler => (MeshRequestFailure.NoHandler, $"{target} does not answer requests for topic '{topic}'."),
             RequestOutcome.DeadlinePassed => (MeshRequestFailure.DeadlinePassed, $"{target} did not answer a request for topic '{topic}' in time."),
+            RequestOutcome.Cycle => (MeshRequestFailure.DeadlinePassed,
+                $"{target} cannot answer a request for topic '{topic}', because these responders wait for each other: {text}. Ask on another topic, or raise SubscribeOptions.Concurrency."),
             RequestOutcome.NodeDead => (MeshRequestFailure.NodeDead, $"{target} failed or left before it answered a request for topic '{topic}'."),
             RequestOutcome.Stopped => (MeshRequestFailure.NodeDead, $"{target} stopped its responder before it answered a request for topic '{topic}'."),
             RequestOutcome.Null => (MeshRequestFailure.Unreadable, $"The answer of {target} to a request for topic '{topic}' is null, which the type of the reply cannot hold."),

@@ -152,6 +152,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
         try
         {
             TReply reply;
+            request.BeginHandler(_options.Concurrency);
             using (_ending.Token.UnsafeRegister(static running => ((InboundRequest)running!).End(), request))
             using (_services.Node.Counters.TimeHandler(HandlerCall.Request))
             {

@@ -3,6 +3,8 @@ namespace Chirps.Node.Requests;
 /// <summary>A received request. Answer it or dispose of it.</summary>
 internal sealed class InboundRequest : IDisposable
 {
+    private static readonly AsyncLocal<InboundRequest?> _handled = new();
+
     private readonly NodeRequests _requests;
     private readonly CancellationTokenSource _ending = new();
     private RequestFrame _frame;
@@ -37,6 +39,15 @@ internal sealed class InboundRequest : IDisposable
 
     internal (Engine.Membership.MemberId From, ulong Correlation) Key => (Message.From, _frame.Correlation);
 
+    /// <summary>How many requests its responder handles at a time; 0 unless its handler runs.</summary>
+    public int Concurrency { get; private set; }
+
+    /// <summary>Returns the request of a node whose running handler is the calling code, or has started it.</summary>
+    public static InboundRequest? HandledBy(NodeRequests requests) => _handled.Value is { Concurrency: > 0 } request && request._requests == requests ? request : null;
+
+    /// <summary>Marks the rest of the calling async method as the handler of this request, for <see cref="RequestCycles"/>.</summary>
+    public void BeginHandler(int concurrency) => (Concurrency, _handled.Value) = (concurrency, this);
+
     /// <summary>Sends the answer or a failure, and disposes of the request. Does not wait for delivery.</summary>
     /// <param name="kind">The kind of answer.</param>
     /// <param name="body">The body. It is copied before this returns.</param>
@@ -65,6 +76,7 @@ internal sealed class InboundRequest : IDisposable
 
     public void Dispose()
     {
+        Concurrency = 0;
         _requests.Forget(this);
         Message.Dispose();
         _ending.DisposeUnlessCanceled();

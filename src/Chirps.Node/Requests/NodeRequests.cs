@@ -32,6 +32,7 @@ internal sealed class NodeRequests : IAsyncDisposable
     private readonly MeshNode _node;
     private readonly RequestTable<PendingRequest> _pending;
     private readonly OpenRequests _open;
+    private readonly RequestCycles _cycles;
     private readonly ConcurrentDictionary<string, Func<InboundRequest, bool>> _responders = new(StringComparer.Ordinal);
 
     /// <summary>Whether a topic is announced, or its announcement was withdrawn. One that was never announced has no entry.</summary>
@@ -54,6 +55,7 @@ internal sealed class NodeRequests : IAsyncDisposable
         {
             SendResultMilliseconds = 200,
         };
+        _cycles = new RequestCycles(node, this, _open);
         node.Ended.UnsafeRegister(_ => _pending.Dispose(), null);
         _asks = node.Subscribers.Take(RequestFrame.AskTopic, TakeAsk);
         _answers = node.Subscribers.Take(RequestFrame.AnswerTopic, TakeAnswer);
@@ -235,6 +237,16 @@ internal sealed class NodeRequests : IAsyncDisposable
         request.Dispose();
     }
 
+    /// <summary>Fails a request that still waits in the queue of its responder.</summary>
+    internal void FailInCycle(MemberId from, ulong number, string topic, string cycle)
+    {
+        var frame = new RequestFrame(RequestKind.Failed, number, default, RequestFrame.CycleDetail, Encoding.UTF8.GetBytes(cycle));
+        OutgoingFrame.Send(_node, from, frame, SettingsFor(topic) with { IsAnswer = true }, requester: null, CancellationToken.None);
+    }
+
+    /// <summary>Returns whether a request of this node still waits for its answer.</summary>
+    internal bool IsPending(ulong number, MemberId target) => _pending.Find(number, target) is not null;
+
     /// <summary>Removes a finished request.</summary>
     internal void Forget(InboundRequest request) => _open.Remove(request);
 
@@ -283,6 +295,11 @@ internal sealed class NodeRequests : IAsyncDisposable
         }
 
         var frame = new RequestFrame(RequestKind.Ask, number, timeout, topic, body);
+        if (InboundRequest.HandledBy(this) is { } handling && frame.TracedTopic is not null)
+        {
+            _cycles.Add(handling, target, topic, number);
+        }
+
         OutgoingFrame.Send(_node, target, frame, SettingsFor(topic) with { Deadline = timeout, Headers = headers }, this, cancellationToken);
         return number;
     }

@@ -33,12 +33,25 @@ internal sealed class OpenRequests : IDisposable
         }
     }
 
-    /// <summary>Cancels the handler of a request that its requester has canceled.</summary>
-    public void Abandon(MemberId from, ulong correlation)
+    /// <summary>Cancels the handler of a request whose answer is no longer needed.</summary>
+    /// <returns>Whether the request was open and awaited.</returns>
+    public bool Abandon(MemberId from, ulong correlation)
     {
         lock (_gate)
         {
-            _requests.GetValueOrDefault((from, correlation))?.Abandon();
+            var request = _requests.GetValueOrDefault((from, correlation));
+            var wasAwaited = request?.IsAwaited == true;
+            request?.Abandon();
+            return wasAwaited;
+        }
+    }
+
+    /// <summary>Returns how many requests of a topic wait or are being handled.</summary>
+    public int CountOf(string topic)
+    {
+        lock (_gate)
+        {
+            return _requests.Values.Count(request => request.Topic == topic);
         }
     }
 

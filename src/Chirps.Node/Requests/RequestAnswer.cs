@@ -32,6 +32,9 @@ internal enum RequestOutcome
 
     /// <summary>The node has answered with a null string or byte array.</summary>
     Null,
+
+    /// <summary>The deadline would have passed, because the responder waits for the requester.</summary>
+    Cycle,
 }
 
 /// <summary>The result of a request. Dispose it after use: the buffer of its message is then reused.</summary>
@@ -49,6 +52,7 @@ internal readonly record struct RequestAnswer(
         RequestKind.Answer => new RequestAnswer(RequestOutcome.Answered, true, FailureReason.None, message, frame.Body),
         RequestKind.Failed when frame.Topic == RequestFrame.StoppedDetail => new RequestAnswer(RequestOutcome.Stopped, true, FailureReason.Stopping, message, frame.Body),
         RequestKind.Failed when frame.Topic == RequestFrame.NullDetail => new RequestAnswer(RequestOutcome.Null, true, FailureReason.None, message),
+        RequestKind.Failed when frame.Topic == RequestFrame.CycleDetail => new RequestAnswer(RequestOutcome.Cycle, true, FailureReason.None, message, frame.Body),
         RequestKind.Failed => new RequestAnswer(RequestOutcome.Failed, true, FailureReason.None, message, frame.Body),
         RequestKind.Unreadable => new RequestAnswer(RequestOutcome.Unreadable, false, FailureReason.None, message, frame.Body),
         RequestKind.Refused => new RequestAnswer(RequestOutcome.NotSent, false, FailureReason.Stopping, message),

@@ -48,6 +48,9 @@ internal readonly record struct RequestFrame(RequestKind Kind, ulong Correlation
     /// <summary>Marks a failure that stands for a null string or byte array. Older nodes would take an answer without a body for an empty value.</summary>
     public const string NullDetail = "null";
 
+    /// <summary>Marks a failure by <see cref="RequestCycles"/>. Its body names the responders.</summary>
+    public const string CycleDetail = "cycle";
+
     /// <summary>The longest topic. With it, the longest request still fits into a frame that every node accepts.</summary>
     public const int TopicBytesMax = 200;
 
