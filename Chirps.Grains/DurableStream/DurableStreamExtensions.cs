@@ -25,7 +25,7 @@ public static class DurableStreamExtensions
         AddOutgoingFilters(silo.Services);
         silo.Services.TryAddSingleton<OrleansStreams>();
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, SubscriptionFilter>());
-        return silo.AddPersistentStreams(ChirpsStreams.DurableProvider, CreateForSilo, static streams =>
+        silo.AddPersistentStreams(ChirpsStreams.DurableProvider, CreateForSilo, static streams =>
         {
             streams.ConfigurePullingAgent(agent => agent.Configure<DurableStreamOptions>((settings, durable) =>
             {
@@ -36,6 +36,8 @@ public static class DurableStreamExtensions
                 services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>()));
             streams.ConfigureBackoffProvider(static (_, _) => (IQueueReaderBackoffProvider)new DurableReadBackoff());
         });
+        UnfitKeys.AddTo(silo.Services);
+        return silo;
     }
 
     /// <summary>
@@ -66,7 +68,7 @@ public static class DurableStreamExtensions
         FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Consumer), static built
             => [new GrainFailureFilter(), built.GetRequiredService<LateClients>(), .. built.GetServices<IOutgoingGrainCallFilter>()]);
         FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Rendezvous), static built
-            => [built.GetRequiredService<LateClients>(), .. built.GetServices<IOutgoingGrainCallFilter>(), new EventStream.SubscriptionStart(built)]);
+            => [built.GetRequiredService<UnfitKeys>(), built.GetRequiredService<LateClients>(), .. built.GetServices<IOutgoingGrainCallFilter>(), new EventStream.SubscriptionStart(built)]);
     }
 
     private static void Register(IServiceCollection services, Func<IServiceProvider, DurableStreamOptions> options)

@@ -7,7 +7,7 @@ namespace Chirps.Grains.DurableStream;
 
 /// <summary>
 /// Decides which channels Orleans learns of. It activates a grain of each class with an implicit subscription for every stream that it knows, and fails again and again
-/// if the name of a channel cannot be the key of such a grain. Any thread.
+/// if a key mapper of the application refuses the name of a channel. Any thread.
 /// </summary>
 internal sealed partial class ImplicitChannels(IServiceProvider services, ILogger log)
 {
@@ -22,7 +22,7 @@ internal sealed partial class ImplicitChannels(IServiceProvider services, ILogge
         try
         {
             var subscribers = await _implicit.Value.GetAllSubscriptions(stream);
-            return !isReserved || subscribers.Count == 0 || await _explicit.Value.ConsumerCount(stream) > 0;
+            return !isReserved || !subscribers.Exists(static one => UnfitKeys.Fits(one.GrainId)) || await _explicit.Value.ConsumerCount(stream) > 0;
         }
         catch (ArgumentException)
         {
@@ -43,6 +43,6 @@ internal sealed partial class ImplicitChannels(IServiceProvider services, ILogge
     [LoggerMessage(
         4113,
         LogLevel.Warning,
-        "Provider chirps-durable does not deliver channel {Channel} and others like it: a class with an implicit subscription to the namespace 'durable' cannot have that name as its key")]
+        "Provider chirps-durable does not deliver channel {Channel} and others like it: the key mapper of an implicit subscription to the namespace 'durable' refuses that name")]
     private static partial void LogUnfitKey(ILogger logger, string channel);
 }

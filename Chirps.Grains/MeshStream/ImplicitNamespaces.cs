@@ -30,11 +30,12 @@ internal sealed class ImplicitNamespaces(IServiceProvider services)
         try
         {
             // Orleans answers from memory, so the task is complete.
-            return _subscriptions.GetAllSubscriptions(new QualifiedStreamId(ChirpsStreams.Provider, StreamId.Create(name, "?"))) is not { IsCompletedSuccessfully: true, Result.Count: 0 };
+            var found = _subscriptions.GetAllSubscriptions(new QualifiedStreamId(ChirpsStreams.Provider, StreamId.Create(name, "?")));
+            return found is not { IsCompletedSuccessfully: true, Result: var all } || all.Exists(static one => UnfitKeys.Fits(one.GrainId));
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            // The keys of these streams do not fit the class.
+            // A key mapper of the application refuses the keys of these streams.
             return false;
         }
     }

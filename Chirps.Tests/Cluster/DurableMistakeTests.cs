@@ -55,15 +55,19 @@ public sealed class DurableMistakeTests
     [Fact]
     [Expects(LogEvent.ImplicitClassDoesNotFit)]
     [Trait("Group", "waits")]
-    public async Task A_class_with_Guid_keys_gets_its_channel_and_causes_no_errors_for_the_others()
+    public async Task A_class_with_Guid_keys_gets_its_channel_and_keeps_no_other_one_from_its_subscribers()
     {
         await using var cluster = await StartAsync<GuidListener>();
         var channel = Guid.NewGuid().ToString("N");
+        var orders = cluster.Ledger.Of("explicit");
+        await Durable<DurableEntry>(cluster, ChirpsStreams.Durable("orders")).SubscribeAsync((entry, token) => orders.OnNextAsync(DurableObserver.Number(entry), token), DurableToken.Beginning);
 
         await Durable<DurableEntry>(cluster, ChirpsStreams.Durable("orders")).OnNextAsync(DurableCluster.Entry(1));
         await Durable<DurableEntry>(cluster, ChirpsStreams.Durable(channel)).OnNextAsync(DurableCluster.Entry(2));
 
         await cluster.Ledger.Of(channel).AssertGetsAsync(2);
+        await orders.AssertGetsAsync(1);
+        Assert.Empty(cluster.Ledger.Of("orders").Tokens);
     }
 
     [Fact]
