@@ -46,7 +46,8 @@ internal sealed partial class ClusterAnnouncer(
 
                 status = next;
                 directory.IsRefused = status is NameStatus.Waiting or NameStatus.Refused;
-                var card = new ClusterCard(directory.Self, StateOf(status), silo.SiloAddress.ToParsableString(), open.Classes()).Write(Math.Min(CardBytesMax, node.Options.State.ValueBytesMax));
+                var card = new ClusterCard(directory.Self, StateOf(status), silo.SiloAddress.ToParsableString(), open.Classes()) { Peers = use.Peers }
+                    .Write(Math.Min(CardBytesMax, node.Options.State.ValueBytesMax));
                 if (!card.AsSpan().SequenceEqual(published))
                 {
                     if (await node.SetStateAsync(ClusterCard.KeyPrefix + directory.Self, card, null, stopping) == StateWriteResult.OverQuota)
@@ -126,8 +127,9 @@ internal sealed partial class ClusterAnnouncer(
         return new NameUse(
             present.Exists(static one => one.Card.TakesCalls),
             isUndecided ? Remember(own, others) : "",
-            own.Exists(static one => one.Card.TakesCalls),
-            own.Exists(static one => one.Card.State == ClusterCardState.Refused));
+            own.Exists(static one => one.IsPresent && one.Card.TakesCalls),
+            own.Exists(static one => one.IsPresent && one.Card.State == ClusterCardState.Refused),
+            [.. own.Select(static one => one.Node.ToString())]);
     }
 
     /// <summary>Returns the nodes that used the name before and may return with it.</summary>
@@ -140,7 +142,8 @@ internal sealed partial class ClusterAnnouncer(
 
         foreach (var id in _former.Keys.ToList())
         {
-            var isOwn = own.Exists(one => one.Node == id);
+            // A dead node that last had this one in its membership table belonged to this cluster, even if that table is lost.
+            var isOwn = own.Exists(one => one.Node == id) || others.Exists(one => one.Node == id && !one.IsPresent && one.Card.Peers.Contains(node.Self.ToString()));
             if (!isOwn && others.Exists(one => one.Node == id))
             {
                 continue;
@@ -157,7 +160,7 @@ internal sealed partial class ClusterAnnouncer(
         return string.Join(", ", _former.Keys.Order());
     }
 
-    /// <summary>Returns the other nodes that use the name: the present ones of this Orleans cluster, and all that do not belong to it.</summary>
+    /// <summary>Returns the other nodes that use the name: those of this Orleans cluster, and those that do not belong to it.</summary>
     private (List<NameUser> Own, List<NameUser> Others) FindUsersOfName()
     {
         var users = directory.Cards()
@@ -166,7 +169,7 @@ internal sealed partial class ClusterAnnouncer(
             .OrderBy(static one => one.Node)
             // Not with GetSiloStatus, which also considers other silos with the same IP address and port. These may belong to another cluster.
             .ToLookup(one => orleans.CurrentSnapshot.Members.ContainsKey(SiloAddress.FromParsableString(one.Card.Silo)));
-        return ([.. users[true].Where(static one => one.IsPresent)], [.. users[false]]);
+        return ([.. users[true]], [.. users[false]]);
     }
 
     [LoggerMessage(
@@ -213,5 +216,6 @@ internal sealed partial class ClusterAnnouncer(
     /// <param name="Remembered">The nodes that accepted calls under the name and are away, and whose silos are not in Orleans' membership table.</param>
     /// <param name="IsOwnedHere">Whether other silos of this cluster accept calls.</param>
     /// <param name="IsRefusedHere">Whether other silos of this cluster were refused the name.</param>
-    private readonly record struct NameUse(bool IsTaken, string Remembered, bool IsOwnedHere, bool IsRefusedHere);
+    /// <param name="Peers">See <see cref="ClusterCard.Peers"/>.</param>
+    private readonly record struct NameUse(bool IsTaken, string Remembered, bool IsOwnedHere, bool IsRefusedHere, string[] Peers);
 }

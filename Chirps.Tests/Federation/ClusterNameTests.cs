@@ -45,6 +45,24 @@ public sealed class ClusterNameTests
         Assert.Equal("eu/a 1 ", await stall.Sell(1, []));
     }
 
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_crashed_cluster_that_has_lost_its_table_does_not_wait_for_its_own_dead_nodes()
+    {
+        await using var clusters = new ClusterPair();
+        await clusters.StartPairAsync();
+        var seenByUs = clusters.Us.Silos[0].ServiceProvider.GetRequiredService<ClusterDirectory>();
+        await MeshFixture.Eventually("eu-1 names eu-0", () => seenByUs.Cards().Any(static one => one.Card.Peers is ["eu-0"]));
+        await ClusterPair.KillAsync(clusters.Eu, clusters.Eu.Silos[1]);
+        await ClusterPair.KillAsync(clusters.Eu, clusters.Eu.Silos[0]);
+        await ClusterPair.KnowAsync(clusters.Us, "eu", 0);
+
+        _ = await clusters.StartAsync("eu", "eu", silos: 1);
+
+        await ClusterPair.KnowAsync(clusters.Us, "eu", 1);
+        Assert.Equal("eu/a 1 ", await clusters.EuFromUs.GetGrain<IStall>("a").Sell(1, []));
+    }
+
     private bool Reports(string nodes) => _log.At(LogLevel.Error).Any(text => text.Contains($"also named 'eu': nodes {nodes}.", StringComparison.Ordinal));
 
     private sealed class Recorded(ILogger log) : ILogger<ClusterAnnouncer>

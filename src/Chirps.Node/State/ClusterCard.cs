@@ -23,13 +23,14 @@ internal enum ClusterCardState
 /// <summary>The information that a silo publishes for other Orleans clusters, in the key-value <c>chirps.cluster/NAME</c> of its node.</summary>
 /// <remarks>
 /// The first line is a character for the state, followed by the silo's address in Orleans. Each further line is <c>INTERFACE=TYPE</c>, an open interface and the grain type that implements it.
-/// Documented in <c>docs/reference/wire-format.md</c>.
+/// The last line can name <see cref="Peers"/>. Documented in <c>docs/reference/wire-format.md</c>.
 /// </remarks>
 internal sealed class ClusterCard
 {
     public const string KeyPrefix = "chirps.cluster/";
 
     private const string States = "+!-?";
+    private const string PeersPrefix = "with ";
 
     public ClusterCard(string cluster, ClusterCardState state, string silo, IEnumerable<KeyValuePair<string, string>> classes)
         => (Cluster, State, Silo, Classes) = (cluster, state, silo, classes.ToFrozenDictionary(StringComparer.Ordinal));
@@ -47,6 +48,9 @@ internal sealed class ClusterCard
 
     /// <summary>The grain type that implements each open interface.</summary>
     public FrozenDictionary<string, string> Classes { get; }
+
+    /// <summary>The other nodes whose silos are in this silo's membership table.</summary>
+    public string[] Peers { get; init; } = [];
 
     /// <summary>Returns the card in the key-values of a node; <see langword="null"/> if there is none.</summary>
     public static ClusterCard? Of(NodeStateView state)
@@ -67,6 +71,7 @@ internal sealed class ClusterCard
     public static ClusterCard? Read(string key, ReadOnlySpan<byte> value)
     {
         var lines = Encoding.UTF8.GetString(value).Split('\n');
+        var peers = lines[^1].StartsWith(PeersPrefix, StringComparison.Ordinal) ? lines[^1][PeersPrefix.Length..].Split(' ') : [];
         return key.StartsWith(KeyPrefix, StringComparison.Ordinal) && lines[0].Length > 1 && States.IndexOf(lines[0][0], StringComparison.Ordinal) is >= 0 and var state
             ? new ClusterCard(
                 key[KeyPrefix.Length..],
@@ -76,18 +81,21 @@ internal sealed class ClusterCard
                     .Where(static pair => pair.Length == 2)
                     .DistinctBy(static pair => pair[0])
                     .Select(static pair => KeyValuePair.Create(pair[0], pair[1])))
+            {
+                Peers = peers,
+            }
             : null;
     }
 
     /// <summary>Returns the value.</summary>
-    /// <param name="bytesMax">The maximum length in bytes. Interfaces that do not fit are omitted.</param>
+    /// <param name="bytesMax">The maximum length in bytes. Lines that do not fit are omitted.</param>
     public byte[] Write(int bytesMax)
     {
         var text = new StringBuilder().Append(States[(int)State]).Append(Silo);
         var left = bytesMax - text.Length;
-        foreach (var (grainInterface, type) in Classes.OrderBy(static one => one.Key, StringComparer.Ordinal))
+        var classes = Classes.OrderBy(static one => one.Key, StringComparer.Ordinal).Select(static one => $"\n{one.Key}={one.Value}");
+        foreach (var line in Peers.Length == 0 ? classes : classes.Append($"\n{PeersPrefix}{string.Join(' ', Peers)}"))
         {
-            var line = $"\n{grainInterface}={type}";
             left -= Encoding.UTF8.GetByteCount(line);
             if (left >= 0)
             {
