@@ -192,6 +192,42 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
+    [Expects(LogEvent.ScheduledRunCrashed, LogEvent.SchedulePaused)]
+    [Trait("Group", "waits")]
+    public async Task A_job_that_is_due_again_before_each_takeover_pauses_after_four_crashes()
+    {
+        const string EachMinute = "* * * * *";
+        var host = nodes.Hosts[1];
+        await Store.AdvanceAsync(_name, new CronSchedule(EachMinute, TimeZoneInfo.Utc, _noon).ProgressAt(_noon), _stop.Token);
+        for (var crash = 0; crash < 4; crash++)
+        {
+            await CrashAsync();
+        }
+
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        Schedule(host, static (_, _) => Task.CompletedTask, _stop.Token, EachMinute);
+        await FinishedAsync(host, _noon.AddMinutes(15));
+        _clock.Advance(TimeSpan.FromMinutes(11));
+
+        Assert.Equal(("b", _noon.AddMinutes(16)), await NextRunAsync());
+        await FinishedAsync(host, _noon.AddMinutes(16));
+        Assert.Null((await Store.ReadProgressAsync(_name, _stop.Token)).Value!.Earlier);
+
+        // Stops a run, and restores what was stored while it ran.
+        async Task CrashAsync()
+        {
+            using var stop = new CancellationTokenSource();
+            _clock.Advance(TimeSpan.FromMinutes(1));
+            Schedule(host, ReturnWhenCanceledAsync, stop.Token, EachMinute);
+            await NextRunAsync();
+            var (running, _) = await Store.ReadProgressAsync(_name, _stop.Token);
+            await stop.CancelAsync();
+            await Task.WhenAny(_schedules[^1]);
+            Assert.True(await Store.ReplaceProgressAsync(_name, running!, (await Store.ReadProgressAsync(_name, _stop.Token)).Version, _stop.Token));
+        }
+    }
+
+    [Fact]
     public async Task Progress_in_the_format_of_0_4_is_continued_and_keeps_its_fields_during_a_run()
     {
         const string Released = """{"schedule":"0 0 3 * * * UTC","doneUntil":"2026-06-01T03:00:00+00:00","next":"2026-06-02T03:00:00+00:00"}""";
@@ -296,10 +332,10 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
         return stored?.DoneUntil == until && (await ConsensusMesh.Leases(host).ListAsync()).All(lease => lease.Name != _name);
     });
 
-    private void Schedule(IHost host, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken stop)
+    private void Schedule(IHost host, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken stop, string cron = "0 3 * * *")
     {
         var node = host.Services.GetRequiredService<IMesh>().Self.Id.Value;
-        _schedules.Add(ConsensusMesh.Leases(host).ScheduleAsync(_name, "0 3 * * *", RecordAsync, new ScheduleOptions { TimeProvider = _clock }, stop));
+        _schedules.Add(ConsensusMesh.Leases(host).ScheduleAsync(_name, cron, RecordAsync, new ScheduleOptions { TimeProvider = _clock }, stop));
 
         Task RecordAsync(ScheduledRun run, CancellationToken lost)
         {

@@ -30,14 +30,15 @@ internal sealed class Setbacks(TimeProvider time)
     /// <summary>Records a setback.</summary>
     /// <param name="lease">The name of the lease.</param>
     /// <param name="what">What the work did, as a verb in the past.</param>
+    /// <param name="count">How often it did that.</param>
     /// <returns>The number of setbacks in a row.</returns>
-    public int Add(string lease, string what)
+    public int Add(string lease, string what, int count = 1)
     {
         lock (_gate)
         {
             var before = _byLease.TryGetValue(lease, out var known) && !IsForgotten(known) ? known.Count : 0;
-            _byLease[lease] = new Streak(before + 1, what, time.GetTimestamp());
-            return before + 1;
+            _byLease[lease] = new Streak(before + count, what, time.GetTimestamp());
+            return before + count;
         }
     }
 

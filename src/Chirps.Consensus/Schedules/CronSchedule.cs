@@ -64,6 +64,9 @@ internal sealed class CronSchedule
         return new ScheduleStep.Run(due, ProgressAt(due));
     }
 
+    /// <summary>Returns the progress with which no occurrence up to a time has to run.</summary>
+    public ScheduleProgress ProgressAt(DateTimeOffset time) => new(_id, time, NextAfter(time));
+
     private static string[] FieldsOf(string schedule) => schedule.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
 
     private static CronExpression Parse(string schedule)
@@ -101,8 +104,6 @@ internal sealed class CronSchedule
 
         return NextAfter(after);
     }
-
-    private ScheduleProgress ProgressAt(DateTimeOffset time) => new(_id, time, NextAfter(time));
 
     private DateTimeOffset NextAfter(DateTimeOffset time) => _expression.GetNextOccurrence(time, _zone) ?? DateTimeOffset.MaxValue;
 }

@@ -12,6 +12,12 @@ internal sealed record ScheduleProgress(string Schedule, DateTimeOffset DoneUnti
     /// <summary>The occurrence that has begun and is not finished; <see langword="null"/> for none. A node of 0.4.0 ignores it, and drops it when it finishes one.</summary>
     public OpenRuns? Open { get; init; }
 
+    /// <summary>For a frequent schedule, the fences of the runs of earlier occurrences that have not ended since the last one that has. A node of 0.5 or older drops them.</summary>
+    public IReadOnlyList<long>? Earlier { get; init; }
+
+    /// <summary>Moves the open runs of another occurrence to <see cref="Earlier"/>.</summary>
+    public ScheduleProgress CarryOverTo(DateTimeOffset dueAt) => Open is { } open && open.DueAt != dueAt ? this with { Open = null, Earlier = [.. Earlier ?? [], .. open.Fences] } : this;
+
     /// <summary>Returns the fences of the open runs of an occurrence. For the holder of the lease, each one is a crash.</summary>
     public IReadOnlyList<long> OpenRunsOf(DateTimeOffset dueAt) => Open?.DueAt == dueAt ? Open.Fences : [];
 
@@ -20,7 +26,14 @@ internal sealed record ScheduleProgress(string Schedule, DateTimeOffset DoneUnti
 
     /// <summary>Removes a run, if it is open. Its occurrence stays open, so that a node with another expression repeats it too.</summary>
     public ScheduleProgress WithoutRun(long fence)
-        => Open?.Fences.Contains(fence) == true ? this with { Open = Open with { Fences = [.. Open.Fences.Where(other => other != fence)] } } : this;
+    {
+        if (Earlier?.Contains(fence) == true)
+        {
+            return this with { Earlier = [.. Earlier.Except([fence])] };
+        }
+
+        return Open?.Fences.Contains(fence) == true ? this with { Open = Open with { Fences = [.. Open.Fences.Except([fence])] } } : this;
+    }
 }
 
 /// <summary>The runs of one occurrence that have begun and not ended.</summary>

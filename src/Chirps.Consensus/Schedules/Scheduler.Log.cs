@@ -24,4 +24,7 @@ internal sealed partial class Scheduler
 
     [LoggerMessage(6106, LogLevel.Warning, "Schedule {Name}: '{Expression}' runs only on days that match both the day of the month and the day of the week. In a crontab, either one is enough")]
     private static partial void LogBothDays(ILogger logger, string name, string expression);
+
+    [LoggerMessage(6107, LogLevel.Error, "Schedule {Name} skips its occurrences until {Until:O}, because the process ended or stalled during each of its last {Runs} runs")]
+    private static partial void LogPaused(ILogger logger, string name, DateTimeOffset until, int runs);
 }

@@ -5,6 +5,9 @@ internal sealed partial class Scheduler
 {
     private const int CrashesMax = 4;
 
+    /// <summary>How long a schedule pauses whose runs keep crashing. Only one that is due more often pauses, and counts the crashes of several occurrences together.</summary>
+    private static readonly TimeSpan _crashPause = TimeSpan.FromMinutes(10);
+
     /// <summary>How long the beginning or the end of a run can take to be stored after the caller has canceled: the lease time, within these bounds.</summary>
     private static readonly (TimeSpan Min, TimeSpan Max) _storeTimeout = (TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10));
 
@@ -19,6 +22,17 @@ internal sealed partial class Scheduler
         if (stored.Open is { Fences.Count: > 0 } crashed)
         {
             LogCrashed(logger, lease.Name, crashed.Fences.Count, crashed.DueAt);
+        }
+
+        if (due.Progress.Next - due.DueAt < _crashPause)
+        {
+            stored = stored.CarryOverTo(due.DueAt);
+            long[] inARow = [.. stored.Earlier ?? [], .. stored.OpenRunsOf(due.DueAt)];
+            if (inARow.Length >= CrashesMax)
+            {
+                await PauseAsync(schedule, inARow, cancellationToken).ConfigureAwait(false);
+                return;
+            }
         }
 
         var crashes = stored.OpenRunsOf(due.DueAt).Count;
@@ -58,6 +72,16 @@ internal sealed partial class Scheduler
                 await store.AdvanceAsync(lease.Name, due.Progress, storing.Token).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>Skips the next occurrences. It forgets only one crash, so that the next one pauses the schedule again.</summary>
+    private Task PauseAsync(ScheduledWork schedule, long[] crashes, CancellationToken cancellationToken)
+    {
+        var until = schedule.Time.GetUtcNow() + _crashPause;
+        node.Metrics.RunGivenUp();
+        node.Setbacks.Add(schedule.Name, "ended its process", crashes.Length);
+        LogPaused(logger, schedule.Name, until, crashes.Length);
+        return store.AdvanceAsync(schedule.Name, schedule.Cron.ProgressAt(until) with { Earlier = crashes[^(CrashesMax - 1)..] }, cancellationToken);
     }
 
     /// <returns>Whether the run may begin. It may not if the progress has changed since it was read.</returns>

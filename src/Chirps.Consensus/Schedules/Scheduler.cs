@@ -49,7 +49,7 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Time
             draining.ThrowIfCancellationRequested();
             var (stored, version) = await store.ReadProgressAsync(name, draining).ConfigureAwait(false);
             var now = time.GetUtcNow();
-            var isAhead = stored?.DoneUntil - now > _clockTolerance;
+            var isAhead = stored?.DoneUntil - now > _clockTolerance + (stored?.Earlier is null ? TimeSpan.Zero : _crashPause);
             if (isAhead && !wasAhead)
             {
                 LogAhead(logger, name, stored!.DoneUntil);
