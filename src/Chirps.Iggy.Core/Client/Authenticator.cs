@@ -181,7 +181,8 @@ internal sealed class Authenticator(IggyClientOptions options, Action<WireSessio
 
     private async Task<IggyConnection> ConnectAsync(IggyClientOptions server, IIggyDialect dialect, WireSession session, CancellationToken cancellationToken)
     {
-        var connection = new IggyConnection(await ConnectionOpener.OpenAsync(server, cancellationToken).ConfigureAwait(false), dialect, session, options, _pool);
+        var (stream, source) = await ConnectionOpener.OpenWithSourceAsync(server, cancellationToken).ConfigureAwait(false);
+        var connection = new IggyConnection(stream, dialect, session, options, _pool) { Source = source };
         connection.Start();
         return connection;
     }

@@ -17,6 +17,10 @@ internal static class ConnectionOpener
     /// <exception cref="IOException">The server cannot be reached.</exception>
     /// <exception cref="AuthenticationException">TLS failed.</exception>
     public static async Task<Stream> OpenAsync(IggyClientOptions options, CancellationToken cancellationToken)
+        => (await OpenWithSourceAsync(options, cancellationToken).ConfigureAwait(false)).Stream;
+
+    /// <inheritdoc cref="OpenAsync"/>
+    public static async Task<(Stream Stream, SourceAddress? Source)> OpenWithSourceAsync(IggyClientOptions options, CancellationToken cancellationToken)
     {
         var socket = options.LocalAddress is { } local
             ? new Socket(local.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
@@ -30,7 +34,7 @@ internal static class ConnectionOpener
 
             await socket.ConnectAsync(options.Host, options.Port, cancellationToken).ConfigureAwait(false);
             var plain = new NetworkStream(socket, ownsSocket: true);
-            return options.UseTls ? await SecureAsync(plain, options, cancellationToken).ConfigureAwait(false) : plain;
+            return (options.UseTls ? await SecureAsync(plain, options, cancellationToken).ConfigureAwait(false) : plain, SourceAddress.Of(socket));
         }
         catch (SocketException failure)
         {

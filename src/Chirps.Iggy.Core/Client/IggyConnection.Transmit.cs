@@ -79,6 +79,7 @@ internal sealed partial class IggyConnection
 
     private void Arm(long now, long at)
     {
+        at = Math.Min(at, Source is null ? long.MaxValue : now + Ticks(SourceAddress.CheckInterval));
         if (at < _timerAt)
         {
             _timerAt = at;
@@ -131,6 +132,10 @@ internal sealed partial class IggyConnection
         if (silent)
         {
             Fail(new TimeoutException($"The server sent nothing for {_options.RequestTimeout.TotalSeconds} s while requests were outstanding."));
+        }
+        else if (_options.Time.GetElapsedTime(LastProgress) >= SourceAddress.CheckInterval && Source?.IsGone() == true)
+        {
+            Fail(new IOException($"This machine no longer has the address {Source.Address}, from which it had connected."));
         }
     }
 }

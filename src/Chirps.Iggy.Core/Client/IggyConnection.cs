@@ -52,6 +52,9 @@ internal sealed partial class IggyConnection : IThreadPoolWorkItem, IAsyncDispos
     /// <summary>The session that the requests belong to.</summary>
     public WireSession Session { get; }
 
+    /// <summary>The local address, if it can vanish.</summary>
+    public SourceAddress? Source { get; init; }
+
     /// <summary>Whether the connection has not ended.</summary>
     public bool IsOpen => _failure is null;
 
