@@ -39,6 +39,11 @@ public interface ITransportEndpoint : IDisposable
     /// <exception cref="ObjectDisposedException">The endpoint was disposed.</exception>
     ITransportConnection Connect(IPEndPoint remote, string? expectedNode);
 
+    /// <summary>Like <see cref="Connect"/>, but an endpoint that has QUIC and TCP tries both at once. For a caller that has seen the preferred one fail.</summary>
+    /// <param name="remote">The address at which the peer listens.</param>
+    /// <param name="expectedNode">The node that must answer, or null for any node of the cluster.</param>
+    ITransportConnection ConnectOverBoth(IPEndPoint remote, string? expectedNode) => Connect(remote, expectedNode);
+
     /// <summary>Replaces the certificate, key and authorities for new handshakes. Open connections keep theirs and stay open.</summary>
     /// <remarks>Session tickets issued before are no longer accepted.</remarks>
     /// <exception cref="TlsMaterialException">The material cannot be used, or names another node. Nothing has changed.</exception>

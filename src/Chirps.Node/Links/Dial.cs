@@ -34,6 +34,9 @@ internal sealed class Dial(MemberAddress address, PeerLink? link, MeshMetrics me
     /// <summary>Whether the dial only checks that the peer answers at the address. Cleared as soon as a caller needs the connection.</summary>
     public bool IsCheck { get; set; }
 
+    /// <summary>Whether TCP is tried without waiting for QUIC.</summary>
+    public bool IsOverBoth { get; init; }
+
     /// <summary>Sends a datagram with the first flight if possible, otherwise queues it until the handshake completes.</summary>
     /// <returns><see langword="false"/> if the dial has ended.</returns>
     public bool TrySend(ReadOnlySpan<byte> datagram, bool urgent)

@@ -65,6 +65,15 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
         }
     }
 
+    /// <summary>Like <see cref="Redial"/>, over QUIC and TCP at once.</summary>
+    public void RedialOverBoth(PeerLink link)
+    {
+        if (events.TryGetAddress(link.Peer, out var address))
+        {
+            StartDial(new Dial(address, link, metrics) { IsOverBoth = true }, early: false);
+        }
+    }
+
     /// <summary>Checks that a connected peer answers at an address. The connection in use stays, see <see cref="TryEndCheck"/>.</summary>
     /// <returns>Whether a handshake was started.</returns>
     public bool TryBeginCheck(PeerLink link, MemberAddress address) => !IsDialing(address) && StartDial(new Dial(address, link, metrics) { IsCheck = true }, early: false) is not null;
@@ -196,7 +205,8 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
 
         try
         {
-            var connection = endpoint.Connect(address.ToIPEndPoint(), link?.Peer.ToString());
+            var (remote, name) = (address.ToIPEndPoint(), link?.Peer.ToString());
+            var connection = dial.IsOverBoth ? endpoint.ConnectOverBoth(remote, name) : endpoint.Connect(remote, name);
             dial.Connection = connection;
             if (early && link is not null && connection.CanSendEarly)
             {

@@ -40,6 +40,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     private readonly TaskCompletionSource _ready = new();
     private readonly Dialer _dialer;
     private readonly LinkMonitor _monitor;
+    private readonly BlockedUdpWatch _udp;
     private readonly HelloWatch _hellos;
     private readonly DuplicateNameWatch _duplicates;
     private readonly MemberId _self;
@@ -64,6 +65,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         _self = self;
         _dialer = new Dialer(options, events, metrics, logger);
         _monitor = new LinkMonitor(_dialer, options, events, metrics, wallClock, logger);
+        _udp = new BlockedUdpWatch(Links, options.Swim.ToSettings(options.State).Period, _dialer, events, logger);
         _hellos = new HelloWatch(options.Backends.Quic.HandshakeTimeout);
         _duplicates = new DuplicateNameWatch(wallClock, WarnOfDuplicateName);
         _settings = new LinkSettings(generation, options.Backends.Quic.DataLanes, options.Limits, metrics, link => _dialer.Connect(link))
@@ -191,6 +193,11 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         if (connection is { IsOpen: true })
         {
             connection.TrySendDatagram(datagram, default, urgent ? DatagramClass.Probe : DatagramClass.Data);
+            if (urgent)
+            {
+                _udp.Check(Stopwatch.GetElapsedTime(0));
+            }
+
             return;
         }
 
@@ -364,6 +371,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         }
 
         var link = session.Link;
+        _udp.Heard(connection);
         link.Connected(connection);
         session.Confirm();
         if (!session.IsPeerKnown)
@@ -501,6 +509,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
 
         if (IsMembership(datagram))
         {
+            _udp.Heard(connection);
             _events.DatagramReceived(session.Peer, session.ReplyAddress, datagram);
         }
         else if (FrameCodec.TryReadDatagram(datagram, out var frame, out _))

@@ -85,16 +85,15 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
 
     public ITransportConnection Connect(IPEndPoint remote, string? expectedNode)
     {
-        ArgumentNullException.ThrowIfNull(remote);
-        DualDial dial;
-        lock (_lock)
-        {
-            // Under one lock: the attempt may have a result before this method returns.
-            dial = new DualDial(remote, expectedNode, Now(), PrefersTcp) { Preferred = Preferred.Connect(remote, expectedNode) };
-            _dials.Add(dial.Preferred, dial);
-        }
-
+        var dial = DialPreferred(remote, expectedNode);
         _tcp.Loop.Post(UntilFallback(dial), () => FallBackIfDue(dial));
+        return dial.Preferred;
+    }
+
+    public ITransportConnection ConnectOverBoth(IPEndPoint remote, string? expectedNode)
+    {
+        var dial = DialPreferred(remote, expectedNode);
+        _tcp.Loop.Post(() => DialFallback(dial));
         return dial.Preferred;
     }
 
@@ -187,6 +186,20 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
 
     private SerializedHandler HandlerFor(bool isTcp)
         => isTcp == PrefersTcp ? new(_handlerLock, _owner, PreferredConnected, PreferredClosed) : new(_handlerLock, _owner, FallbackConnected, FallbackClosed);
+
+    private DualDial DialPreferred(IPEndPoint remote, string? expectedNode)
+    {
+        ArgumentNullException.ThrowIfNull(remote);
+        DualDial dial;
+        lock (_lock)
+        {
+            // Under one lock: the attempt may have a result before this method returns.
+            dial = new DualDial(remote, expectedNode, Now(), PrefersTcp) { Preferred = Preferred.Connect(remote, expectedNode) };
+            _dials.Add(dial.Preferred, dial);
+        }
+
+        return dial;
+    }
 
     private bool IsSilent(DualDial dial)
     {
