@@ -1,4 +1,6 @@
 using Chirps.SignalR;
+using Chirps.Tests.Hosting;
+using Chirps.Tests.Node;
 using Chirps.Tests.Quic;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
@@ -38,6 +40,25 @@ public sealed class HubGapTests
 
         await Expect.Eventually(() => mesh.CountLogged(2, warning) > 0, "it warns");
         await Expect.Eventually(() => client.Connection.ConnectionAborted.IsCancellationRequested == closes, "the connection is as configured");
+    }
+
+    [Fact]
+    public async Task What_a_worker_sends_before_it_has_joined_arrives_in_order()
+    {
+        await using var hosts = new MeshHosts();
+        var web = (await hosts.StartHostAsync("a", AddHubs)).Services;
+        await using var client = await PipeClient.ConnectAsync(web.GetRequiredService<HubLifetimeManager<RoomHub>>());
+        var worker = (await hosts.StartHostAsync("b", AddHubs, static options => options.Mesh.Seeds.Nodes = [MeshFixture.ReservedAddress()])).Services;
+        var hub = worker.GetRequiredService<IHubContext<RoomHub>>();
+
+        var sending = Task.WhenAll(hub.Clients.All.SendAsync("first"), hub.Clients.Client(client.Id).SendAsync("second"));
+        await worker.GetRequiredService<IMesh>().JoinAsync([web.GetRequiredService<IMesh>().Self.Address]);
+        await sending;
+
+        Assert.Equal("first", (await client.NextAsync()).GetProperty("target").GetString());
+        Assert.Equal("second", (await client.NextAsync()).GetProperty("target").GetString());
+
+        static void AddHubs(IServiceCollection services) => services.AddSignalR().AddChirps();
     }
 
     [Fact]

@@ -12,13 +12,18 @@ internal sealed class FrameSender(IMesh mesh, HubTopics topics, UnconfirmedFrame
     private const int LocationsMax = 100_000;
     private const int ReplyAttemptsMax = 30;
 
+    private static readonly TimeSpan _joinWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _replyPause = TimeSpan.FromSeconds(1);
 
     /// <summary>Otherwise each topic would choose its lane, and lanes overtake each other.</summary>
     private static readonly SendOptions _oneLane = new(Lane: MessageLane.FirstData);
 
     private readonly ConcurrentDictionary<string, NodeId> _locations = new(StringComparer.Ordinal);
+    private readonly Lock _gate = new();
     private uint _locationsAdded;
+
+    /// <summary>Completes when the node has joined, and the frames that waited for that are on their way. A node without a reachable seed must still serve its own clients.</summary>
+    private volatile Task _started = Task.WhenAny(mesh.Joined, Task.Delay(_joinWait));
 
     public NodeId? LocationOf(string connectionId) => _locations.TryGetValue(connectionId, out var node) ? node : null;
 
@@ -32,20 +37,28 @@ internal sealed class FrameSender(IMesh mesh, HubTopics topics, UnconfirmedFrame
     }
 
     /// <summary>Sends a frame that needs no reply. The node counts the copies that are not delivered.</summary>
-    /// <returns>A completed task, unless too much is unconfirmed. So an instance that has just crashed does not stall the senders on the others.</returns>
+    /// <returns>A completed task, unless the node is still joining, or too much is unconfirmed. So an instance that has just crashed does not stall the senders on the others.</returns>
     /// <exception cref="MeshSendException">The frame is too large. Nothing was sent.</exception>
     public Task Send(Frame frame)
     {
         var bytes = FrameCodec.Write(frame);
-        var sending = frame.Kind is FrameKind.ToConnection or FrameKind.Cancel && LocationOf(frame.Target) is { } node
-            ? SendCountedAsync(node, topics.Hub, bytes)
-            : SendCountedAsync(node: null, topics.Of(frame.Kind, frame.Target), bytes);
-        if (sending.IsFaulted)
+        return _started.IsCompleted ? SendNow(frame, bytes) : SendAfterJoin(frame, bytes);
+    }
+
+    /// <summary>Runs a function when the node has joined, in the order of the calls.</summary>
+    public Task<T> AfterJoin<T>(Func<T> send)
+    {
+        lock (_gate)
         {
-            sending.GetAwaiter().GetResult();
+            if (!_started.IsCompleted)
+            {
+                var turn = _started.ContinueWith(_ => send(), TaskScheduler.Default);
+                _started = turn;
+                return turn;
+            }
         }
 
-        return unconfirmed.IsFull ? sending : Task.CompletedTask;
+        return Task.FromResult(send());
     }
 
     /// <summary>Sends a call to one member, or to all others, and returns the receipt of each.</summary>
@@ -79,6 +92,21 @@ internal sealed class FrameSender(IMesh mesh, HubTopics topics, UnconfirmedFrame
 
             await Task.Delay(_replyPause).ConfigureAwait(false);
         }
+    }
+
+    private Task SendAfterJoin(Frame frame, byte[] bytes) => AfterJoin(() => SendNow(frame, bytes)).Unwrap();
+
+    private Task SendNow(Frame frame, byte[] bytes)
+    {
+        var sending = frame.Kind is FrameKind.ToConnection or FrameKind.Cancel && LocationOf(frame.Target) is { } node
+            ? SendCountedAsync(node, topics.Hub, bytes)
+            : SendCountedAsync(node: null, topics.Of(frame.Kind, frame.Target), bytes);
+        if (sending.IsFaulted)
+        {
+            sending.GetAwaiter().GetResult();
+        }
+
+        return unconfirmed.IsFull ? sending : Task.CompletedTask;
     }
 
     private ValueTask<SendReceipt> SendToAsync(NodeId node, byte[] bytes) => mesh.SendToAsync(node, bytes, MessageProfile.Control, topics.Hub, _oneLane);

@@ -18,9 +18,26 @@ internal sealed class RemoteCalls : IDisposable
         _ = WatchMembersAsync();
     }
 
-    /// <summary>Sends a call at once, and returns its reply; <see langword="null"/> if no live instance has the connection.</summary>
+    /// <summary>Sends a call, and returns its reply; <see langword="null"/> if no live instance has the connection.</summary>
     /// <exception cref="IOException">The call has failed, or an instance cannot be reached. It may have been performed.</exception>
-    public async Task<Frame?> CallAsync(Frame frame, TimeSpan timeout, CancellationToken cancellationToken)
+    public Task<Frame?> CallAsync(Frame frame, TimeSpan timeout, CancellationToken cancellationToken) => _sender.AfterJoin(() => CallNowAsync(frame, timeout, cancellationToken)).Unwrap();
+
+    public void TakeReply(NodeId sender, Frame reply)
+    {
+        var call = _calls.GetValueOrDefault(reply.CallId);
+        if (reply.Kind == FrameKind.NotHere)
+        {
+            call?.Exclude(sender, mayHaveConnection: false);
+            return;
+        }
+
+        _sender.SetLocation(reply.Target, sender);
+        call?.TrySetResult(reply);
+    }
+
+    public void Dispose() => _disposed.Cancel();
+
+    private async Task<Frame?> CallNowAsync(Frame frame, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var location = _sender.LocationOf(frame.Target);
         var asked = _mesh.Members.Where(member => location is null ? IsOtherLiveMember(member) : member.Id == location).ToArray();
@@ -39,21 +56,6 @@ internal sealed class RemoteCalls : IDisposable
             _calls.TryRemove(frame.CallId, out _);
         }
     }
-
-    public void TakeReply(NodeId sender, Frame reply)
-    {
-        var call = _calls.GetValueOrDefault(reply.CallId);
-        if (reply.Kind == FrameKind.NotHere)
-        {
-            call?.Exclude(sender, mayHaveConnection: false);
-            return;
-        }
-
-        _sender.SetLocation(reply.Target, sender);
-        call?.TrySetResult(reply);
-    }
-
-    public void Dispose() => _disposed.Cancel();
 
     private bool IsOtherLiveMember(MemberInfo member) => member.Id != _self && member.State is MemberState.Alive or MemberState.Suspect;
 
