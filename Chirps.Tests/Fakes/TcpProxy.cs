@@ -10,14 +10,13 @@ internal sealed class TcpProxy : IDisposable
 
     private readonly TcpListener _listener;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly IPEndPoint _server;
     private int _accepted;
 
     /// <param name="server">The address to which connections are forwarded.</param>
     /// <param name="port">The port of the proxy; 0 for any.</param>
     public TcpProxy(IPEndPoint server, int port = 0)
     {
-        _server = server;
+        Server = server;
         _listener = new TcpListener(IPAddress.Loopback, port);
         _listener.Start();
         EndPoint = (IPEndPoint)_listener.LocalEndpoint;
@@ -25,6 +24,9 @@ internal sealed class TcpProxy : IDisposable
     }
 
     public IPEndPoint EndPoint { get; }
+
+    /// <summary>The target of new connections.</summary>
+    public IPEndPoint Server { get; set; }
 
     /// <summary>How many connections the proxy has accepted.</summary>
     public int Accepted => Volatile.Read(ref _accepted);
@@ -65,7 +67,7 @@ internal sealed class TcpProxy : IDisposable
         try
         {
             client.NoDelay = true;
-            await server.ConnectAsync(_server, stop).ConfigureAwait(false);
+            await server.ConnectAsync(Server, stop).ConfigureAwait(false);
 
             // Like common proxies, it ends both directions at the first error.
             var (up, down) = (CopyAsync(client, server, stop), CopyAsync(server, client, stop));

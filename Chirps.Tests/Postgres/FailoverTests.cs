@@ -1,12 +1,15 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Net;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
 using Chirps.Postgres;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
+using Npgsql;
 using Xunit.Abstractions;
 
 namespace Chirps.Tests.Postgres;
@@ -77,6 +80,69 @@ public sealed class FailoverTests(ITestOutputHelper output)
 
         await cluster.Primary.UntilAsync("select exists (select from chirps.progress where done = 1)");
         Assert.Equal(1, await cluster.Primary.ScalarAsync<long>("select count(*) from chirps.handled"));
+    }
+
+    [Theory]
+    [InlineData("select 1", 0)]
+    [InlineData("alter role app set synchronous_commit = off", 1)]
+    [InlineData("revoke execute on function pg_walfile_name from public", 0)] // as on some hosted databases
+    public async Task A_new_connection_sets_groups_back_only_if_commits_of_their_handlers_can_be_lost(string setup, int failovers)
+    {
+        await using var server = await PostgresServer.StartAsync();
+        await server.ExecuteAsync($"create role app login password 'app'; grant all on database postgres to app; {setup}");
+        await using var kit = await StoreKit.OpenAsync(StoreKit.SettingsOf($"{server.ConnectionString};Username=app;Password=app"));
+
+        kit.Store.Database.Current!.End("test");
+
+        await MeshFixture.Eventually("it is connected again", () => kit.Store.Database.Sessions == 2);
+        Assert.Equal(failovers, kit.Store.Database.Failovers);
+    }
+
+    [Fact]
+    public async Task A_node_with_the_pool_of_the_application_follows_a_name_that_moves_away_from_a_standby()
+    {
+        await using var cluster = await PostgresCluster.StartAsync(standbys: 1);
+        using var name = new TcpProxy(IPEndPoint.Parse(cluster.Standbys[0].Host));
+        await using var pool = NpgsqlDataSource.Create(PostgresServer.ConnectionStringOf(name.EndPoint.ToString()));
+        await using var kit = new StoreKit(StoreKit.SettingsOf(cluster.ConnectionString) with { Hosts = [PostgresHost.Of(pool)] });
+        await MeshFixture.Eventually("it finds the standby", () => kit.Store.Database.Failure == "it is a standby, or read-only");
+
+        name.Server = IPEndPoint.Parse(cluster.Primary.Host);
+
+        await MeshFixture.Eventually("it is connected", () => kit.Store.IsConnected);
+    }
+
+    [Fact]
+    public async Task A_transaction_on_a_former_primary_that_still_runs_is_refused()
+    {
+        await using var cluster = await PostgresCluster.StartAsync(standbys: 1, isSynchronous: false);
+        await (await StoreKit.OpenAsync(StoreKit.SettingsOf(cluster.ConnectionString) with { Cluster = "chirps" })).DisposeAsync();
+        await cluster.Standbys[0].UntilAsync("select exists (select from chirps.clusters)");
+        await using var stale = await cluster.Primary.OpenAsync();
+        await cluster.FailOverAsync();
+        await using var hosts = new MeshHosts { Postgres = options => options.ConnectionString = cluster.Primary.ConnectionString };
+        var mesh = (await hosts.StartAsync("a"))[0];
+        await using var fresh = await cluster.Primary.OpenAsync();
+        await using var kept = await fresh.BeginTransactionAsync();
+        await using var lost = await stale.BeginTransactionAsync();
+
+        await mesh.PublishAsync(kept, "orders", 1);
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => mesh.PublishAsync(lost, "orders", 2));
+
+        Assert.Contains("former primary", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_warning_that_does_not_concern_the_standbys_fails_no_commit()
+    {
+        await using var server = await PostgresServer.StartAsync();
+        await using var kit = await StoreKit.OpenAsync(StoreKit.SettingsOf(server.ConnectionString));
+        await server.ExecuteAsync("create function warn() returns trigger language plpgsql as $$ begin raise warning 'vacuum soon'; return null; end $$");
+        await server.ExecuteAsync("create trigger warn after insert on chirps.messages execute function warn()");
+
+        await kit.AppendAsync(0, 1);
+
+        Assert.Equal(["0"], await kit.AllAsync());
     }
 
     [Fact]

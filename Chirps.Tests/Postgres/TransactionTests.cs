@@ -1,9 +1,13 @@
 using System.Collections.Concurrent;
+using System.Transactions;
 using Chirps.Iggy.Durable;
 using Chirps.Postgres;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Npgsql;
 
 namespace Chirps.Tests.Postgres;
 
@@ -116,6 +120,54 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
         await MeshFixture.Eventually("it is handled", () => _handled.Contains(7));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)] // as that of EF Core
+    public async Task A_connection_publishes_with_its_TransactionScope_and_never_without_a_transaction(bool isOpen)
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var consumer = Consume(mesh);
+        await using var pool = NpgsqlDataSource.Create(_server.ConnectionString);
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => SendAsync(1));
+        using (new TransactionScope(TransactionScopeAsyncFlowOption.Enabled))
+        {
+            await SendAsync(2);
+        }
+
+        using (var scope = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled))
+        {
+            await SendAsync(3);
+            await SendAsync(4);
+            scope.Complete();
+        }
+
+        await MeshFixture.Eventually("the last one is handled", () => _handled.Contains(4));
+        Assert.Equal([3, 4], _handled);
+
+        async Task SendAsync(int number)
+        {
+            await using var connection = isOpen ? await pool.OpenConnectionAsync() : pool.CreateConnection();
+            await mesh.PublishAsync(connection, "orders", number, _key);
+        }
+    }
+
+    [Fact]
+    public async Task A_backlog_that_moves_slowly_has_the_age_of_its_oldest_message()
+    {
+        await using var kit = await StoreKit.OpenAsync(StoreKit.SettingsOf(_server.ConnectionString, SharedServer.NewName()));
+        var clock = new FakeTimeProvider();
+        await using var mover = new PendingMover(kit.Store, clock, NullLogger.Instance);
+        PendingRange[] polls = [new(1, 100), new(40, 120), new(80, 140), new(130, 160), default];
+
+        Assert.Equal([0, 20, 40, 20, 0], Array.ConvertAll(polls, pending =>
+        {
+            clock.Advance(TimeSpan.FromSeconds(20));
+            mover.Found(pending);
+            return (int)mover.Age.TotalSeconds;
+        }));
+    }
+
     [Fact]
     public async Task Every_refusal_throws()
     {
@@ -155,7 +207,9 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
         await using var second = await _server.OpenAsync();
         await using (var failed = await connection.BeginTransactionAsync())
         {
+            await connection.ExecuteAsync("set local synchronous_commit = off", CancellationToken.None);
             Assert.True(await message.TryMarkHandledAsync(failed));
+            Assert.Equal("local", await connection.ScalarAsync<string>("show synchronous_commit", CancellationToken.None));
         }
 
         await using var transaction = await connection.BeginTransactionAsync();

@@ -10,9 +10,6 @@ namespace Chirps.Postgres;
 /// <summary>Publishes and handles messages in the application's own transaction. With EF Core, pass <c>transaction.GetDbTransaction()</c>.</summary>
 public static class TransactionExtensions
 {
-    /// <summary>Each statement has an effect only in the database that the node uses.</summary>
-    private const string IfOwnStore = "from chirps.clusters where name = $1 and created = $2 and current_database()::text = $3";
-
     private static readonly ConditionalWeakTable<object, ConsumedIn> _consumed = [];
 
     /// <summary>
@@ -29,28 +26,12 @@ public static class TransactionExtensions
     /// <exception cref="InvalidOperationException">The channels of the mesh are not in this database, or the transaction has ended.</exception>
     /// <exception cref="NpgsqlException">The statement has failed.</exception>
     public static async Task<Guid> PublishAsync<T>(this IMesh mesh, DbTransaction transaction, string channel, T message, SendOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(mesh);
-        if (mesh is not Mesh { StoreLink: PostgresLink link } own)
-        {
-            throw new InvalidOperationException("Publishing in a transaction needs channels in PostgreSQL. Call AddChirpsPostgres(), and use the IMesh of that host.");
-        }
+        => await PublishAsync(mesh, UserTransaction.Of(transaction), channel, message, options, cancellationToken).ConfigureAwait(false);
 
-        var outgoing = own.Prepare(channel, message, options);
-        var (layout, columns) = (link.LayoutOf(channel), MessageColumns.Of([outgoing.Encoded]));
-        var hash = (long)XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(outgoing.OrderingKey));
-        var id = await RunAsync<long>(
-            link,
-            transaction,
-            $"""
-            insert into chirps.pending (cluster, channel, partitions, retention, key_hash, origin, id, headers, payload)
-            select name, $4, $5, $6, $7, $8, $9, $10, $11 {IfOwnStore} returning pg_current_xact_id()::text::bigint
-            """,
-            [Encoding.UTF8.GetBytes(channel), layout.Partitions, PostgresStore.Microseconds(layout.Retention), hash, columns.Origins[0], outgoing.Id, columns.Headers[0], columns.Payloads[0]],
-            cancellationToken).ConfigureAwait(false);
-        link.Watch(id);
-        return outgoing.Id;
-    }
+    /// <summary>The same in the transaction that a connection is in, such as that of a <c>TransactionScope</c>. With EF Core, pass <c>context.Database.GetDbConnection()</c>.</summary>
+    /// <exception cref="InvalidOperationException">The channels of the mesh are not in this database, or the connection is in no transaction.</exception>
+    public static async Task<Guid> PublishAsync<T>(this IMesh mesh, DbConnection connection, string channel, T message, SendOptions? options = null, CancellationToken cancellationToken = default)
+        => await PublishAsync(mesh, UserTransaction.Of(connection), channel, message, options, cancellationToken).ConfigureAwait(false);
 
     /// <summary>
     /// Records in the handler's transaction that its group has handled a message. If another transaction is recording the same message, waits for its end.
@@ -63,6 +44,39 @@ public static class TransactionExtensions
     /// <exception cref="InvalidOperationException">The message is not from a consumer of a channel in this database, or the transaction has ended.</exception>
     /// <exception cref="NpgsqlException">The statement has failed.</exception>
     public static async Task<bool> TryMarkHandledAsync<T>(this MeshMessage<T> message, DbTransaction transaction, CancellationToken cancellationToken = default)
+        => await TryMarkHandledAsync(message, UserTransaction.Of(transaction), cancellationToken).ConfigureAwait(false);
+
+    /// <summary>The same in the transaction that a connection is in, such as that of a <c>TransactionScope</c>.</summary>
+    /// <exception cref="InvalidOperationException">The message is not from a consumer of a channel in this database, or the connection is in no transaction.</exception>
+    public static async Task<bool> TryMarkHandledAsync<T>(this MeshMessage<T> message, DbConnection connection, CancellationToken cancellationToken = default)
+        => await TryMarkHandledAsync(message, UserTransaction.Of(connection), cancellationToken).ConfigureAwait(false);
+
+    internal static void Remember(object message, ConsumedIn consumed) => _consumed.Add(message, consumed);
+
+    private static async Task<Guid> PublishAsync<T>(IMesh mesh, UserTransaction transaction, string channel, T message, SendOptions? options, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(mesh);
+        if (mesh is not Mesh { StoreLink: PostgresLink link } own)
+        {
+            throw new InvalidOperationException("Publishing in a transaction needs channels in PostgreSQL. Call AddChirpsPostgres(), and use the IMesh of that host.");
+        }
+
+        var outgoing = own.Prepare(channel, message, options);
+        var (layout, columns) = (link.LayoutOf(channel), MessageColumns.Of([outgoing.Encoded]));
+        var hash = (long)XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(outgoing.OrderingKey));
+        var id = await transaction.RunAsync<long>(
+            link,
+            $"""
+            insert into chirps.pending (cluster, channel, partitions, retention, key_hash, origin, id, headers, payload)
+            select name, $4, $5, $6, $7, $8, $9, $10, $11 {UserTransaction.IfOwnStore} returning pg_current_xact_id()::text::bigint
+            """,
+            [Encoding.UTF8.GetBytes(channel), layout.Partitions, PostgresStore.Microseconds(layout.Retention), hash, columns.Origins[0], outgoing.Id, columns.Headers[0], columns.Payloads[0]],
+            cancellationToken).ConfigureAwait(false);
+        link.Watch(id);
+        return outgoing.Id;
+    }
+
+    private static async Task<bool> TryMarkHandledAsync<T>(MeshMessage<T> message, UserTransaction transaction, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(message);
         if (!_consumed.TryGetValue(message, out var consumed))
@@ -75,50 +89,17 @@ public static class TransactionExtensions
             throw new InvalidOperationException("The message has no id, because it was not published by Chirps.");
         }
 
-        var added = await RunAsync<long[]>(
+        // If a crash lost this commit after it has returned, the group would still count the message as handled.
+        var added = await transaction.RunAsync<long[]>(
             consumed.Link,
-            transaction,
             $"""
-            with added as (insert into chirps.handled select $4, name, $5, $6, now() + $7 * interval '1 second' {IfOwnStore} on conflict do nothing returning 1)
-            select array[(select count(*) from added)] {IfOwnStore}
+            with added as (insert into chirps.handled select $4, name, $5, $6, now() + $7 * interval '1 second' {UserTransaction.IfOwnStore} on conflict do nothing returning 1)
+            select array[(select count(*) from added)], case when current_setting('synchronous_commit') = 'off' then set_config('synchronous_commit', 'local', true) end
+            {UserTransaction.IfOwnStore}
             """,
             [message.MessageId, Encoding.UTF8.GetBytes(consumed.Channel), Encoding.UTF8.GetBytes(consumed.Group), consumed.Link.KeepHandled.TotalSeconds],
             cancellationToken).ConfigureAwait(false);
         return added[0] > 0;
-    }
-
-    internal static void Remember(object message, ConsumedIn consumed) => _consumed.Add(message, consumed);
-
-    private static async Task<T> RunAsync<T>(PostgresLink link, DbTransaction transaction, string sql, object[] arguments, CancellationToken cancellationToken)
-    {
-        var connection = ConnectionOf(transaction);
-        var store = await link.KnownSessionAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            object[] all = [Encoding.UTF8.GetBytes(link.Stream), store.Created, store.Facts.Database, .. arguments];
-            var result = await connection.ScalarAsync<T>(link.Schema.Qualify(sql), cancellationToken, all).ConfigureAwait(false);
-            return EqualityComparer<T>.Default.Equals(result, default) ? throw OtherDatabase(null) : result;
-        }
-        catch (PostgresException missing) when (missing.SqlState == PostgresErrorCodes.UndefinedTable)
-        {
-            throw OtherDatabase(missing);
-        }
-
-        InvalidOperationException OtherDatabase(Exception? cause)
-            => new($"The transaction is in {connection.Host}:{connection.Port}/{connection.Database}, which is not the database of this node's channels, {store.Host.Address}.", cause);
-    }
-
-    private static NpgsqlConnection ConnectionOf(DbTransaction transaction)
-    {
-        ArgumentNullException.ThrowIfNull(transaction);
-        if (transaction is not NpgsqlTransaction own)
-        {
-            throw new ArgumentException($"The transaction must be one of Npgsql, and is a {transaction.GetType().Name}.", nameof(transaction));
-        }
-
-        // This throws after a commit or a rollback. The connection would then commit the statement by itself.
-        _ = own.IsolationLevel;
-        return own.Connection!;
     }
 }
 

@@ -36,7 +36,7 @@ internal sealed class Database : IAsyncDisposable
     /// <summary>Counts the sessions.</summary>
     public long Sessions => Interlocked.Read(ref _sessions);
 
-    /// <summary>Counts the sessions that are not known to be on the timeline of the one before.</summary>
+    /// <summary>Counts the sessions that are not known to have all commits of the one before.</summary>
     public long Failovers => Interlocked.Read(ref _failovers);
 
     /// <summary>Why the last session has ended, or the last attempt has failed; <see langword="null"/> before the first result, and during a session.</summary>
@@ -184,6 +184,7 @@ internal sealed class Database : IAsyncDisposable
             var hasNameMoved = found.Host == session.Host && found.Facts.System != session.Facts.System;
             if (hasNameMoved || found.Facts.Succeeds(session.Facts))
             {
+                session.Host.ClearPool();
                 session.End($"another server has become the primary, at {found.Host.Address}");
             }
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Transactions;
 using Npgsql;
 
@@ -10,6 +11,10 @@ namespace Chirps.Postgres;
 /// <param name="IsOwned">Whether Chirps has created the source, rather than the application.</param>
 internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, bool IsOwned)
 {
+    private const int ClearPauseMilliseconds = 3000;
+
+    private readonly StrongBox<long> _mayClearAt = new();
+
     /// <summary>Returns each host of a connection string. Npgsql's own choice among them would wait for a frozen one, and return to a former primary.</summary>
     /// <exception cref="FormatException">The text is not valid.</exception>
     public static PostgresHost[] AllOf(string text)
@@ -43,6 +48,16 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
             using var outsideOfCaller = new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
             await connection.OpenAsync(limited).ConfigureAwait(false);
             return new ServerConnection(this, connection, await ServerFacts.ReadAsync(connection, limited).ConfigureAwait(false));
+        }
+    }
+
+    /// <summary>Makes the application's pool open new connections, at most every few seconds. Its old ones stay with a former primary after the name has moved.</summary>
+    public void ClearPool()
+    {
+        if (!IsOwned && Environment.TickCount64 >= _mayClearAt.Value)
+        {
+            _mayClearAt.Value = Environment.TickCount64 + ClearPauseMilliseconds;
+            Task.Run(Source.Clear).Ignore(); // closing can wait for the server
         }
     }
 

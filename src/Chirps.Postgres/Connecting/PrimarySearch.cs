@@ -43,6 +43,11 @@ internal static class PrimarySearch
     private static async Task CloseUnlessChosenAsync(Task<ServerConnection> attempt, ServerConnection? chosen)
     {
         var server = await attempt.ConfigureAwait(false);
+        if (!server.Facts.IsWritable)
+        {
+            server.Host.ClearPool();
+        }
+
         if (!ReferenceEquals(server, chosen))
         {
             server.Connection.CloseSoon();

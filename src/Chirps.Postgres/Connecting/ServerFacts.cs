@@ -14,11 +14,20 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
 {
     public const int OldestVersion = 15;
 
+    /// <summary>An expression for <see cref="Timeline"/>.</summary>
+    public const string TimelineSql = "('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint";
+
     /// <summary>Shared by a primary and its standbys; 0 if the server does not tell.</summary>
     public long System { get; init; }
 
     /// <summary>Grows with each promotion; 0 if the server does not tell.</summary>
     public long Timeline { get; init; }
+
+    /// <summary>When its process started, in microseconds. Only read if the timeline is not known.</summary>
+    public long StartedAt { get; init; }
+
+    /// <summary>Whether commits by default return before they are on disk, so that a crash loses those of the application.</summary>
+    public bool CommitsLazily { get; init; }
 
     /// <summary>Why Chirps cannot use the server; <see langword="null"/> if it can.</summary>
     public string? Problem => this switch
@@ -41,14 +50,22 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
         var values = await connection.ScalarAsync<string[]>(
             """
             select array[current_setting('server_version_num'), current_database()::text, current_setting('transaction_read_only'), current_setting('default_transaction_isolation'),
-              current_setting('synchronous_standby_names'), current_setting('fsync')]
+              current_setting('synchronous_standby_names'), current_setting('fsync'), current_setting('synchronous_commit')]
             """,
             cancellationToken).ConfigureAwait(false);
         var facts = new ServerFacts(int.Parse(values[0], CultureInfo.InvariantCulture) / 10_000, values[1], values[2] == "off", values[3] == "read committed", values[4].Length > 0, values[5] == "on");
-        return !facts.IsWritable ? facts : facts with
+        if (!facts.IsWritable)
+        {
+            return facts;
+        }
+
+        var timeline = await TryAsync($"select {TimelineSql}").ConfigureAwait(false);
+        return facts with
         {
             System = await TryAsync("select system_identifier from pg_control_system()").ConfigureAwait(false),
-            Timeline = await TryAsync("select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint").ConfigureAwait(false),
+            Timeline = timeline,
+            StartedAt = timeline == 0 ? await TryAsync("select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint").ConfigureAwait(false) : 0,
+            CommitsLazily = values[6] == "off",
         };
 
         async Task<long> TryAsync(string sql)
@@ -69,7 +86,8 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
     public bool Succeeds(ServerFacts other) => System == other.System && Timeline > other.Timeline;
 
     /// <summary>Whether this server is known to have all that another one has committed.</summary>
-    public bool Continues(ServerFacts other) => Timeline != 0 && (System, Timeline) == (other.System, other.Timeline);
+    public bool Continues(ServerFacts other)
+        => !other.CommitsLazily && !CommitsLazily && (Timeline, StartedAt) != (0, 0) && (System, Timeline, StartedAt) == (other.System, other.Timeline, other.StartedAt);
 
     /// <summary>Whether a connection with these facts can be used beside one with the others.</summary>
     public bool Matches(ServerFacts other) => (System, Timeline, IsWritable, IsReadCommitted) == (other.System, other.Timeline, other.IsWritable, other.IsReadCommitted);

@@ -93,6 +93,7 @@ internal sealed class Session
         var opened = await host.OpenAsync(timeout, stopping).ConfigureAwait(false);
         if (!opened.Facts.Matches(facts))
         {
+            host.ClearPool();
             opened.Connection.CloseSoon();
             throw new InvalidOperationException("its name leads to another server now");
         }

@@ -32,7 +32,7 @@ internal sealed record Statement(string Sql, params object[] Arguments)
             batch.BatchCommands.Add(new NpgsqlBatchCommand("commit"));
         }
 
-        // A commit whose wait for a standby is canceled reports success. The only sign is a warning, in the language of the server.
+        // A commit whose wait for a standby is canceled reports success. The only sign is a warning, whose text is in the language of the server.
         string? warning = null;
         connection.Notice += Note;
         try
@@ -59,8 +59,11 @@ internal sealed record Statement(string Sql, params object[] Arguments)
             connection.Notice -= Note;
         }
 
-        void Note(object sender, NpgsqlNoticeEventArgs notice) => warning ??= notice.Notice.InvariantSeverity == "WARNING" ? notice.Notice.MessageText : null;
+        void Note(object sender, NpgsqlNoticeEventArgs notice) => warning ??= MayConcernCommit(notice.Notice) ? notice.Notice.MessageText : null;
     }
+
+    /// <summary>Other warnings, such as those before a wraparound, can come with every commit.</summary>
+    private static bool MayConcernCommit(PostgresNotice notice) => notice.InvariantSeverity == "WARNING" && notice.Routine?.Contains("SyncRep", StringComparison.Ordinal) != false;
 }
 
 /// <summary>Ways to read the result of a <see cref="Statement"/>.</summary>

@@ -14,6 +14,7 @@ internal sealed partial class PendingMover : IAsyncDisposable
     private const int WatchedMax = 1024;
 
     private const int WatchMilliseconds = 60_000;
+    private const int SightingsMax = 86_400;
 
     private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan _longestPause = TimeSpan.FromMilliseconds(50);
@@ -27,7 +28,9 @@ internal sealed partial class PendingMover : IAsyncDisposable
     private readonly ConcurrentDictionary<long, long> _watchedSince = new();
     private readonly ChangeSignal _wanted = new();
     private readonly GuardedLoop _loop;
-    private volatile Oldest? _oldest;
+    private readonly Queue<Sighting> _sightings = new();
+    private volatile Sighting? _oldest;
+    private bool _isLogged;
     private volatile string? _failure;
 
     public PendingMover(PostgresStore store, TimeProvider time, ILogger log)
@@ -52,21 +55,28 @@ internal sealed partial class PendingMover : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes the result of <see cref="PostgresStore.PollAsync"/>.</summary>
-    public void Found(long pending)
+    /// <summary>Takes the result of <see cref="PostgresStore.PollAsync"/>. One call at a time.</summary>
+    public void Found(PendingRange pending)
     {
-        if (_oldest?.Number != pending)
+        while (_sightings.TryPeek(out var first) && (pending.Oldest == 0 || first.Newest < pending.Oldest))
         {
-            _oldest = pending == 0 ? null : new Oldest(pending, _time.GetTimestamp());
+            _sightings.Dequeue();
         }
 
-        if (_oldest is { IsLogged: false } oldest && Problem is { } problem)
+        if (pending.Oldest != 0 && _sightings.Count < SightingsMax)
         {
-            _oldest = oldest with { IsLogged = true };
+            _sightings.Enqueue(new Sighting(pending.Newest, _time.GetTimestamp()));
+        }
+
+        _oldest = _sightings.FirstOrDefault();
+        var problem = Problem;
+        if (problem is not null && !_isLogged)
+        {
             LogWaiting(_log, problem);
         }
 
-        if (pending != 0)
+        _isLogged = problem is not null;
+        if (_oldest is not null)
         {
             _wanted.Raise();
         }
@@ -116,6 +126,6 @@ internal sealed partial class PendingMover : IAsyncDisposable
     [LoggerMessage(3302, LogLevel.Warning, "Messages that were published in transactions are late: {Why}")]
     private static partial void LogWaiting(ILogger logger, string why);
 
-    /// <summary>The oldest pending message, and when this node first saw it as that.</summary>
-    private sealed record Oldest(long Number, long SeenAt, bool IsLogged = false);
+    /// <summary>The messages up to a number were pending at a time.</summary>
+    private sealed record Sighting(long Newest, long SeenAt);
 }

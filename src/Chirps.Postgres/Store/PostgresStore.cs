@@ -118,18 +118,18 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     public Task<ulong> WaitForChangeAsync(ulong seen, TimeSpan time) => throw new NotSupportedException($"The store has no {nameof(StoreTraits.ReportsChanges)}.");
 
     /// <summary>Wakes the readers of all changed partitions, with one statement.</summary>
-    /// <returns>The number of the oldest pending message; 0 if there is none.</returns>
-    public async Task<long> PollAsync(CancellationToken cancellationToken)
+    public async Task<PendingRange> PollAsync(CancellationToken cancellationToken)
     {
         var awaited = Waits.ListAwaited();
         var poll = new Statement(
-            "select * from chirps.poll($1, $2, $3, $4, $5)",
+            "select changed, pending, case when pending > 0 then (select max(seq) from chirps.pending where cluster = $1) else 0 end from chirps.poll($1, $2, $3, $4, $5)",
             _cluster,
             awaited.Select(static one => Bytes(one.Partition.Channel)).ToArray(),
             awaited.Select(static one => (int)one.Partition.Number).ToArray(),
             awaited.Select(static one => one.End.Next).ToArray(),
             awaited.Select(static one => one.End.StoredAt).ToArray());
-        var (changed, pending) = (await RunAsync(poll, Rows.Each(static row => (row.GetFieldValue<int[]>(0), row.GetInt64(1))), cancellationToken).ConfigureAwait(false))[0];
+        var read = Rows.Each(static row => (row.GetFieldValue<int[]>(0), new PendingRange(row.GetInt64(1), row.GetInt64(2))));
+        var (changed, pending) = (await RunAsync(poll, read, cancellationToken).ConfigureAwait(false))[0];
         Array.ForEach(changed, place => Waits.Wake(awaited[place - 1].Partition));
         return pending;
     }

@@ -1,0 +1,90 @@
+using System.Data;
+using System.Data.Common;
+using System.Globalization;
+using System.Text;
+using Npgsql;
+
+namespace Chirps.Postgres;
+
+/// <summary>Runs a statement in a transaction of the application, but only if that is in the store of the node.</summary>
+/// <param name="Connection">Its connection.</param>
+/// <param name="IsCertain">Whether the connection is known to be in a transaction.</param>
+internal readonly record struct UserTransaction(NpgsqlConnection Connection, bool IsCertain)
+{
+    /// <summary>Each statement contains this clause, so that it has an effect only in the database that the node uses.</summary>
+    public const string IfOwnStore = "from chirps.clusters where name = $1 and created = $2 and current_database()::text = $3";
+
+    /// <summary>Fails outside of a transaction, where the statement would commit by itself. The statement takes this lock anyway.</summary>
+    private const string RequireTransaction = "lock table chirps.clusters in access share mode";
+
+    public static UserTransaction Of(DbTransaction transaction)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        if (transaction is not NpgsqlTransaction own)
+        {
+            throw new ArgumentException($"The transaction must be one of Npgsql, and is a {transaction.GetType().Name}.", nameof(transaction));
+        }
+
+        // This throws after a commit or a rollback.
+        _ = own.IsolationLevel;
+        return new UserTransaction(own.Connection!, IsCertain: true);
+    }
+
+    public static UserTransaction Of(DbConnection connection)
+    {
+        ArgumentNullException.ThrowIfNull(connection);
+        return connection is NpgsqlConnection own
+            ? new UserTransaction(own, IsCertain: false)
+            : throw new ArgumentException($"The connection must be one of Npgsql, and is a {connection.GetType().Name}.", nameof(connection));
+    }
+
+    /// <summary>Runs a statement whose own arguments begin with <c>$4</c>, and returns its first value.</summary>
+    public async Task<T> RunAsync<T>(PostgresLink link, string sql, object[] arguments, CancellationToken cancellationToken)
+    {
+        var store = await link.KnownSessionAsync(cancellationToken).ConfigureAwait(false);
+        var statement = new NpgsqlBatchCommand(link.Schema.Qualify(WithTimeline(sql, store.Facts.Timeline)));
+        object[] all = [Encoding.UTF8.GetBytes(link.Stream), store.Created, store.Facts.Database, .. arguments];
+        Array.ForEach(all, argument => statement.Parameters.Add(new NpgsqlParameter { Value = argument }));
+        using var batch = new NpgsqlBatch(Connection) { BatchCommands = { statement } };
+        if (!IsCertain)
+        {
+            batch.BatchCommands.Insert(0, new NpgsqlBatchCommand(link.Schema.Qualify(RequireTransaction)));
+        }
+
+        // EF Core closes its connection between operations. Within a scope, Npgsql then returns the same one.
+        var opens = !IsCertain && Connection.State == ConnectionState.Closed;
+        await (opens ? Connection.OpenAsync(cancellationToken) : Task.CompletedTask).ConfigureAwait(false);
+        try
+        {
+            if (await batch.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is T result)
+            {
+                return result;
+            }
+
+            // A retry should not get another connection to a former primary. This cannot reach a data source that Chirps was not given.
+            NpgsqlConnection.ClearPool(Connection);
+            store.Host.ClearPool();
+            throw OtherDatabase(store, null);
+        }
+        catch (PostgresException missing) when (missing.SqlState is PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName)
+        {
+            throw OtherDatabase(store, missing);
+        }
+        catch (PostgresException none) when (none.SqlState == PostgresErrorCodes.NoActiveSqlTransaction)
+        {
+            throw new InvalidOperationException("The connection is in no transaction. Open it inside a TransactionScope that has TransactionScopeAsyncFlowOption.Enabled, and has not ended.", none);
+        }
+        finally
+        {
+            await (opens ? Connection.CloseAsync() : Task.CompletedTask).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Excludes a former primary that still runs. It has the same rows, and what it commits is lost.</summary>
+    private static string WithTimeline(string sql, long timeline) => timeline > 1
+        ? sql.Replace(IfOwnStore, string.Create(CultureInfo.InvariantCulture, $"{IfOwnStore} and {ServerFacts.TimelineSql} >= {timeline}"), StringComparison.Ordinal)
+        : sql;
+
+    private InvalidOperationException OtherDatabase(Session store, Exception? cause) => new(
+        $"The transaction is in {Connection.Host}:{Connection.Port}/{Connection.Database}, which is not the database of this node's channels, {store.Host.Address}, or is its former primary.", cause);
+}
