@@ -315,6 +315,93 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         Assert.Equal(1ul, (await b.Channels.MoveGroupAsync("jobs", "workers", ReplayStart.Now)).Skipped);
     }
 
+    [Fact]
+    [Expects(LogEvent.DurableHeldUp)]
+    [Trait("Group", "waits")]
+    public async Task A_pause_and_a_move_report_a_handler_that_ignores_its_token()
+    {
+        var a = await StartAsync("a");
+        var (started, ended) = (new TaskCompletionSource(), new TaskCompletionSource());
+        using var stuck = a.Mesh.Consume<int>("jobs", "workers", async (_, _, _) =>
+        {
+            started.TrySetResult();
+            await ended.Task;
+        }, new ConsumeOptions { HandoverTimeout = TimeSpan.Zero });
+        await a.Mesh.PublishAsync("jobs", 1);
+        await started.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        Assert.False(await a.Channels.PauseGroupAsync("jobs", "workers"));
+        await Assert.ThrowsAsync<ChannelException>(() => a.Channels.MoveGroupAsync("jobs", "workers", ReplayStart.Now));
+
+        ended.SetResult();
+        await MeshFixture.Eventually("a pause succeeds", () => a.Channels.PauseGroupAsync("jobs", "workers"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Trait("Group", "waits")]
+    public async Task A_handler_that_times_out_during_a_stop_cancels_no_other(bool isConsumer)
+    {
+        var a = await StartAsync("a");
+        var (tokens, failing, slow) = (new ConcurrentQueue<CancellationToken>(), new TaskCompletionSource(), new TaskCompletionSource());
+        using var reader = isConsumer
+            ? a.Mesh.Consume<int>("jobs", "workers", Handle, new ConsumeOptions { Concurrency = 2 })
+            : a.Mesh.Subscribe<int>("jobs", Handle, new SubscribeOptions { Concurrency = 2 });
+        for (var job = 1; job <= 2; job++)
+        {
+            await (isConsumer ? a.Mesh.PublishAsync("jobs", job) : a.Mesh.SendToAsync(a.Mesh.Self.Id, job, MessageProfile.Durable, "jobs"));
+            await MeshFixture.Eventually("it runs", () => tokens.Count == job);
+        }
+
+        a.Host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        await Task.Run(failing.SetCanceled); // the failure is handled within this call
+
+        Assert.False(tokens.Last().IsCancellationRequested);
+        slow.SetResult();
+        await a.Host.StopAsync();
+
+        ValueTask Handle(int job, MeshMessage<int> message, CancellationToken stop)
+        {
+            tokens.Enqueue(stop);
+            return new ValueTask(job == 1 ? failing.Task : slow.Task);
+        }
+    }
+
+    [Fact]
+    [Trait("Group", "waits")]
+    public async Task A_member_that_joins_and_leaves_again_cancels_no_long_handler()
+    {
+        var clock = new FastClock();
+        var (a, b) = (await StartAsync("a", claimSeconds: 3600, clock, partitions: 2), await StartAsync("b", claimSeconds: 3600, partitions: 2));
+        var (tokens, ended) = (new ConcurrentQueue<CancellationToken>(), new TaskCompletionSource());
+        using var first = a.Mesh.Consume<int>("jobs", "workers", async (job, _, stop) =>
+        {
+            tokens.Enqueue(stop);
+            await (job < 8 ? ended.Task.WaitAsync(stop) : Task.CompletedTask);
+        }, new ConsumeOptions { Concurrency = 16, WarnAfter = Timeout.InfiniteTimeSpan });
+        await HandleAsync(0);
+        var session = PrivateField.Get<GroupSession>(a.Host.Services.GetRequiredService<IggyBackendFactory>().Reading, "_session");
+        await using (Work(b.Mesh))
+        {
+            await MeshFixture.Eventually("a partition is requested", () => session.Read(static protocol => protocol.Members[0].Grants.Values.Any(static grant => grant.IsRevoked)));
+        }
+
+        await MeshFixture.Eventually("it has both again", () => session.Read(static protocol => protocol.Members[0].Assignment.Distinct().Count() == 1));
+        clock.Skip(2 * new ConsumeOptions().HandoverTimeout);
+        await HandleAsync(8);
+        await HandleAsync(16);
+
+        Assert.DoesNotContain(tokens, static token => token.IsCancellationRequested);
+        ended.SetResult();
+
+        async Task HandleAsync(int from)
+        {
+            await Task.WhenAll(Enumerable.Range(from, 8).Select(job => a.Mesh.PublishAsync("jobs", job, new SendOptions(OrderingKey: $"key-{job}")).AsTask()));
+            await MeshFixture.Eventually("they have started", () => tokens.Count >= from + 8);
+        }
+    }
+
     private IMeshSubscription Work(IMesh mesh) => mesh.Consume<int>("jobs", "workers", (job, message, _) => Record(mesh, job, message));
 
     private ValueTask Record(IMesh mesh, int job, MeshMessage<int> message)

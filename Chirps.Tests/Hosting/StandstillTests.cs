@@ -120,6 +120,30 @@ public sealed class StandstillTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.ConsumerFailed, LogEvent.DurableHeldUp)]
+    public async Task An_outage_whose_failures_take_minutes_makes_no_dead_letters()
+    {
+        var dead = 0;
+        await PublishAsync(13, static job => $"{job}");
+        var options = new ConsumeOptions { WarnAfter = Timeout.InfiniteTimeSpan, OnError = (_, _) => Interlocked.Increment(ref dead) };
+
+        using var consumer = Mesh.Consume<int>("jobs", "workers", (job, message, _) =>
+        {
+            if (message.Attempt == 1 || (job, message.Attempt) == (0, 2))
+            {
+                _clock.Skip(TimeSpan.FromSeconds(100));
+                throw new TimeoutException();
+            }
+
+            _handled.Enqueue(job);
+            return default;
+        }, options);
+
+        await MeshFixture.Eventually("all are processed", () => _handled.Count + Volatile.Read(ref dead) == 13);
+        Assert.Equal(0, dead);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.DurableHeldUp)]
     public async Task A_probe_finds_the_good_message_behind_more_bad_ones_than_are_retried_at_once()
     {
         _released.SetResult();

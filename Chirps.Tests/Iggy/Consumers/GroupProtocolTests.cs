@@ -197,6 +197,23 @@ public sealed class GroupProtocolTests
         Assert.Equal(4000, timeouts.Current);
     }
 
+    [Theory]
+    [InlineData(4000)]
+    [InlineData(16_000)] // a handler still runs, so the session has not changed
+    public void A_return_to_the_normal_timeout_is_given_up_if_it_waits_for_a_handler(long ofSession)
+    {
+        const long Calm = ClaimTimeouts.CalmTime;
+        var timeouts = new ClaimTimeouts(4000);
+        timeouts.Lapsed(0, 4000, poolDelay: 1000);
+        timeouts.Observe(Calm, poolDelay: 0);
+        timeouts.ObserveSession(Calm, 16_000);
+
+        timeouts.ObserveSession(Calm + ClaimTimeouts.ReturnTime, ofSession);
+        timeouts.Observe(2 * Calm, poolDelay: 0);
+
+        Assert.Equal(ofSession, timeouts.Current);
+    }
+
     [Fact]
     public void An_entry_that_arrives_after_the_last_member_has_left_does_not_renew_the_session()
     {

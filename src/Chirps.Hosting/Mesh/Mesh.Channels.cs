@@ -68,7 +68,7 @@ internal sealed partial class Mesh
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout ?? TimeSpan.MaxValue, TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.HandoverTimeout, TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(HandlerTimeout.OrForever(options.WarnAfter), TimeSpan.Zero, nameof(options));
-        var outageExtension = HandlerTimeout.OrForever(options.OutageExtension ?? (options.Retry.HasLimit ? TimeSpan.Zero : TimeSpan.FromHours(1)));
+        var outageExtension = HandlerTimeout.OrForever(options.OutageExtension ?? (options.Retry.HasLimit ? TimeSpan.Zero : Outage.DefaultExtension));
         ArgumentOutOfRangeException.ThrowIfLessThan(outageExtension, TimeSpan.Zero, nameof(options));
         Action<ConsumedMessage, Exception>? givenUp = options.OnError is { } onError ? (message, exception) => onError(Raw(message), exception) : null;
         ConsumerHandler? consumer = null;
@@ -104,8 +104,8 @@ internal sealed partial class Mesh
             }
             catch (Exception exception) when (!cancellationToken.IsCancellationRequested && _handlers.IsCausedByStop(exception, _node.Ended))
             {
-                consumer?.Dispose(); // cancels this attempt, so the next member gets its message
-                throw;
+                consumer?.BeginStop(); // so the next member gets the message
+                throw new StoppedHandlerException(exception);
             }
         }
 

@@ -23,6 +23,9 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
     /// <summary>Whether the stop of the host has reported the unfinished messages.</summary>
     private volatile bool _isAbandoned;
 
+    /// <summary>Set when a Durable message is left to the next subscription. Later ones must not overtake it, while other messages have no second chance.</summary>
+    private volatile bool _leavesDurable;
+
     public MessageHandler(MeshSubscription subscription, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, SubscribeOptions options, HandlerServices services)
     {
         (_subscription, _handler, _options, _services) = (subscription, handler, options, services);
@@ -98,6 +101,11 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
     private async ValueTask HandleAsync(InboundMessage message)
     {
+        if (_leavesDurable && message.Profile == Profile.Durable)
+        {
+            return;
+        }
+
         var isProcessed = true;
         using (MeshTracing.Enter(message))
         {
@@ -126,7 +134,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                 }
                 catch (Exception exception) when (message.Profile == Profile.Durable && _services.LifeCycle.IsCausedByStop(exception, _services.Node.Ended))
                 {
-                    _ending.CancelGuarded();
+                    _leavesDurable = true;
                     return;
                 }
                 catch (Exception) when (_ending.IsCancellationRequested && message.Profile == Profile.Durable)
@@ -160,8 +168,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
             return;
         }
 
-        // Later messages must not overtake this one, which the next subscription gets again.
-        _ending.CancelGuarded();
+        _leavesDurable = true;
     }
 
     private void ReportDiscarded(int count) => _metrics.Losses.Report(LossCause.Unsubscribed, Topic, _isAbandoned ? 0 : count);

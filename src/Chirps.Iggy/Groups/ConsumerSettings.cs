@@ -34,3 +34,6 @@ internal sealed class UnreadableMessageException(Exception cause) : Exception(ca
 
 /// <summary>The error of a message whose attempts have ended with their processes.</summary>
 internal sealed class CrashedHandlerException(int crashes) : Exception($"The process ended or stalled during each of the last {crashes} attempts to handle the message.");
+
+/// <summary>The exception that is thrown when a handler has probably failed only because its host stops. The attempt does not count.</summary>
+internal sealed class StoppedHandlerException(Exception cause) : Exception(cause.Message, cause);

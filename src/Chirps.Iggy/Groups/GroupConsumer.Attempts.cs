@@ -24,7 +24,7 @@ internal sealed partial class GroupConsumer
             retryAfter = isHandled ? null : TimeSpan.Zero;
 
             // A canceled handler has not failed. Its message is handled again, by this member or the next one.
-            if (failure is not null && !attempt.Token.IsCancellationRequested)
+            if (failure is not (null or StoppedHandlerException) && !attempt.Token.IsCancellationRequested)
             {
                 retryAfter = await FailAsync(attempt, failure).ConfigureAwait(false);
             }

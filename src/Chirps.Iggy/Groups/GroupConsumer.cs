@@ -106,6 +106,12 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         var since = _services.Now;
         for (var ended = _attemptEnded.Next; IsRunning(); ended = _attemptEnded.Next)
         {
+            // A handover that is no longer wanted cancels nothing, as long as other keys are served.
+            if (partition.Claim.IsStillAssigned && !partition.Read(static work => work.IsDraining))
+            {
+                since = _services.Now;
+            }
+
             // Nothing starts in the last tenth of the time, so that short handlers are not canceled with the long ones.
             var left = _settings.HandoverTimeout - TimeSpan.FromMilliseconds(_services.Now - since);
             if (left <= _settings.HandoverTimeout / 10)

@@ -78,8 +78,13 @@ internal sealed partial class GroupMember : IAsyncDisposable
         _running = Task.WhenAll(Task.Run(() => _services.GuardAsync("Watching the channel of a group", WatchChannelAsync, _leaving.Token)), StartFollowing());
     }
 
-    /// <summary>Returns the partitions that it owns.</summary>
-    public IEnumerable<OwnedWork> Describe() => _session.Read(_ => _member.Grants.Keys.ToArray()).Select(partition => new OwnedWork(_member.Group, partition, OldestRunning?.Invoke(partition)));
+    /// <summary>Returns the partitions that it owns, and the released ones in which a handler has ignored its token.</summary>
+    public IEnumerable<OwnedWork> Describe()
+    {
+        var owned = _session.Read(_ => _member.Grants.Keys.ToArray());
+        return owned.Union(Enumerable.Range(0, Partitions)).Select(partition => new OwnedWork(_member.Group, partition, OldestRunning?.Invoke(partition)))
+            .Where(work => work.Running is not null || owned.Contains(work.Partition));
+    }
 
     /// <summary>Checks the channel now.</summary>
     public void Refresh() => _channelChanged.Raise();

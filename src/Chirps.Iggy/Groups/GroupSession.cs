@@ -210,12 +210,14 @@ internal sealed partial class GroupSession
             }
 
             _timeouts.Observe(now, _services.PoolDelay);
+            _timeouts.ObserveSession(now, _participant.Timeout);
             _participant.NextTimeout = _timeouts.Current;
             var entry = _participant.TakeEntry(now);
             var hasLapsed = now >= _participant.FreshUntil;
             _hasEnded = _participant.TryEnd(now);
             var deadline = hasLapsed ? _participant.NextDeadline : Math.Min(_participant.NextDeadline, _participant.FreshUntil);
-            return (_hasEnded ? null : entry, deadline);
+            var returnEnd = _participant.NextTimeout < _participant.Timeout ? now + ClaimTimeouts.ReturnTime : long.MaxValue;
+            return (_hasEnded ? null : entry, Math.Min(deadline, returnEnd));
         }
     }
 

@@ -9,6 +9,9 @@ internal sealed class Outage(long extension)
 {
     public const int KeysMin = 10;
 
+    /// <summary>The extension unless the application limits its retries.</summary>
+    public static readonly TimeSpan DefaultExtension = TimeSpan.FromHours(1);
+
     /// <summary>How long that many keys must fail. Until then the consumer runs at full speed, so that it passes a run of bad messages quickly.</summary>
     public const long DelayMilliseconds = 5000;
 
@@ -50,12 +53,12 @@ internal sealed class Outage(long extension)
     }
 
     /// <summary>Records how many keys have failed after <see cref="SucceededAt"/>. Call it about once a second while any do.</summary>
-    /// <returns>For how long it has probed since the last call.</returns>
+    /// <returns>The time that does not count against the failing keys. When probing begins, that is all of it: slow failures take long to reach enough keys.</returns>
     public long Observe(long now, int failingKeys)
     {
-        var probed = IsProbing ? now - _observedAt : 0;
+        var (wasProbing, probed) = (IsProbing, IsProbing ? now - _observedAt : 0);
         _since = failingKeys >= KeysMin ? _since ?? now : null;
         _observedAt = now;
-        return probed;
+        return IsProbing && !wasProbing ? extension : probed;
     }
 }

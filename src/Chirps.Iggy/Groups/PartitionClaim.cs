@@ -30,6 +30,9 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
     /// <summary>Whether a handler may start now, even though it may delay a handover.</summary>
     public bool MayServe => session.MayServe(member, grant, whileRevoked: true);
 
+    /// <summary>Whether nothing waits for the release of the partition.</summary>
+    public bool IsStillAssigned => session.Read(_ => grant is { IsAssigned: true, IsLost: false, IsDoubted: false });
+
     /// <summary>Whether the session has ended.</summary>
     public bool IsLost => session.Read(_ => grant.IsLost);
 

@@ -24,7 +24,7 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
 
         var hold = new GroupHold(backend, channel, group, partitions);
         await using var endHold = hold.ConfigureAwait(false);
-        return await hold.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return await HandlersEndAsync(hold, cancellationToken).ConfigureAwait(false);
     }
 
     public async Task ResumeAsync(CancellationToken cancellationToken)
@@ -63,9 +63,9 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
 
         var hold = new GroupHold(backend, channel, group, partitions);
         await using var endHold = hold.ConfigureAwait(false);
-        return await hold.WaitAsync(cancellationToken).ConfigureAwait(false)
+        return await HandlersEndAsync(hold, cancellationToken).ConfigureAwait(false)
             ? await MoveHeldAsync(hold, time, settings, cancellationToken).ConfigureAwait(false)
-            : throw Conflict("was not moved, because handlers are still running. The lag of its channel names them. They are canceled after their HandoverTimeout, or when their node stops");
+            : throw Conflict("was not moved, because handlers are still running. The lag or event 3276 names them. They are canceled after their HandoverTimeout, or when their node stops");
     }
 
     /// <summary>Removes a group, or another reader with this name.</summary>
@@ -87,6 +87,9 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
         await ForgetAsync(before.Position, cancellationToken).ConfigureAwait(false);
         return await store.RemoveReaderAsync(channel, group, cancellationToken).ConfigureAwait(false);
     }
+
+    private async Task<bool> HandlersEndAsync(GroupHold hold, CancellationToken cancellationToken)
+        => await hold.WaitAsync(cancellationToken).ConfigureAwait(false) && !await backend.Inquiry.HasRunningAsync(channel, group, cancellationToken).ConfigureAwait(false);
 
     private async Task<GroupMove> MoveHeldAsync(GroupHold hold, DateTimeOffset? time, GroupMoveSettings settings, CancellationToken cancellationToken)
     {

@@ -32,6 +32,11 @@ internal sealed class WorkInquiry(INodeContext node, ReadServices reading)
         bool MayPublish(MemberId member) => node.ClusterState.Of(member) is not { } state || MemberVersion.IsAtMost05(state) || state.Find(SharedSettings.Durable) is not null;
     }
 
+    /// <summary>Returns whether a member reports a running handler of a group. One that ignores its token keeps running after its partition was released.</summary>
+    public async Task<bool> HasRunningAsync(string channel, string group, CancellationToken cancellationToken)
+        => (await AskAllAsync(channel, _timeout, cancellationToken).ConfigureAwait(false)).SelectMany(static one => one.Work?.Owned ?? [])
+            .Any(one => one.Group == group && one.Running is not null);
+
     /// <summary>Adds the pause, the owners and their running messages to the lag of a group.</summary>
     /// <exception cref="StoreException">The store failed.</exception>
     public async Task<ConsumerLag> CompleteAsync(IChannelStore store, string channel, ConsumerLag lag, CancellationToken cancellationToken)

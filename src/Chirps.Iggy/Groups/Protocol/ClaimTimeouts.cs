@@ -14,6 +14,9 @@ internal sealed class ClaimTimeouts(long configured)
     /// <summary>The time without a lapse or a busy pool after which the configured timeout applies again.</summary>
     public const long CalmTime = 15 * 60_000;
 
+    /// <summary>How long the return to the configured timeout may wait for running handlers. The process claims no partition meanwhile.</summary>
+    public const long ReturnTime = 2000;
+
     private const int Growth = 4;
 
     /// <summary>Single lapses have other causes, such as a restart of the store. This many, each within two timeouts of the last one, do not.</summary>
@@ -22,6 +25,7 @@ internal sealed class ClaimTimeouts(long configured)
     private readonly long _configured = configured;
     private long _busyAt;
     private long? _lapsedAt;
+    private long? _returningSince;
     private int _lapses;
 
     public long Current { get; private set; } = configured;
@@ -60,6 +64,16 @@ internal sealed class ClaimTimeouts(long configured)
         else if (now - _busyAt >= CalmTime)
         {
             Current = _configured;
+        }
+    }
+
+    /// <summary>Records the timeout of the current session. If a long handler delays the change to a shorter one, that is put off for another calm time.</summary>
+    public void ObserveSession(long now, long timeout)
+    {
+        _returningSince = Current < timeout ? _returningSince ?? now : null;
+        if (now - _returningSince >= ReturnTime)
+        {
+            (Current, _busyAt, _returningSince) = (timeout, now, null);
         }
     }
 

@@ -324,7 +324,8 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
 
             foreach (var (partition, grant) in member.Grants.ToArray())
             {
-                if (!grant.IsRevoked && !IsAssigned(member, partition))
+                grant.IsAssigned = IsAssigned(member, partition);
+                if (!grant.IsRevoked && !grant.IsAssigned)
                 {
                     grant.IsRevoked = true;
                     Version++;

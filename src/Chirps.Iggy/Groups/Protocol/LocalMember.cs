@@ -42,6 +42,9 @@ internal sealed class Grant(ClaimRecord claim)
     /// <summary>Whether the partition must be released. No more work may start.</summary>
     public bool IsRevoked { get; set; }
 
+    /// <summary>Whether the member would claim the partition again after its release, as after a pause that has ended.</summary>
+    public bool IsAssigned { get; set; }
+
     /// <summary>Whether the session has ended. Another member may own the partition.</summary>
     public bool IsLost { get; set; }
 
