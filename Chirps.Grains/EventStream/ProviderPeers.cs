@@ -19,6 +19,7 @@ internal sealed class ProviderPeers(DeliveryServices services)
     private readonly Lock _gate = new();
     private volatile View _view = new([], [], long.MinValue);
     private volatile bool _isWithdrawn;
+    private long _announcedRun;
 
     public View Current => Environment.TickCount64 < _view.Until ? _view : Read();
 
@@ -29,9 +30,20 @@ internal sealed class ProviderPeers(DeliveryServices services)
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
         var node = services.Node;
-        await node.SetReservedAsync(_key, Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{services.Table.Run} {services.Cluster}")), cancellationToken);
+        await AnnounceAsync(cancellationToken);
         await UntilAsync(() => node.Joined.IsCompleted && node.Membership.Members.All(member => !member.IsPresent || node.ClusterState.Of(member.Id) is not null), cancellationToken);
         _ = Read();
+    }
+
+    /// <summary>Announces this silo unless that is up to date. The run of its cluster falls when it learns of a silo that has started earlier.</summary>
+    public async Task AnnounceAsync(CancellationToken cancellationToken)
+    {
+        var run = services.Table.Run;
+        if (run != _announcedRun && !_isWithdrawn)
+        {
+            await services.Node.SetReservedAsync(_key, Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{run} {services.Cluster}")), cancellationToken);
+            _announcedRun = run;
+        }
     }
 
     public void Listen() => services.Node.Requests.Respond(_topic, Take, isAnnounced: false);
@@ -127,7 +139,7 @@ internal sealed class ProviderPeers(DeliveryServices services)
                 }
             }
 
-            string[] others = [.. silos.OrderBy(static silo => silo.Run).Select(static silo => silo.Cluster).Except([services.Cluster])];
+            ClusterRun[] others = [.. silos.OrderBy(static silo => silo.Run).ExceptBy([services.Cluster], static silo => silo.Cluster).Select(static silo => new ClusterRun(silo.Cluster, silo.Run))];
             return _view = new View([.. silos], others.SequenceEqual(_view.OtherClusters) ? _view.OtherClusters : others, Environment.TickCount64 + PollMilliseconds);
         }
     }
@@ -135,7 +147,7 @@ internal sealed class ProviderPeers(DeliveryServices services)
     internal sealed record Silo(MemberId Node, string Cluster, long Run);
 
     /// <param name="Silos">The other silos.</param>
-    /// <param name="OtherClusters">The other clusters, oldest first. It is the same object until they change.</param>
+    /// <param name="OtherClusters">The other clusters with their runs, oldest first. It is the same object until they change.</param>
     /// <param name="Until">When it must be read again.</param>
-    internal sealed record View(Silo[] Silos, string[] OtherClusters, long Until);
+    internal sealed record View(Silo[] Silos, ClusterRun[] OtherClusters, long Until);
 }

@@ -32,8 +32,15 @@ internal sealed partial class Pump
         cancellationToken.ThrowIfCancellationRequested();
         await stream.RefreshAsync(cancellationToken);
         _subscriber.Subscription = Subscription;
-        if (IsRemoved || _subscriber.TryPassOver(messages[0]))
+        if (IsRemoved || Subscription.HasEndedAt(messages[0]) || _subscriber.TryPassOver(messages[0]))
         {
+            return 1;
+        }
+
+        if (Subscription is { Successor: not null, Record.Cluster: var cluster })
+        {
+            var cause = new StreamEventDeliveryFailureException($"Cluster '{cluster}' has stopped before it handled the event, and the grain has subscribed again after the event.");
+            await GiveUpAsync(messages[0], cause, attempts: 0, isRewind, cancellationToken);
             return 1;
         }
 
@@ -51,6 +58,7 @@ internal sealed partial class Pump
             if (done > 0)
             {
                 FailureOf(isRewind) = null;
+                Services.Outages.Succeed(Subscription.Grain.Type);
             }
 
             return done;
@@ -134,7 +142,13 @@ internal sealed partial class Pump
         var choice = Services.Retry.Choose(failure);
         (failing.Attempts, failing.Rejections) = (RetryRule.Next(failing.Attempts), 0);
         failing.Since ??= choice.IsFinal ? null : Services.Time.GetTimestamp();
-        var pause = Services.Retry.PauseAfter(failing.Attempts, Services.Time.GetElapsedTime(failing.Since ?? 0), Random.Shared.NextDouble(), choice);
+        var time = Services.Time.GetElapsedTime(failing.Since ?? 0);
+        if (!IsClient && !choice.IsFinal)
+        {
+            failing.Extension = Services.Outages.Fail(Subscription.Grain.Type, Subscription.Id, time) ?? failing.Extension;
+        }
+
+        var pause = Services.Retry.PauseAfter(failing.Attempts, time - failing.Extension, Random.Shared.NextDouble(), choice);
         if (MayReturn || (IsClient && failure is OrleansMessageRejectionException or SiloUnavailableException))
         {
             // Clients come and go in every rollout.
@@ -168,7 +182,7 @@ internal sealed partial class Pump
 
         _subscriber.Skip(message);
         var error = new StreamEventDeliveryFailureException($"An event of stream {Subscription.State.Stream} was skipped after its last attempt: {failure.Readable().Message}");
-        await _subscriber.ReportAsync(error, cancellationToken);
+        await (Subscription.Successor is null ? _subscriber.ReportAsync(error, cancellationToken) : Task.CompletedTask);
     }
 
     [LoggerMessage(4180, LogLevel.Information, "The subscription of client {Client} to stream {Stream} was removed, because the client is no longer connected")]
@@ -184,6 +198,9 @@ internal sealed partial class Pump
     private sealed class Failing
     {
         public long? Since { get; set; }
+
+        /// <summary>The part of the time since then that was an outage.</summary>
+        public TimeSpan Extension { get; set; }
 
         public int Attempts { get; set; }
 

@@ -1,9 +1,4 @@
-using System.Collections.Concurrent;
-using Chirps.Tests.Cluster;
 using Chirps.Tests.Node;
-using Microsoft.Extensions.DependencyInjection;
-using Orleans.Serialization;
-using Orleans.Storage;
 
 namespace Chirps.Tests.StreamProvider;
 
@@ -16,10 +11,7 @@ public sealed class BlueGreenTests
     [InlineData(true)]
     public async Task Each_subscriber_is_served_in_its_own_cluster_as_long_as_that_runs(bool hasPubSubStore)
     {
-        ConcurrentDictionary<string, (byte[] State, string Tag)> records = new();
-        Action<ISiloBuilder>? storage = hasPubSubStore
-            ? silo => silo.Services.AddKeyedSingleton<IGrainStorage>(StreamCluster.Events, (services, _) => new PersistentStorage(records, services.GetRequiredService<Serializer>()))
-            : null;
+        var storage = hasPubSubStore ? StreamCluster.NewPubSubStore() : null;
         await using var blue = new StreamCluster { Silos = 1, Configure = storage + StreamCluster.Without<AccountReader> };
         await using var green = new StreamCluster { Silos = 1, Configure = storage, Beside = blue };
         StreamId[] streams = [.. Enumerable.Range(1, 24).Select(static number => StreamId.Create(AccountReader.Namespace, new Guid(number, 0, 0, new byte[8])))];
@@ -40,5 +32,30 @@ public sealed class BlueGreenTests
         await Task.WhenAll(streams.Select(stream => blue.Ledger.Of($"old {stream}")).Concat(clients).Select(static inbox => inbox.AssertGetsAsync(1, 2, 3)));
         await Task.WhenAll(streams.Select(stream => blue.Ledger.Of($"new {stream}").AssertGetsAsync(3)));
         Assert.All(streams, stream => Assert.Equal([[1, 2], [1, 2], []], new[] { green.Ledger.Of(stream).Items, green.Ledger.Of($"new {stream}").Items, green.Ledger.Of($"old {stream}").Items }));
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerGaveUp)]
+    public async Task The_backlog_of_a_stopped_cluster_is_not_lost_and_a_later_one_with_its_id_inherits_nothing()
+    {
+        await using var staying = new StreamCluster { Silos = 1 };
+        await using var leaving = new StreamCluster { Silos = 1, Beside = staying, ClusterId = "blue" };
+        var prices = StreamId.Create("prices", "tea");
+        await staying.InitializeAsync();
+        await leaving.InitializeAsync();
+        await Task.WhenAll(leaving.Auditor("both").Subscribe(prices), leaving.Auditor("moving").Subscribe(prices));
+        await staying.DrainAsync();
+        await staying.Channels.PauseGroupAsync(staying.Channel, "orleans");
+        await staying.PublishAsync(prices, 1);
+        await staying.Auditor("both").Subscribe(prices);
+
+        await leaving.RestartAsync();
+        await staying.Channels.ResumeGroupAsync(staying.Channel, "orleans");
+        await staying.PublishAsync(prices, 2);
+        await staying.DrainAsync();
+
+        Assert.Equal([[1, 2], [2], []], new[] { staying.Ledger.Of("moving").Items, staying.Ledger.Of("both").Items, leaving.Ledger.Of("both").Items });
+        Assert.Equal(1, await staying.Channels.ResendAsync($"{staying.Channel}.dead"));
+        await staying.Ledger.Of("both").AssertGetsAsync(2, 1);
     }
 }

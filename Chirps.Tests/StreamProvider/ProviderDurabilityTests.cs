@@ -166,6 +166,19 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.ImplicitClassUnusable)]
+    public async Task A_key_that_does_not_fit_an_implicit_subscriber_reaches_the_others()
+    {
+        var stream = StreamId.Create(AccountReader.Namespace, "ann");
+        await _cluster.InitializeAsync();
+        var client = await _cluster.SubscribeAsync<int>(stream);
+
+        await _cluster.PublishAsync(stream, 1);
+
+        await client.AssertGetsAsync(1);
+    }
+
+    [Fact]
     [Expects(LogEvent.RewindRetried, LogEvent.RewindSkipped)]
     public async Task An_event_that_fails_during_a_rewind_is_reported_and_costs_no_other()
     {

@@ -17,9 +17,10 @@ public sealed class StoredSubscriptionTests : IAsyncLifetime
     public Task DisposeAsync() => _cluster.DisposeAsync();
 
     [Theory]
-    [InlineData("same")]
-    [InlineData(null)]
-    public async Task Grains_get_each_event_once_after_a_stop_of_all_silos_whether_or_not_they_subscribe_again(string? clusterId)
+    [InlineData("same", false)]
+    [InlineData(null, false)]
+    [InlineData("same", true)]
+    public async Task Grains_get_each_event_once_after_a_stop_of_all_silos_whether_or_not_they_subscribe_again(string? clusterId, bool addsPubSubStore)
     {
         _cluster.ClusterId = clusterId;
         await _cluster.InitializeAsync();
@@ -31,6 +32,7 @@ public sealed class StoredSubscriptionTests : IAsyncLifetime
         await _cluster.Channels.PauseGroupAsync(_cluster.Channel, "orleans");
         await _cluster.PublishAsync(_prices, 1);
 
+        _cluster.Configure = addsPubSubStore ? StreamCluster.NewPubSubStore() : null;
         await _cluster.RestartAsync();
         await _cluster.Auditor("repeating").Subscribe(_prices);
         await _cluster.Channels.ResumeGroupAsync(_cluster.Channel, "orleans");

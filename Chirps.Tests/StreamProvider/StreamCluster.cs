@@ -1,8 +1,12 @@
+using System.Collections.Concurrent;
 using Chirps.Grains;
 using Chirps.Iggy.Durable;
+using Chirps.Tests.Cluster;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Serialization;
+using Orleans.Storage;
 using Orleans.Streams;
 using Orleans.TestingHost;
 
@@ -45,6 +49,13 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
 
     /// <summary>Removes a grain class from a silo.</summary>
     public static void Without<TGrain>(ISiloBuilder silo) => silo.Services.PostConfigure<GrainTypeOptions>(static grains => grains.Classes.Remove(typeof(TGrain)));
+
+    /// <summary>Returns what gives silos one persistent storage for subscriptions.</summary>
+    public static Action<ISiloBuilder> NewPubSubStore()
+    {
+        ConcurrentDictionary<string, (byte[] State, string Tag)> records = new();
+        return silo => silo.Services.AddKeyedSingleton<IGrainStorage>(Events, (services, _) => new PersistentStorage(records, services.GetRequiredService<Serializer>()));
+    }
 
     public IAuditor Auditor(string key) => Orleans.Client.GetGrain<IAuditor>(key);
 

@@ -35,6 +35,7 @@ public sealed class SubscriptionRecordTests
     [Theory]
     [InlineData("auditor", "blue5 blue5", "blue5 blue5")] // twice on purpose
     [InlineData("auditor", "blue5 green7", "blue5 green7")]
+    [InlineData("auditor", "blue5 green3", "blue5")] // an earlier cluster with the same id
     [InlineData("auditor", "blue5 gone9", "blue5")] // a deployment that was undone
     [InlineData("auditor", "gone1 blue2 blue2", "blue2 blue2")]
     [InlineData("sys.client", "blue2 gone9", "")]
@@ -42,7 +43,7 @@ public sealed class SubscriptionRecordTests
     {
         var records = stored.Split(' ').Select(made => new ExplicitRecord("a/b", Guid.NewGuid(), type, [1], made[..^1]) { Run = made[^1] - '0' });
 
-        Assert.Equal(applying, string.Join(' ', new ClusterRuns("blue", 5, ["green"]).Applying([.. records]).Select(static one => $"{one.Cluster}{one.Run}")));
+        Assert.Equal(applying, string.Join(' ', new ClusterRuns("blue", 5, [new("green", 7)]).Applying([.. records]).Select(static one => $"{one.Cluster}{one.Run}")));
     }
 
     [Fact]
@@ -65,5 +66,18 @@ public sealed class SubscriptionRecordTests
 
         Assert.Equal("blue", map.ClusterOf(new ClassNeed(GrainType.Create(name), null, "blue")));
         Assert.Empty(map.Corrections(default));
+    }
+
+    [Fact]
+    public void Ten_failing_subscriptions_of_a_class_are_an_outage_until_one_succeeds()
+    {
+        var (outages, type, hour) = (new ClassOutages(TimeSpan.FromHours(1)), GrainType.Create("account"), TimeSpan.FromHours(1));
+        Assert.All(Enumerable.Range(0, 18), number => Assert.Null(outages.Fail(type, new Guid(number / 2, 0, 0, new byte[8]), hour)));
+        outages.Succeed(GrainType.Create("other"));
+
+        Assert.Equal((hour / 4, hour), (outages.Fail(type, Guid.AllBitsSet, hour / 4), outages.Fail(type, Guid.Empty, hour * 2)));
+
+        outages.Succeed(type);
+        Assert.Null(outages.Fail(type, Guid.Empty, hour));
     }
 }

@@ -18,7 +18,7 @@ internal sealed class ExplicitSubscriptions(DeliveryServices services)
     /// <summary>Whether the silo has just started, so that its program may be about to call the grains that subscribe again.</summary>
     public bool AwaitsRenewals => services.Time.GetElapsedTime(_startedAt) < _renewalTime;
 
-    /// <summary>Whether the application's storage decides which subscriptions exist. The log then only adds where and when they were made.</summary>
+    /// <summary>Whether the application's storage keeps new subscriptions. The log then only adds where and when they were made.</summary>
     public bool HasOwnStore { get; } = services.Silo.GetKeyedService<IGrainStorage>(services.Provider) is not NoStorage;
 
     public ClusterRuns Runs => new(services.Cluster, services.Table.Run, services.Peers.Current.OtherClusters);
@@ -27,6 +27,9 @@ internal sealed class ExplicitSubscriptions(DeliveryServices services)
 
     /// <summary>Returns all records of a stream, including those that do not apply.</summary>
     public ExplicitRecord[] Stored(StreamId stream) => Array.FindAll(Records.Of<ExplicitRecord>(stream.ToString()), one => one.StreamId() == stream);
+
+    /// <summary>Whether the log decides that a subscription exists. One from before the application added its storage is not in that.</summary>
+    public bool LogDecides(ExplicitRecord record) => !HasOwnStore || !record.IsInOwnStore;
 
     /// <summary>Call it after the log was read.</summary>
     public async ValueTask<IEnumerable<Subscription>> FindAsync(QualifiedStreamId stream)
@@ -38,22 +41,28 @@ internal sealed class ExplicitSubscriptions(DeliveryServices services)
 
         if (HasOwnStore)
         {
-            return await FindInOwnStoreAsync(stream);
+            return (await FindInOwnStoreAsync(stream)).UnionBy(FindInLog(stream), static one => one.Id);
         }
 
         // An older silo stores its notice first, and its grain answers only after the change.
         var asked = services.Table.HasOlder ? await AskAsync(stream) : [];
         await services.Older.ImportAsync(services.Stopping);
         Subscription[] unknown = [.. asked.Where(one => RecordOf(one) is null).Select(static one => new Subscription(one))];
-        var runs = Runs;
-        return runs.Applying(Stored(stream)).Select(one => new Subscription(one.ToState(services.Provider)) { Record = one, IsInherited = runs.IsInherited(one) })
-            .Concat(unknown).DistinctBy(static one => one.Id);
+        return FindInLog(stream).Concat(unknown).DistinctBy(static one => one.Id);
+    }
+
+    private IEnumerable<Subscription> FindInLog(StreamId stream)
+    {
+        var (runs, stored) = (Runs, Stored(stream));
+        var superseded = runs.Superseded(stored).Where(one => LogDecides(one.Record));
+        return runs.Applying(stored).Where(LogDecides).Select(one => new Subscription(one.ToState(services.Provider)) { Record = one, IsInherited = runs.IsInherited(one) })
+            .Concat(superseded.Select(one => new Subscription(one.Record.ToState(services.Provider)) { Record = one.Record, Successor = one.Successor }));
     }
 
     private async Task<IEnumerable<Subscription>> FindInOwnStoreAsync(QualifiedStreamId stream)
     {
         // The grain does not notice what another cluster changes in their storage.
-        var foreign = Array.FindAll(Stored(stream), one => one.Cluster != services.Cluster);
+        var foreign = Array.FindAll(Stored(stream), one => one.IsInOwnStore && one.Cluster != services.Cluster);
         IEnumerable<PubSubSubscriptionState> found = await AskAsync(stream);
         if (foreign.ExceptBy(found.Select(static one => one.SubscriptionId.Guid), static one => one.Id).Any() || found.Any(one => RecordOf(one) is EndedRecord))
         {
@@ -67,9 +76,9 @@ internal sealed class ExplicitSubscriptions(DeliveryServices services)
             await services.Registry.SyncAsync(services.Stopping);
         }
 
-        if (Runs.Others is [_, ..] others)
+        if (Runs is { Others: [_, ..] } runs)
         {
-            found = found.Where(one => RecordOf(one) is not EndedRecord).Union(foreign.Where(one => others.Contains(one.Cluster)).Select(one => one.ToState(services.Provider)));
+            found = found.Where(one => RecordOf(one) is not EndedRecord).Union(foreign.Where(one => !runs.IsInherited(one)).Select(one => one.ToState(services.Provider)));
         }
 
         return found.Select(one => new Subscription(one) { Record = RecordOf(one) as ExplicitRecord });

@@ -53,7 +53,8 @@ internal sealed class OlderSilos
         if (IsNeeded && !_services.Table.HasMetNewer && _table.Find(_fedKey) is { Version: var fed })
         {
             var runs = _services.Explicit.Runs;
-            var ended = Records.All().OfType<ExplicitRecord>().Where(one => one.Version < fed && !runs.Others.Contains(one.Cluster)).GroupBy(static one => one.Stream)
+            var ended = Records.All().OfType<ExplicitRecord>()
+                .Where(one => one.Version < fed && !runs.Others.Any(other => other.Cluster == one.Cluster)).GroupBy(static one => one.Stream)
                 .SelectMany(stream => stream.ExceptBy(IdsIn(_table.Find(_prefix + stream.Key)?.State), static one => one.Id));
             await _services.Registry.WriteAsync([.. ended.Select(static one => one.End())], cancellationToken);
         }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.StreamSubscriptions;
@@ -40,7 +41,7 @@ internal sealed partial class SubscriberClasses
 
     private Known Current => _known is { } known && known.Inputs == Inputs ? known : Update();
 
-    private (ClusterManifest Manifest, int Changes, string[] Others) Inputs => (_manifests.Current, Volatile.Read(ref _changes), _services.Peers.Current.OtherClusters);
+    private (ClusterManifest Manifest, int Changes, ClusterRun[] Others) Inputs => (_manifests.Current, Volatile.Read(ref _changes), _services.Peers.Current.OtherClusters);
 
     /// <summary>Learns the classes of silos that come and go between two events.</summary>
     public async Task WatchAsync(CancellationToken stopping) => await _manifests.Updates.Select(_ => Current).CountAsync(stopping);
@@ -64,10 +65,11 @@ internal sealed partial class SubscriberClasses
             {
                 // For implicit subscriptions, this registers nothing.
                 IEnumerable<PubSubSubscriptionState> states = _registries.GetOrAdd(one, RegistryOf) is { } registry ? await registry.RegisterProducer(stream, default) : [];
-                found.AddRange(states.Select(state => new Subscription(state) { Bindings = one.Bindings }));
+                found.AddRange(states.Where(static state => UnfitKeys.Fits(state.Consumer)).Select(state => new Subscription(state) { Bindings = one.Bindings }));
             }
-            catch (Exception exception) when (exception is not OutOfMemoryException && !map.IsLocal(one))
+            catch (Exception exception) when (exception is ArgumentException || (exception is not OutOfMemoryException && !map.IsLocal(one)))
             {
+                // The key of the stream does not fit the class, or its mapper is missing. Neither concerns the other subscribers.
                 LogUnusable(_services.Log, _services.Provider, one.Name, exception);
             }
         }
@@ -79,7 +81,9 @@ internal sealed partial class SubscriberClasses
     /// <exception cref="AbsentClassException">None can.</exception>
     public string ClusterOf(Subscription subscription)
     {
-        var need = new ClassNeed(subscription.Grain.Type, subscription.Bindings, subscription.Record?.Cluster);
+        // A later cluster with the same id is not the maker.
+        var maker = subscription.Record is { } record && !_services.Explicit.Runs.IsInherited(record) ? record.Cluster : null;
+        var need = new ClassNeed(subscription.Grain.Type, subscription.Bindings, maker);
         return Current.Map.ClusterOf(need) ?? throw Absent(need);
     }
 
@@ -199,7 +203,7 @@ internal sealed partial class SubscriberClasses
     [LoggerMessage(4187, LogLevel.Warning, "Provider {Provider} passes over events for grain class {GrainType}, because this silo cannot apply the implicit subscription of that class")]
     private static partial void LogUnusable(ILogger logger, string provider, string grainType, Exception exception);
 
-    private sealed record Known((ClusterManifest Manifest, int Changes, string[] Others) Inputs, ClassMap Map, int Version);
+    private sealed record Known((ClusterManifest Manifest, int Changes, ClusterRun[] Others) Inputs, ClassMap Map, int Version);
 }
 
 /// <summary>The exception that is thrown when no silo can serve a subscriber. Its time is how long events have waited for the class.</summary>

@@ -23,10 +23,17 @@ internal sealed class Subscription(PubSubSubscriptionState state)
     /// <inheritdoc cref="ClusterRuns.IsInherited"/>
     public bool IsInherited { get; init; }
 
+    /// <summary>Set if its cluster has stopped, and its grain has a later subscription. That one is past the events in between, so they become dead letters.</summary>
+    public ExplicitRecord? Successor { get; init; }
+
     /// <summary>Equal for the subscriptions that continue each other.</summary>
-    public (Guid Origin, EventPosition Start) Lineage
-        => (Record?.Origin ?? Id, Record is { After: ( > 0 and var sequence, var ticks) } ? new EventPosition(sequence, EventPosition.End, ticks) : default);
+    public (Guid Origin, EventPosition Start) Lineage => (Record?.Origin ?? Id, StartOf(Record));
 
     /// <summary>Caches the reference to the subscriber.</summary>
     public IAddressable? Reference { get; set; }
+
+    /// <summary>Returns whether a message is the concern of its <see cref="Successor"/>.</summary>
+    public bool HasEndedAt(StreamMessage message) => Successor is not null && (message.Stored.Count == 0 || StartOf(Successor).FirstIndexIn(message) != EventPosition.End);
+
+    private static EventPosition StartOf(ExplicitRecord? record) => record is { After: ( > 0 and var sequence, var ticks) } ? new EventPosition(sequence, EventPosition.End, ticks) : default;
 }

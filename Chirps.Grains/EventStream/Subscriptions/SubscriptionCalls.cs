@@ -16,6 +16,8 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
 {
     private static readonly TimeSpan _storePause = TimeSpan.FromMilliseconds(250);
 
+    private readonly Lazy<Task> _loadedOrLate = new(() => Task.WhenAny(services.Registry.Loaded, Task.Delay(services.Messaging.ResponseTimeout / 3)));
+
     private SubscriptionRegistry Registry => services.Registry;
 
     public Task InvokeAsync(IIncomingGrainCallContext context, QualifiedStreamId stream) => context.MethodName switch
@@ -23,6 +25,7 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
         RendezvousCalls.Register => SubscribeAsync(context, context.Subscription()),
         RendezvousCalls.Unregister => UnsubscribeAsync(context, stream, context.Argument<GuidId>()!.Guid),
         "GetAllSubscriptions" or "DiagGetConsumers" or "ConsumerCount" when !services.Explicit.HasOwnStore => ListAsync(context, stream),
+        "GetAllSubscriptions" => AddEarlierAsync(context, stream),
         _ => context.Invoke(),
     };
 
@@ -38,7 +41,7 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
         });
 
         var runs = services.Explicit.Runs;
-        var record = state.ToRecord(runs.Own, runs.Run) with { After = after, IsRenewed = isRenewed };
+        var record = state.ToRecord(runs.Own, runs.Run) with { After = after, IsRenewed = isRenewed, IsInOwnStore = services.Explicit.HasOwnStore };
         var replaced = Replaced(record, runs);
         var former = Registry.Records.Find(record.Stream, record.Id) as ExplicitRecord ?? (start is null ? runs.Applying(replaced).FirstOrDefault() : null);
         if (former is not null && !isRenewed)
@@ -81,19 +84,31 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
 
         // Grains ask when they are activated, which must also work while the store is away.
         await WaitAsync(stream, isWrite: false, stop => services.Reading.Connection is null ? Registry.Loaded.WaitAsync(stop) : Registry.SyncAsync(stop));
-        var (found, consumer) = (services.Explicit.Runs.Applying(services.Explicit.Stored(stream)), context.Argument<GrainId>());
+        var found = services.Explicit.Runs.Applying(services.Explicit.Stored(stream));
         context.Result = context.Result switch
         {
             int => found.Length,
             PubSubSubscriptionState[] => Array.ConvertAll(found, one => one.ToState(services.Provider)),
-            _ => found.Where(one => consumer.IsDefault || one.Grain() == consumer).Select(one => new StreamSubscription(one.Id, services.Provider, stream, one.Grain())).ToList(),
+            _ => HandlesOf(context.Argument<GrainId>(), found).ToList(),
         };
     }
 
+    /// <summary>Adds the subscriptions that are older than the application's storage, so that their grains resume them. A silo that has never reached its store answers without them.</summary>
+    private async Task AddEarlierAsync(IIncomingGrainCallContext context, QualifiedStreamId stream)
+    {
+        await context.Invoke();
+        await _loadedOrLate.Value;
+        var earlier = services.Explicit.Runs.Applying(services.Explicit.Stored(stream)).Where(services.Explicit.LogDecides);
+        context.Result = ((List<StreamSubscription>)context.Result!).UnionBy(HandlesOf(context.Argument<GrainId>(), earlier), static one => one.SubscriptionId).ToList();
+    }
+
+    private IEnumerable<StreamSubscription> HandlesOf(GrainId consumer, IEnumerable<ExplicitRecord> records)
+        => records.Where(one => consumer.IsDefault || one.Grain() == consumer).Select(one => new StreamSubscription(one.Id, services.Provider, one.StreamId(), one.Grain()));
+
     /// <summary>Returns the inherited subscriptions that a grain makes again with a record.</summary>
-    private ExplicitRecord[] Replaced(ExplicitRecord record, ClusterRuns runs) => services.Explicit.HasOwnStore
-        ? []
-        : Array.FindAll(services.Explicit.Stored(record.StreamId()), one => one.Id != record.Id && runs.IsInherited(one) && ClusterRuns.PurposeOf(one) == ClusterRuns.PurposeOf(record));
+    private ExplicitRecord[] Replaced(ExplicitRecord record, ClusterRuns runs) => Array.FindAll(
+        services.Explicit.Stored(record.StreamId()),
+        one => one.Id != record.Id && services.Explicit.LogDecides(one) && runs.IsInherited(one) && ClusterRuns.PurposeOf(one) == ClusterRuns.PurposeOf(record));
 
     /// <summary>Returns the newest message in the partition of a stream.</summary>
     private async Task<(long Sequence, long Ticks)> FindEndAsync(StreamId stream, CancellationToken cancellationToken)

@@ -69,6 +69,7 @@ internal sealed class SubscriptionRegistry
         while (true)
         {
             var began = _services.Time.GetUtcNow();
+            await _services.Peers.AnnounceAsync(stopping);
             await SyncAsync(stopping);
             await _services.Classes.RecordAsync(stopping);
             _services.Older.Feed(began);

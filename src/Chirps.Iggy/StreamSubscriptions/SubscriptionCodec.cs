@@ -5,6 +5,8 @@ internal static class SubscriptionCodec
 {
     private const int MessageBytes = 256 * 1024;
     private const int IdBytes = 16;
+    private const int RenewedFlag = 1;
+    private const int OwnStoreFlag = 2;
 
     private enum Kind : byte
     {
@@ -74,7 +76,8 @@ internal static class SubscriptionCodec
                 writer.Write(one.After.Ticks);
                 writer.Write(one.Filter);
                 WriteBytes(writer, one.ExactStream);
-                writer.Write(one.IsRenewed);
+                var flags = one.IsRenewed ? RenewedFlag : 0;
+                writer.Write((byte)(one.IsInOwnStore ? flags | OwnStoreFlag : flags));
                 return Kind.Explicit;
             case ClassRecord one:
                 writer.Write(one.Class);
@@ -95,6 +98,8 @@ internal static class SubscriptionCodec
         }
     }
 
+    private static ExplicitRecord WithFlags(ExplicitRecord record, byte flags) => record with { IsRenewed = (flags & RenewedFlag) != 0, IsInOwnStore = (flags & OwnStoreFlag) != 0 };
+
     private static SubscriptionRecord ReadRecord(BinaryReader reader, HashSet<string> names)
     {
         var (kind, stream, id, version, length) = (reader.ReadByte(), reader.ReadString(), ReadId(reader), reader.ReadInt64(), ReadLength(reader));
@@ -102,15 +107,14 @@ internal static class SubscriptionCodec
         SubscriptionRecord record = (Kind)kind switch
         {
             Kind.Ended => new EndedRecord(stream, id),
-            Kind.Explicit => new ExplicitRecord(stream, id, ReadName(), reader.ReadBytes(ReadLength(reader)), ReadName())
+            Kind.Explicit => WithFlags(new ExplicitRecord(stream, id, ReadName(), reader.ReadBytes(ReadLength(reader)), ReadName())
             {
                 Run = reader.ReadInt64(),
                 Origin = ReadId(reader),
                 After = (reader.ReadInt64(), reader.ReadInt64()),
                 Filter = reader.ReadString(),
                 ExactStream = reader.ReadBytes(ReadLength(reader)),
-                IsRenewed = reader.ReadBoolean(),
-            },
+            }, reader.ReadByte()),
             Kind.Class => new ClassRecord(id, ReadName(), reader.ReadString(), ReadName())
             {
                 AbsentSince = reader.ReadInt64() is > 0 and var ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : null,

@@ -33,6 +33,9 @@ internal sealed record ExplicitRecord(string Stream, Guid Id, string Class, byte
 
     /// <summary>Whether a client has made it again after it was lost.</summary>
     public bool IsRenewed { get; init; }
+
+    /// <summary>Whether it was made with a persistent <c>PubSubStore</c>, which then decides whether it exists.</summary>
+    public bool IsInOwnStore { get; init; }
 }
 
 /// <summary>A class of subscribers that a cluster has, or had. Its bindings describe its implicit subscriptions, one property on each line.</summary>
