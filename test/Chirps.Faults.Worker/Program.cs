@@ -8,13 +8,14 @@ using Chirps.Hosting;
 using Orleans.Configuration;
 
 // Settings beside those of Chirps: Process (its name), Journal (a file), Role (Mesh, Orleans or Idle), and for a silo its Silo and Gateway endpoints,
-// its Cluster, IsLater (than the first start) and IsUnlike (it lacks a grain class).
+// its Cluster, IsLater (than the first start) and IsUnlike (it lacks a grain class). See Habits for Careless and FailsToStart.
 var builder = WebApplication.CreateSlimBuilder(args);
 var settings = builder.Configuration;
 using var journal = new JournalWriter(settings["Journal"]!);
 builder.Logging.ClearProviders().AddProvider(new JournalLogger(journal)).AddFilter("Microsoft.AspNetCore", LogLevel.Warning)
     .AddFilter("Microsoft.Extensions.Diagnostics.HealthChecks", LogLevel.None); // it logs an error for each check of a node that is not ready
-builder.Services.AddSingleton(journal).AddSingleton<Worker>();
+var habits = new Habits(settings);
+builder.Services.AddSingleton(journal).AddSingleton(habits).AddSingleton<Worker>();
 builder.Services.AddHealthChecks().AddChirps();
 
 switch (settings["Role"])
@@ -64,9 +65,16 @@ if (settings["Chirps:Backends:Postgres:ConnectionString"] is not null)
 }
 #endif
 
+habits.Rearrange(builder.Services, isSilo: settings["Role"] == "Orleans");
 builder.Services.AddHostedService<StatusReporter>();
 var app = builder.Build();
 app.Map("/bytes", static bytes => bytes.Run(StreamWorkload.AnswerHttpAsync)); // before routing, whose first request compiles all endpoints for a second or more
+if (habits.KeepsResponseOpen)
+{
+    app.Map(Habits.OpenResponsePath, static open => open.Run(static async context => await Task.WhenAny(Task.Delay(Timeout.Infinite, context.RequestAborted))));
+    app.Lifetime.ApplicationStarted.Register(() => _ = Habits.KeepResponseOpenAsync(settings["urls"]!));
+}
+
 app.UseRouting();
 app.MapChirps();
 app.Services.GetRequiredService<Worker>().ReadCommands();

@@ -46,6 +46,10 @@ public sealed class Worker(IConfiguration settings, JournalWriter journal, IHost
         {
             StopsSlowly = true;
         }
+        else if (command == Commands.BlockPool)
+        {
+            Habits.BlockPool();
+        }
         else if (command == Commands.Measure)
         {
             var heap = GC.GetTotalMemory(forceFullCollection: true);

@@ -148,7 +148,8 @@ internal static class Events
         using var fault = deployment.Begin(FaultKind.Stop, null);
         var blue = deployment.Nodes;
         var green = Array.ConvertAll(blue, _ => deployment.Add());
-        Array.ForEach(green, static node => node.Cluster = "green");
+        Array.ForEach(green, node => node.Cluster = $"green-{green[0].Name}");
+        green[0].Signs = true;
         await deployment.StartAsync(green);
         await deployment.ResumedAsync();
         await deployment.WaitAsync(AwaySeconds);
@@ -188,10 +189,10 @@ internal static class Events
         return deployment.CutAsync(null, [(node, other), (other, node)]);
     }
 
-    /// <summary>Drops all UDP. Nodes may be declared dead until they have connected over TCP.</summary>
-    public static async Task BlockUdpAsync(this Deployment deployment)
+    /// <summary>Drops all UDP. Nodes that are still starting may be declared dead until they have connected over TCP.</summary>
+    public static async Task BlockUdpAsync(this Deployment deployment, bool areSettled = false)
     {
-        var faults = deployment.Nodes.Select(node => deployment.Begin(FaultKind.Network, node)).ToList();
+        var faults = deployment.Nodes.Select(node => deployment.Begin(FaultKind.Network, areSettled ? null : node)).ToList();
         deployment.Network.Lab.BlockUdp();
         await deployment.WaitAsync(AwaySeconds);
         faults.ForEach(static fault => fault.Dispose());

@@ -8,23 +8,24 @@ internal static class NamedCases
 {
     /// <summary>Event 2593: all nodes are connected over TCP.</summary>
     private const int OnlyTcp = 2593;
+    private const double SettleSeconds = 5;
 
     private static readonly string? _namespaces = NetworkLab.Missing;
     private static readonly string? _socat = Programs.IsInstalled("socat") ? null : "The program socat is missing.";
 
     /// <summary>The events that happen to one node and leave the deployment as it was.</summary>
-    public static IReadOnlyList<(string Name, Func<Deployment, Node, Task> RunAsync, string? Missing)> OnOneNode { get; } =
+    public static IReadOnlyList<Happening> OnOneNode { get; } =
     [
-        ("stop", Events.StopAndStartAsync, null),
-        ("kill", Events.KillAndStartAsync, null),
-        ("crash", static (deployment, node) => deployment.CrashAsync(node), null),
-        ("freeze", Events.FreezeAsync, null),
-        ("lost-disk", Events.LoseDiskAsync, null),
-        ("old-disk", Events.RestoreDiskAsync, null),
-        ("full-disk", Events.FillDiskAsync, _namespaces),
-        ("partition", Events.PartitionAsync, _namespaces),
-        ("one-way", Events.OneWayAsync, _namespaces),
-        ("bridge", Events.BridgeAsync, _namespaces),
+        new("stop", Events.StopAndStartAsync),
+        new("kill", Events.KillAndStartAsync),
+        new("crash", static (deployment, node) => deployment.CrashAsync(node)),
+        new("freeze", Events.FreezeAsync),
+        new("lost-disk", Events.LoseDiskAsync),
+        new("old-disk", Events.RestoreDiskAsync),
+        new("full-disk", Events.FillDiskAsync, _namespaces),
+        new("partition", Events.PartitionAsync, _namespaces),
+        new("one-way", Events.OneWayAsync, _namespaces),
+        new("bridge", Events.BridgeAsync, _namespaces),
     ];
 
     public static FaultCase Healthy { get; } = new("healthy", static deployment => deployment.WaitAsync(10));
@@ -83,7 +84,8 @@ internal static class NamedCases
     private static async Task WithoutUdpAsync(Deployment deployment)
     {
         deployment.History.ExpectedEvents.Add(OnlyTcp);
-        await deployment.BlockUdpAsync();
+        await deployment.WaitAsync(SettleSeconds);
+        await deployment.BlockUdpAsync(areSettled: true);
         await deployment.ResumedAsync();
         await deployment.RestartAsync(deployment.Nodes[^1]);
     }

@@ -43,7 +43,7 @@ internal static class PostgresCases
         deployment.History.StoreHost = null;
     }
 
-    private static async Task UseClusterAsync(Deployment deployment, string[] standbyVariables)
+    public static async Task UseClusterAsync(Deployment deployment, string[] standbyVariables)
     {
         var (primary, standbys) = (NewPlace(deployment), new[] { NewPlace(deployment), NewPlace(deployment) });
         var cluster = await PostgresCluster.StartAsync(primary, [.. standbys.Select(place => place with { Variables = standbyVariables })]);
@@ -84,7 +84,7 @@ internal static class PostgresCases
         }
     }
 
-    private static async Task CauseAsync(Deployment deployment, PrimaryFault fault)
+    public static async Task CauseAsync(Deployment deployment, PrimaryFault fault)
     {
         var cluster = deployment.Owned<PostgresCluster>();
         using (deployment.Begin(FaultKind.Store, null))

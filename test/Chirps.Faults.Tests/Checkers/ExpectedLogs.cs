@@ -20,8 +20,8 @@ internal static partial class ExpectedLogs
     {
         if (entry.Category == "Microsoft.Extensions.Hosting.Internal.Host")
         {
-            // SIGTERM while a host starts.
-            return fault.Kind == FaultKind.Stop && entry.Text.Contains("canceled", StringComparison.Ordinal);
+            // SIGTERM while a host starts, or a start that was meant to fail.
+            return fault.Kind == FaultKind.Stop && (entry.Text.Contains("canceled", StringComparison.Ordinal) || entry.Text.Contains(Commands.StartFailure, StringComparison.Ordinal));
         }
 
         if (entry.EventId == 102203 && entry.Text.Contains("were changed elsewhere", StringComparison.Ordinal))

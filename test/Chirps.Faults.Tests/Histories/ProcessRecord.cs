@@ -11,6 +11,9 @@ public enum Ending
 
     /// <summary>It ended by itself.</summary>
     Exited,
+
+    /// <summary>A service of the worker has thrown at its start, as planned.</summary>
+    FailedToStart,
 }
 
 /// <summary>The start and the end of one process.</summary>

@@ -34,6 +34,12 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     /// <summary>Whether the nodes that are added from now on run the last release.</summary>
     public bool AddsReleased { get; set; }
 
+    /// <summary>Chooses the <c>Habits</c> of each process; <see langword="null"/> for none.</summary>
+    public Random? Careless { get; set; }
+
+    /// <summary>Whether one silo lacks a grain class. The last release loses events then.</summary>
+    public bool HasUnlikeSilo { get; set; } = true;
+
     /// <summary>The nodes that belong to the deployment, oldest first. They are the seeds of each new process.</summary>
     public Node[] Nodes => [.. _all.Where(node => History.Nodes.Contains(node.Name))];
 
@@ -42,6 +48,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     {
         var node = AddOutsider($"n{++_added}");
         (node.Signs, node.IsReleased) = (History.Nodes.Count == 0, AddsReleased);
+        node.Cluster = Nodes.LastOrDefault()?.Cluster ?? node.Cluster;
         History.Nodes.Add(node.Name);
         return node;
     }
@@ -154,6 +161,11 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             {
                 process.ReadInto(History);
             }
+            else if (_all.Exists(node => node.Process == process && node.FailsToStart))
+            {
+                process.IsStopping = true;
+                End(process, Ending.FailedToStart);
+            }
             else if (process.IsStopping)
             {
                 End(process, process.Child.ExitCode == 0 ? Ending.Stopped : Ending.StoppedBadly);
@@ -208,7 +220,9 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             $"--Gateway={node.GatewayAddress}",
             $"--Cluster={node.Cluster}",
             $"--IsLater={History.Faults.Count > 0}",
-            $"--IsUnlike={node.Name == "n2" && !History.Processes.Exists(static process => process.IsReleased)}", // the last release loses events then
+            $"--IsUnlike={HasUnlikeSilo && node.Name == "n2" && !History.Processes.Exists(static process => process.IsReleased)}",
+            $"--Careless={(node.IsReleased ? null : Careless?.Next())}", // the last release does not cope with all habits
+            $"--FailsToStart={node.FailsToStart}",
             $"--urls={node.Url}",
             .. settings.Concat(node.Settings).Select(static setting => $"--Chirps:{setting.Key}={setting.Value}"),
         ];

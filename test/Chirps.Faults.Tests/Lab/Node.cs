@@ -18,6 +18,9 @@ internal sealed class Node(string name, Machine machine, string directory)
     /// <summary>Whether the node runs the last release.</summary>
     public bool IsReleased { get; set; }
 
+    /// <summary>Whether a service of a careless worker throws at its start.</summary>
+    public bool FailsToStart { get; set; }
+
     /// <summary>The <c>ClusterId</c> of its silo.</summary>
     public string Cluster { get; set; } = "faults";
 

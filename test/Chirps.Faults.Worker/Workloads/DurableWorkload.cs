@@ -1,7 +1,7 @@
 namespace Chirps.Faults.Workloads;
 
 /// <summary>Publishes to a channel that all nodes consume as one group, and sends durable messages to each member and to all.</summary>
-public sealed class DurableWorkload(Worker worker, IMesh mesh) : Workload(worker, mesh)
+public sealed class DurableWorkload(Worker worker, IMesh mesh, ILeases leases, Habits habits) : Workload(worker, mesh)
 {
     /// <summary>Long enough for two handlers of one key to overlap if a partition has two readers.</summary>
     private static readonly TimeSpan _handlerTime = TimeSpan.FromMilliseconds(10);
@@ -12,14 +12,16 @@ public sealed class DurableWorkload(Worker worker, IMesh mesh) : Workload(worker
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await Mesh.Joined.WaitAsync(stoppingToken);
+        string[] keys = [.. Enumerable.Repeat("a", habits.HasHotKey ? 8 : 1), "b", "c"];
         await Task.WhenAll(
-            SendAsync(Flow.Channel, static () => ["a", "b", "c"], async note => OutcomeOf(await Mesh.PublishAsync("orders", note, new SendOptions(OrderingKey: $"{note.Sender}/{note.Key}")))),
+            SendAsync(Flow.Channel, () => keys, async note => OutcomeOf(await Mesh.PublishAsync("orders", note, new SendOptions(OrderingKey: $"{note.Sender}/{note.Key}")))),
             SendAsync(Flow.Inbox, Peers, async note => OutcomeOf(await Mesh.SendToAsync(new NodeId(note.Key), note, MessageProfile.Durable, "inbox"))),
             SendAsync(Flow.Broadcast, static () => [""], async note => OutcomeOf((await Mesh.BroadcastAsync(note, MessageProfile.Durable, "broadcast")).Stored!)));
     }
 
     private async ValueTask ConsumeAsync(Note note, MeshMessage<Note> message, CancellationToken cancellationToken)
     {
+        await using var held = habits.LocksInHandlers && note.Key == "b" ? await leases.AcquireAsync("account", cancellationToken) : null;
         var began = Clock.Now;
         await Task.Delay(_handlerTime, CancellationToken.None);
         Worker.Record(new Handled(Flow.Channel, note.Sender, note.Number, note.Key, began));

@@ -1,0 +1,77 @@
+using Chirps.Faults.Histories;
+using Chirps.Faults.Lab;
+using Chirps.Tests.Postgres;
+
+namespace Chirps.Faults.Cases;
+
+/// <summary>Random sequences with workers that have <c>Habits</c>. Every second event is one of an ordinary week of deployments.</summary>
+internal static class CarelessCases
+{
+    public const string Embedded = "careless";
+    public const string Postgres = "careless-postgres";
+
+    private const double FailSeconds = 60;
+    private const double VisitSeconds = 3;
+
+    private static readonly Happening[] _week = [new("blocked-pool", BlockPoolAsync), new("failed-start", FailStartAsync), new("visitor", static (deployment, _) => VisitAsync(deployment))];
+
+    public static FaultCase? Find(string name)
+        => new[] { Embedded, Postgres }.Select(kind => RandomCases.SeedOf(name, $"{kind}-") is { } seed ? Of(kind, seed) : null).FirstOrDefault(static one => one is not null);
+
+    public static FaultCase Of(string kind, int seed)
+    {
+        // The last release has no PostgreSQL, and the embedded store would end with the blue nodes.
+        Happening[] ofStore = kind == Postgres
+            ? [new("blue-green", static (deployment, _) => deployment.BlueGreenAsync()), new("postgres-failover", static (deployment, _) => PostgresCases.CauseAsync(deployment, PrimaryFault.Crash))]
+            : [new("rollback", static (deployment, _) => RollBackAsync(deployment), ReleaseCases.Missing)];
+        var sequence = RandomCases.Of($"{kind}-", seed, [.. _week, .. ofStore], RandomCases.Events);
+        return sequence with { PrepareAsync = PrepareAsync, Missing = kind == Postgres ? PostgresServer.Missing : null };
+
+        Task PrepareAsync(Deployment deployment)
+        {
+            (deployment.Careless, deployment.HasUnlikeSilo) = (new Random(seed), !sequence.Includes.Contains("rollback"));
+            return kind == Postgres ? PostgresCases.UseClusterAsync(deployment, []) : Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Work may wait and be repeated, but no node may be declared dead.</summary>
+    private static async Task BlockPoolAsync(Deployment deployment, Node node)
+    {
+        using var fault = deployment.Begin(FaultKind.Freeze, null);
+        node.Process!.Child.WriteLine(Commands.BlockPool);
+        await deployment.WaitAsync(Commands.BlockPoolSeconds);
+    }
+
+    private static async Task FailStartAsync(Deployment deployment, Node node)
+    {
+        using var stop = deployment.Begin(FaultKind.Stop, node);
+        await deployment.StopAsync(node);
+        using var crash = deployment.Begin(FaultKind.Kill, node);
+        node.FailsToStart = true;
+        deployment.Start(node);
+        if (!await deployment.UntilAsync(() => !node.Process!.IsRunning, FailSeconds))
+        {
+            throw new InterruptedException($"{node.Name} still runs {FailSeconds} s after a start that fails");
+        }
+
+        node.FailsToStart = false;
+        await deployment.StartAsync(node);
+    }
+
+    /// <summary>A maintenance job joins with a lasting disk, and never returns.</summary>
+    private static async Task VisitAsync(Deployment deployment)
+    {
+        var visitor = deployment.AddOutsider($"visitor{deployment.History.Processes.Count}");
+        using var fault = deployment.Begin(FaultKind.Stop, visitor);
+        await deployment.StartAsync(visitor);
+        await deployment.WaitAsync(VisitSeconds);
+        await deployment.StopAsync(visitor);
+    }
+
+    private static async Task RollBackAsync(Deployment deployment)
+    {
+        await deployment.RollAsync(static node => node.IsReleased = true);
+        await deployment.ResumedAsync();
+        await deployment.RollAsync(static node => node.IsReleased = false);
+    }
+}
