@@ -71,7 +71,7 @@ internal sealed class StreamLimit
         _refused.Add(0);
         context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         context.Response.Headers.RetryAfter = RetrySeconds.ToString(CultureInfo.InvariantCulture);
-        await context.Response.WriteAsJsonAsync(new { error = $"the maximum number of streams is open: {_most} (Chirps:Http:StreamsMax)" }, context.RequestAborted);
+        await context.Response.WriteAsJsonAsync(new { error = $"the maximum number of streams is open: {_most} (in chirps run, Chirps:Http:StreamsMax)" }, context.RequestAborted);
     }
 
     private static async Task StreamAsync(HttpContext context, RequestDelegate next)

@@ -53,7 +53,7 @@ internal static class PageEndpoints
         {
             context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
             context.Response.Headers.RetryAfter = LiveBusySeconds;
-            await context.Response.WriteAsJsonAsync(new { error = "too many open pages (Chirps:Http:LivePagesMax)" }, context.RequestAborted);
+            await context.Response.WriteAsJsonAsync(new { error = "too many open pages (in chirps run, Chirps:Http:LivePagesMax)" }, context.RequestAborted);
             return;
         }
 
