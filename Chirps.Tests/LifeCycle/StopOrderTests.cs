@@ -35,6 +35,7 @@ public sealed class StopOrderTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Expects(LogEvent.StopOverdue)]
     public Task In_every_order_accepted_messages_can_take_locks_and_the_node_leaves(bool hasOpenResponse)
         => Task.WhenAll(_orders.Select(order => Task.Run(() => StopsAsync(order, hasOpenResponse))));
 
@@ -123,6 +124,7 @@ public sealed class StopOrderTests : IAsyncLifetime
         await stopping;
 
         Assert.Equal((order, Messages), (order, work.Handled.Count));
+        await MeshFixture.Eventually("only a late stop is logged", () => _warnings.Count(LogEvent.StopOverdue) > 0 == hasOpenResponse);
 
         async Task WaitForResponseAsync(CancellationToken cancellationToken)
         {

@@ -22,6 +22,9 @@ internal sealed partial class StopPlan : IDisposable
 
     private static readonly TimeSpan _cancelTimeMax = TimeSpan.FromSeconds(5);
 
+    /// <summary>An application with a shorter shutdown time does not expect its services to finish.</summary>
+    private static readonly TimeSpan _reportedTimeMin = TimeSpan.FromSeconds(5);
+
     private readonly HostOptions _host;
     private readonly ILogger _log;
     private readonly CancellationToken _applicationStopping;
@@ -36,7 +39,7 @@ internal sealed partial class StopPlan : IDisposable
     public StopPlan(IOptions<HostOptions> host, IServiceProvider services, ILogger<HandlerLifeCycle> log)
     {
         (_host, _log) = (host.Value, log.Guarded());
-        _overdue = new GuardedTimer(() => _ = RunAsync(ShutdownPhase.Leave, CancellationToken.None), _log);
+        _overdue = new GuardedTimer(OnOverdue, _log);
         _applicationStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
         _applicationStopping.Register(Begin);
     }
@@ -104,6 +107,22 @@ internal sealed partial class StopPlan : IDisposable
         _aborted.CancelGuarded();
     }
 
+    private void OnOverdue()
+    {
+        bool isFirst;
+        lock (_gate)
+        {
+            isFirst = _phases.Count == 0;
+        }
+
+        // First, because a logger can block.
+        _ = RunAsync(ShutdownPhase.Leave, CancellationToken.None);
+        if (isFirst && _host.ShutdownTimeout >= _reportedTimeMin)
+        {
+            LogOverdue(_log, (_host.ShutdownTimeout * WorkShare).TotalSeconds);
+        }
+    }
+
     private TimeSpan TimeUntil(double share, TimeSpan least)
     {
         var elapsed = Volatile.Read(ref _sinceBegin)?.Elapsed ?? TimeSpan.Zero;
@@ -152,4 +171,7 @@ internal sealed partial class StopPlan : IDisposable
 
     [LoggerMessage(2047, LogLevel.Error, "A step of the stop failed in the phase {Phase}; the stop continues")]
     private static partial void LogStepFailed(ILogger logger, ShutdownPhase phase, Exception exception);
+
+    [LoggerMessage(2734, LogLevel.Warning, "The services of the host have not stopped within {Seconds:0.#} s, so the node cancels its work and leaves before them")]
+    private static partial void LogOverdue(ILogger logger, double seconds);
 }

@@ -64,6 +64,7 @@ internal static class LogEvent
     public const int EmitToConsumedName = 2731;
     public const int PublishToSubscribedName = 2732;
     public const int MessagesAbandoned = 2733;
+    public const int StopOverdue = 2734;
     public const int ParameterIgnored = 2740;
     public const int ServerConnectionLost = 3002;
     public const int ServerConnectFailed = 3003;
@@ -158,6 +159,7 @@ internal static class LogEvent
     public const int VoterRestarts = 6019;
     public const int LeasesUnavailable = 6020;
     public const int VotersFoundedByOperator = 6022;
+    public const int VoterKeepsSeat = 6023;
     public const int VoterDiskBehind = 6025;
     public const int VoterDiskFull = 6026;
     public const int LeaseLost = 6027;
