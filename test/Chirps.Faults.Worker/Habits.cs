@@ -70,7 +70,7 @@ public sealed class Habits
             await Task.Delay(time, cancellationToken);
             if (fails)
             {
-                throw new InvalidOperationException(Commands.StartFailure);
+                throw new InvalidOperationException("A service has failed to start, as the suite has asked.");
             }
         }
 

@@ -1,5 +1,6 @@
 using Chirps.Faults.Histories;
 using Chirps.Faults.Lab;
+using Chirps.Tests;
 using Chirps.Tests.Postgres;
 
 namespace Chirps.Faults.Cases;
@@ -22,7 +23,7 @@ internal static class CarelessCases
     {
         // The last release has no PostgreSQL, and the embedded store would end with the blue nodes.
         Happening[] ofStore = kind == Postgres
-            ? [new("blue-green", static (deployment, _) => deployment.BlueGreenAsync()), new("postgres-failover", static (deployment, _) => PostgresCases.CauseAsync(deployment, PrimaryFault.Crash))]
+            ? [new("blue-green", static (deployment, _) => BlueGreenAsync(deployment)), new("postgres-failover", static (deployment, _) => PostgresCases.CauseAsync(deployment, PrimaryFault.Crash))]
             : [new("rollback", static (deployment, _) => RollBackAsync(deployment), ReleaseCases.Missing)];
         var sequence = RandomCases.Of($"{kind}-", seed, [.. _week, .. ofStore], RandomCases.Events);
         return sequence with { PrepareAsync = PrepareAsync, Missing = kind == Postgres ? PostgresServer.Missing : null };
@@ -30,6 +31,7 @@ internal static class CarelessCases
         Task PrepareAsync(Deployment deployment)
         {
             (deployment.Careless, deployment.HasUnlikeSilo) = (new Random(seed), !sequence.Includes.Contains("rollback"));
+            deployment.History.ExpectedEvents.Add(LogEvent.StopOverdue);
             return kind == Postgres ? PostgresCases.UseClusterAsync(deployment, []) : Task.CompletedTask;
         }
     }
@@ -62,10 +64,20 @@ internal static class CarelessCases
     private static async Task VisitAsync(Deployment deployment)
     {
         var visitor = deployment.AddOutsider($"visitor{deployment.History.Processes.Count}");
+        using var join = deployment.Begin(FaultKind.Join, null);
         using var fault = deployment.Begin(FaultKind.Stop, visitor);
         await deployment.StartAsync(visitor);
         await deployment.WaitAsync(VisitSeconds);
         await deployment.StopAsync(visitor);
+    }
+
+    /// <summary>With two nodes of each color, because six workers and three databases overload two cores.</summary>
+    private static async Task BlueGreenAsync(Deployment deployment)
+    {
+        using var joins = deployment.Begin(FaultKind.Join, null);
+        await deployment.RemoveAsync(deployment.Nodes[^1]);
+        await deployment.BlueGreenAsync();
+        await deployment.ScaleUpAsync(1);
     }
 
     private static async Task RollBackAsync(Deployment deployment)

@@ -1,4 +1,5 @@
 using Chirps.Faults.Histories;
+using Chirps.Tests;
 
 namespace Chirps.Faults.Checkers;
 
@@ -18,10 +19,12 @@ internal sealed class EmitChecker() : DeliveryChecker("emit", resumeSeconds: 10)
         var processes = history.Processes.ToDictionary(static process => process.Name);
         var subscribed = history.Of<Subscribed>().Where(static one => one.IsAnnounced).ToLookup(static one => (one.Process, one.Topic));
         var unsubscribed = history.Of<Unsubscribed>().ToLookup(static one => (one.Process, one.Topic), static one => one.At);
+        var canceled = history.Of<Logged>().Where(static one => one.EventId == LogEvent.StopOverdue).ToLookup(static one => one.Process, static one => one.At);
         return from emitted in history.Of<Emitted>()
                from receiver in history.Processes
                where emitted.Members.Contains(receiver.Node) && !handled.Contains((emitted.Process, emitted.Number, receiver.Name))
                where receiver.Ended > emitted.At + (receiver.Ending == Ending.Stopped ? 0 : QueueSeconds)
+               where !canceled[receiver.Name].Any(at => at <= emitted.At + QueueSeconds)
                where !WasCloned(history, receiver.Node, emitted)
                let subscription = subscribed[(receiver.Name, emitted.Topic)].LastOrDefault(one => one.At < emitted.Began)
                where subscription is not null && HasReached(subscription, processes[emitted.Process])

@@ -8,6 +8,8 @@ namespace Chirps.Faults.Checkers;
 /// <summary>The warnings and errors that each kind of fault explains. <c>docs/reference/logs.md</c> has their texts.</summary>
 internal static partial class ExpectedLogs
 {
+    private const string HostCategory = "Microsoft.Extensions.Hosting.Internal.Host";
+
     /// <summary>Whether the event describes the machine rather than Chirps.</summary>
     public static bool IsAboutMachine(Logged entry) => entry.Category == "Orleans.Runtime.MembershipService.LocalSiloHealthMonitor" || entry.EventId
         is 2704 // a request waited for a thread, while several processes started
@@ -18,10 +20,10 @@ internal static partial class ExpectedLogs
     /// <summary>A planned operation explains only the listed events. A failure explains every warning, and the listed errors.</summary>
     public static bool Explains(Fault fault, Logged entry)
     {
-        if (entry.Category == "Microsoft.Extensions.Hosting.Internal.Host")
+        if (entry.Category == HostCategory)
         {
-            // SIGTERM while a host starts, or a start that was meant to fail.
-            return fault.Kind == FaultKind.Stop && (entry.Text.Contains("canceled", StringComparison.Ordinal) || entry.Text.Contains(Commands.StartFailure, StringComparison.Ordinal));
+            // SIGTERM while a host starts.
+            return fault.Kind == FaultKind.Stop && entry.Text.Contains("canceled", StringComparison.Ordinal);
         }
 
         if (entry.EventId == 102203 && entry.Text.Contains("were changed elsewhere", StringComparison.Ordinal))
@@ -43,6 +45,20 @@ internal static partial class ExpectedLogs
         }
 
         return (!fault.IsGraceful && !entry.IsError) || Listed(fault.Kind).Contains(entry.EventId);
+    }
+
+    /// <summary>Whether the event follows from a careless worker: its start has failed, or its open response has kept its services running after its node or the other voters had left.</summary>
+    public static bool FollowsFromHabit(History history, Logged entry)
+    {
+        var late = history.Of<Logged>().Where(static one => one.EventId == LogEvent.StopOverdue);
+        return entry switch
+        {
+            { Category: HostCategory } => history.Processes.Exists(process => process.Name == entry.Process && process.Ending == Ending.FailedToStart),
+            { EventId: LogEvent.SiloStatusNotStored } => late.Any(stop => stop.Process == entry.Process),
+            { EventId: LogEvent.VoterKeepsSeat or LogEvent.LeaseLost }
+                => history.FaultsDuring(entry.At, entry.At).Any(fault => fault is { Kind: FaultKind.Stop, Node: null } && late.Any(stop => stop.At > fault.From && stop.At < fault.Until)),
+            _ => false,
+        };
     }
 
     /// <summary>Returns when the warning occurred. A node logs repetitions later, as one line with their number.</summary>

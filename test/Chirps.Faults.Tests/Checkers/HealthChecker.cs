@@ -81,7 +81,7 @@ internal sealed class HealthChecker(Setup setup) : Checker(
 
     private IEnumerable<Finding> Warnings(History history)
         => OfThisVersion<Logged>(history)
-            .Where(entry => !ExpectedLogs.IsAboutMachine(entry) && !history.ExpectedEvents.Contains(entry.EventId))
+            .Where(entry => !ExpectedLogs.IsAboutMachine(entry) && !history.ExpectedEvents.Contains(entry.EventId) && !ExpectedLogs.FollowsFromHabit(history, entry))
             .Where(entry => !history.FaultsDuring(ExpectedLogs.FirstOccurrence(entry) - ResumeSeconds, entry.At).Any(fault => ExpectedLogs.Explains(fault, entry)))
             .Select(static entry => new Finding(entry.IsError ? "error" : "warning", entry.At, $"{entry.Process} {entry.Category}[{entry.EventId}] {entry.Text}"));
 

@@ -221,7 +221,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             $"--Cluster={node.Cluster}",
             $"--IsLater={History.Faults.Count > 0}",
             $"--IsUnlike={HasUnlikeSilo && node.Name == "n2" && !History.Processes.Exists(static process => process.IsReleased)}",
-            $"--Careless={(node.IsReleased ? null : Careless?.Next())}", // the last release does not cope with all habits
+            $"--Careless={(node.IsReleased || !History.Nodes.Contains(node.Name) ? null : Careless?.Next())}", // the last release does not cope with all habits
             $"--FailsToStart={node.FailsToStart}",
             $"--urls={node.Url}",
             .. settings.Concat(node.Settings).Select(static setting => $"--Chirps:{setting.Key}={setting.Value}"),

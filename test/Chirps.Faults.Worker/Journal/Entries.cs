@@ -19,7 +19,6 @@ public static class Commands
     public const string Measure = "measure";
     public const string BlockPool = "block-pool";
     public const double BlockPoolSeconds = 6;
-    public const string StartFailure = "A service has failed to start, as the suite has asked.";
 
     /// <summary>From now on, the leader works for a while after it was told to stop. Only for cases in which no lease expires.</summary>
     public const string StopSlowly = "stop-slowly";
