@@ -4,11 +4,14 @@ using Chirps.DistributedLock;
 using Chirps.Hosting;
 using Chirps.Iggy.Backend;
 using Chirps.Node;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Hosting;
+using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests.LifeCycle;
 
@@ -111,7 +114,8 @@ public sealed class StopOrderTests : IAsyncLifetime
 
         builder.Services.AddSingleton(work).Configure<HostOptions>(static options => options.ShutdownTimeout = TimeSpan.FromSeconds(20));
         builder.Services.AddSingleton<IHostedService>(new App.Service(stop: hasOpenResponse ? WaitForResponseAsync : null));
-        _warnings.Watch(builder.Services);
+        using var log = new WarningLog();
+        _warnings.Watch(builder.Services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log)));
         using var host = builder.Build();
         await host.StartAsync();
         var mesh = host.Services.GetRequiredService<IMesh>();
@@ -124,7 +128,7 @@ public sealed class StopOrderTests : IAsyncLifetime
         await stopping;
 
         Assert.Equal((order, Messages), (order, work.Handled.Count));
-        await MeshFixture.Eventually("only a late stop is logged", () => _warnings.Count(LogEvent.StopOverdue) > 0 == hasOpenResponse);
+        await MeshFixture.Eventually("only a late stop is logged", () => log.Count(LogEvent.StopOverdue) == (hasOpenResponse ? 1 : 0));
 
         async Task WaitForResponseAsync(CancellationToken cancellationToken)
         {
