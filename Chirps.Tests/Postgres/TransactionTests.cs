@@ -153,6 +153,21 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_transaction_whose_snapshot_is_older_than_the_schema_can_publish()
+    {
+        await using var connection = await _server.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync(System.Data.IsolationLevel.Serializable);
+        await connection.ExecuteAsync("select 1", CancellationToken.None);
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var consumer = Consume(mesh);
+
+        await mesh.PublishAsync(transaction, "orders", 1);
+        await transaction.CommitAsync();
+
+        await MeshFixture.Eventually("it is handled", () => _handled.Contains(1));
+    }
+
+    [Fact]
     public async Task A_backlog_that_moves_slowly_has_the_age_of_its_oldest_message()
     {
         await using var kit = await StoreKit.OpenAsync(StoreKit.SettingsOf(_server.ConnectionString, SharedServer.NewName()));

@@ -68,7 +68,7 @@ public static class TransactionExtensions
             link,
             $"""
             insert into chirps.pending (cluster, channel, partitions, retention, key_hash, origin, id, headers, payload)
-            select name, $4, $5, $6, $7, $8, $9, $10, $11 {UserTransaction.IfOwnStore} returning pg_current_xact_id()::text::bigint
+            select $1, $4, $5, $6, $7, $8, $9, $10, $11 {UserTransaction.IfOwnStore} returning pg_current_xact_id()::text::bigint
             """,
             [Encoding.UTF8.GetBytes(channel), layout.Partitions, PostgresStore.Microseconds(layout.Retention), hash, columns.Origins[0], outgoing.Id, columns.Headers[0], columns.Payloads[0]],
             cancellationToken).ConfigureAwait(false);
@@ -93,7 +93,7 @@ public static class TransactionExtensions
         var added = await transaction.RunAsync<long[]>(
             consumed.Link,
             $"""
-            with added as (insert into chirps.handled select $4, name, $5, $6, now() + $7 * interval '1 second' {UserTransaction.IfOwnStore} on conflict do nothing returning 1)
+            with added as (insert into chirps.handled select $4, $1, $5, $6, now() + $7 * interval '1 second' {UserTransaction.IfOwnStore} on conflict do nothing returning 1)
             select array[(select count(*) from added)], case when current_setting('synchronous_commit') = 'off' then set_config('synchronous_commit', 'local', true) end
             {UserTransaction.IfOwnStore}
             """,

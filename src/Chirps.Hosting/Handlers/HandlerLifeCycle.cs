@@ -132,6 +132,7 @@ internal sealed class HandlerLifeCycle : IDisposable
 
     private void Start(IHandler handler, ICollection<IHandler> started)
     {
+        using var detached = AmbientTransaction.Suppress();
         handler.Start(); // outside the lock, because it may resolve services that subscribe
         lock (_gate)
         {

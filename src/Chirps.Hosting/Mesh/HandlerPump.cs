@@ -39,6 +39,7 @@ internal sealed class HandlerPump<T>
     public HandlerPump(MessageQueue<T> queue, int concurrency, Func<T, ValueTask> handle, ILogger log, CancellationToken cancellationToken)
     {
         (_queue, _handle, _log, _isSerial) = (queue, handle, log, concurrency == 1);
+        using var detached = AmbientTransaction.Suppress();
         Ended = Task.Run(() => RunAsync(Math.Min(concurrency, ConcurrencyMax), cancellationToken), CancellationToken.None);
     }
 

@@ -17,13 +17,16 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
     /// <summary>An expression for <see cref="Timeline"/>.</summary>
     public const string TimelineSql = "('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint";
 
+    /// <summary>An expression for <see cref="StartedAt"/>.</summary>
+    public const string StartedAtSql = "(extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint";
+
     /// <summary>Shared by a primary and its standbys; 0 if the server does not tell.</summary>
     public long System { get; init; }
 
     /// <summary>Grows with each promotion; 0 if the server does not tell.</summary>
     public long Timeline { get; init; }
 
-    /// <summary>When its process started, in microseconds. Only read if the timeline is not known.</summary>
+    /// <summary>When its process started, in microseconds; 0 if the server does not tell.</summary>
     public long StartedAt { get; init; }
 
     /// <summary>Whether commits by default return before they are on disk, so that a crash loses those of the application.</summary>
@@ -59,12 +62,11 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
             return facts;
         }
 
-        var timeline = await TryAsync($"select {TimelineSql}").ConfigureAwait(false);
         return facts with
         {
             System = await TryAsync("select system_identifier from pg_control_system()").ConfigureAwait(false),
-            Timeline = timeline,
-            StartedAt = timeline == 0 ? await TryAsync("select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint").ConfigureAwait(false) : 0,
+            Timeline = await TryAsync($"select {TimelineSql}").ConfigureAwait(false),
+            StartedAt = await TryAsync($"select {StartedAtSql}").ConfigureAwait(false),
             CommitsLazily = values[6] == "off",
         };
 
@@ -87,7 +89,7 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
 
     /// <summary>Whether this server is known to have all that another one has committed.</summary>
     public bool Continues(ServerFacts other)
-        => !other.CommitsLazily && !CommitsLazily && (Timeline, StartedAt) != (0, 0) && (System, Timeline, StartedAt) == (other.System, other.Timeline, other.StartedAt);
+        => !other.CommitsLazily && !CommitsLazily && (System, Timeline) == (other.System, other.Timeline) && (Timeline != 0 || (StartedAt != 0 && StartedAt == other.StartedAt));
 
     /// <summary>Whether a connection with these facts can be used beside one with the others.</summary>
     public bool Matches(ServerFacts other) => (System, Timeline, IsWritable, IsReadCommitted) == (other.System, other.Timeline, other.IsWritable, other.IsReadCommitted);

@@ -11,8 +11,8 @@ namespace Chirps.Postgres;
 /// <param name="IsCertain">Whether the connection is known to be in a transaction.</param>
 internal readonly record struct UserTransaction(NpgsqlConnection Connection, bool IsCertain)
 {
-    /// <summary>Each statement contains this clause, so that it has an effect only in the database that the node uses.</summary>
-    public const string IfOwnStore = "from chirps.clusters where name = $1 and created = $2 and current_database()::text = $3";
+    /// <summary>Stands for the clause with which a statement has an effect only in the database that the node uses.</summary>
+    public const string IfOwnStore = "@ifOwnStore";
 
     /// <summary>Fails outside of a transaction, where the statement would commit by itself. The statement takes this lock anyway.</summary>
     private const string RequireTransaction = "lock table chirps.clusters in access share mode";
@@ -38,11 +38,11 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, boo
             : throw new ArgumentException($"The connection must be one of Npgsql, and is a {connection.GetType().Name}.", nameof(connection));
     }
 
-    /// <summary>Runs a statement whose own arguments begin with <c>$4</c>, and returns its first value.</summary>
+    /// <summary>Runs a statement in which <c>$1</c> is the cluster and its own arguments begin with <c>$4</c>, and returns its first value.</summary>
     public async Task<T> RunAsync<T>(PostgresLink link, string sql, object[] arguments, CancellationToken cancellationToken)
     {
         var store = await link.KnownSessionAsync(cancellationToken).ConfigureAwait(false);
-        var statement = new NpgsqlBatchCommand(link.Schema.Qualify(WithTimeline(sql, store.Facts.Timeline)));
+        var statement = new NpgsqlBatchCommand(link.Schema.Qualify(sql.Replace(IfOwnStore, ClauseFor(store.Facts), StringComparison.Ordinal)));
         object[] all = [Encoding.UTF8.GetBytes(link.Stream), store.Created, store.Facts.Database, .. arguments];
         Array.ForEach(all, argument => statement.Parameters.Add(new NpgsqlParameter { Value = argument }));
         using var batch = new NpgsqlBatch(Connection) { BatchCommands = { statement } };
@@ -72,7 +72,7 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, boo
         }
         catch (PostgresException none) when (none.SqlState == PostgresErrorCodes.NoActiveSqlTransaction)
         {
-            throw new InvalidOperationException("The connection is in no transaction. Open it inside a TransactionScope that has TransactionScopeAsyncFlowOption.Enabled, and has not ended.", none);
+            throw new InvalidOperationException("The connection is in no transaction. Its TransactionScope may have timed out, lack async flow, or have begun after it was opened.", none);
         }
         finally
         {
@@ -80,10 +80,16 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, boo
         }
     }
 
-    /// <summary>Excludes a former primary that still runs. It has the same rows, and what it commits is lost.</summary>
-    private static string WithTimeline(string sql, long timeline) => timeline > 1
-        ? sql.Replace(IfOwnStore, string.Create(CultureInfo.InvariantCulture, $"{IfOwnStore} and {ServerFacts.TimelineSql} >= {timeline}"), StringComparison.Ordinal)
-        : sql;
+    /// <summary>
+    /// The store has the row of the cluster, but a snapshot from before the first start does not see that, so the same server process counts too. A former primary that still runs has the row,
+    /// and is excluded by its timeline.
+    /// </summary>
+    private static string ClauseFor(ServerFacts store)
+    {
+        var orSameProcess = store.StartedAt != 0 ? string.Create(CultureInfo.InvariantCulture, $" or {ServerFacts.StartedAtSql} = {store.StartedAt}") : "";
+        var andCurrent = store.Timeline > 1 ? string.Create(CultureInfo.InvariantCulture, $" and {ServerFacts.TimelineSql} >= {store.Timeline}") : "";
+        return $"where current_database()::text = $3 and (exists (select from chirps.clusters where name = $1 and created = $2){orSameProcess}){andCurrent}";
+    }
 
     private InvalidOperationException OtherDatabase(Session store, Exception? cause) => new(
         $"The transaction is in {Connection.Host}:{Connection.Port}/{Connection.Database}, which is not the database of this node's channels, {store.Host.Address}, or is its former primary.", cause);
