@@ -87,7 +87,8 @@ internal sealed class ProviderPeers(DeliveryServices services)
     {
         if (_isWithdrawn)
         {
-            return false;
+            Task.Run(() => request.Answer(RequestKind.Refused, default)).Ignore();
+            return true;
         }
 
         Task.Run(async () => request.Answer(RequestKind.Answer, Serialize(await AnswerAsync(request)))).Ignore();
