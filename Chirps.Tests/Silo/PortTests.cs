@@ -94,6 +94,7 @@ public sealed class PortTests
     }
 
     [Fact]
+    [Expects(LogEvent.NoTcpPort)] // the system also gives the default ports to outgoing connections
     public async Task A_default_mesh_address_in_use_is_replaced_and_a_configured_one_is_not()
     {
         await using var mesh = new MeshFixture();

@@ -14,7 +14,9 @@ namespace Chirps.Quic.Dual;
 /// </remarks>
 internal sealed partial class DualEndpoint : ITransportEndpoint
 {
-    private const int PortsTried = 20;
+    private const int Attempts = 20;
+
+    private static readonly TimeSpan _attemptPause = TimeSpan.FromMilliseconds(10);
 
     private readonly ILogger _logger;
     private readonly ITransportHandler _owner;
@@ -159,9 +161,9 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
             var same = options with { Bind = new IPEndPoint(options.Bind.Address, quic.LocalEndPoint.Port) };
             try
             {
-                return (quic, OpenTcp(same, listens: true));
+                return (quic, ListenOverTcp());
             }
-            catch (SocketException) when (options.Bind.Port == 0 && tried < PortsTried)
+            catch (SocketException) when (options.Bind.Port == 0 && tried < Attempts)
             {
                 quic.Dispose(); // another port may be free for both
             }
@@ -169,12 +171,28 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
             {
                 // Not fatal: most peers use QUIC.
                 LogNoTcpPort(_logger, same.Bind, e.Message);
-                return (quic, OpenTcp(same, listens: false));
+                var tcp = OpenTcp(same, listens: false);
+                tcp.ListenWhenFree();
+                return (quic, tcp);
             }
             catch
             {
                 quic.Dispose();
                 throw;
+            }
+
+            // After a restart within the process, a child process that is just starting can still have the former socket.
+            TcpEndpoint ListenOverTcp(int attempt = 1)
+            {
+                try
+                {
+                    return OpenTcp(same, listens: true);
+                }
+                catch (SocketException) when (options.Bind.Port != 0 && attempt < Attempts)
+                {
+                    Thread.Sleep(_attemptPause);
+                    return ListenOverTcp(attempt + 1);
+                }
             }
 
             TcpEndpoint OpenTcp(QuicEndpointOptions options, bool listens)

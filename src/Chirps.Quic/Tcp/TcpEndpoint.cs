@@ -14,16 +14,17 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
 
     private static readonly TimeSpan _stopTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _acceptPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _listenPause = TimeSpan.FromSeconds(1);
 
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
     private readonly HashSet<TcpConnection> _connections = [];
     private readonly SourceLimit _sources;
-    private readonly Socket? _listener;
     private readonly TcpEndpoint? _first;
     private volatile Lazy<SystemCredentials> _credentials; // usually never created, because all peers use QUIC
     private readonly ConcurrentDictionary<byte, Action<Socket>> _shared = []; // by the first byte
     private volatile TcpEndpoint? _second; // takes the connections of the second protocol of the port
+    private volatile Socket? _listener;
     private bool _isAcceptPaused; // on the loop's thread
     private bool _stopping;
 
@@ -159,6 +160,11 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
 
     public bool TryShareTcpPort(byte first, Action<Socket>? take)
     {
+        if (_listener == null)
+        {
+            return false;
+        }
+
         if (take is null)
         {
             _shared.TryRemove(first, out _);
@@ -168,8 +174,26 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
             _shared[first] = take;
         }
 
-        return _listener != null;
+        return true;
     }
+
+    /// <summary>Keeps trying to listen. A port can be taken for a while only, for example as the local port of an outgoing connection.</summary>
+    internal void ListenWhenFree() => Loop.Post(_listenPause, () =>
+    {
+        try
+        {
+            if (IsOpen)
+            {
+                _listener = Listen(LocalEndPoint);
+                Loop.Watch(_listener, this);
+                LogStarted(_logger, Provider, LocalEndPoint, Identity);
+            }
+        }
+        catch (SocketException)
+        {
+            ListenWhenFree();
+        }
+    });
 
     public ITransportEndpoint? OpenBeside(QuicEndpointOptions options, ITransportHandler handler)
     {

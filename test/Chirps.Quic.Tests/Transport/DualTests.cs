@@ -171,6 +171,24 @@ public sealed class DualTests : IDisposable
         Assert.Contains(log.At(LogLevel.Warning), text => text.Contains($"TCP port {server.LocalEndPoint} is taken", StringComparison.Ordinal));
     }
 
+    [Fact]
+    [NeedsQuic]
+    public async Task A_TCP_port_that_was_in_use_at_the_start_is_taken_when_it_is_free()
+    {
+        var port = FreePort.Take();
+        using var other = new TcpListener(IPAddress.Loopback, port);
+        other.Start();
+        using var server = Open(TransportProvider.Auto, TestPki.Server, _server, port, new RecordingLogger());
+        using var client = Open(TransportProvider.Tcp, TestPki.Client, _client);
+
+        other.Stop();
+        await _provider.Until(() => server.TryShareTcpPort(0, null), "the server listens");
+        client.Connect(server.LocalEndPoint, "server");
+
+        await _provider.Until(() => !_client.Connections.IsEmpty, "the client is connected");
+        Assert.Equal(HandshakeKind.Tcp, _client.Connections.Single().Handshake);
+    }
+
     [Theory]
     [InlineData(SslProtocols.Tls12)]
     [InlineData(SslProtocols.Tls13)]

@@ -48,6 +48,7 @@ internal static class LogEvent
     public const int NewMembershipKeysUnusable = 2411;
     public const int RefusedByQuicPeer = 2503;
     public const int RefusedByTcpPeer = 2572;
+    public const int NoTcpPort = 2590;
     public const int RaftCallbackFailed = 2600;
     public const int HandlerFailed = 2700;
     public const int DurableHandlerFailed = 2701;
