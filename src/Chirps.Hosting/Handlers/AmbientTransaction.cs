@@ -6,5 +6,18 @@ namespace Chirps.Hosting;
 internal static class AmbientTransaction
 {
     /// <summary>Until the result is disposed, new tasks and timers inherit no transaction.</summary>
-    public static TransactionScope Suppress() => new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
+    /// <returns>Null if there is none: a scope enlarges the execution context, which is copied for each request.</returns>
+    public static TransactionScope? Suppress() => Exists() ? new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled) : null;
+
+    private static bool Exists()
+    {
+        try
+        {
+            return Transaction.Current is not null;
+        }
+        catch (InvalidOperationException)
+        {
+            return true; // its scope is complete, but not yet disposed of
+        }
+    }
 }

@@ -109,7 +109,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
 
         if (_queue.WantsCompact(request.Body.Length))
         {
-            request.Compact();
+            request.Message.Compact();
         }
 
         return _queue.TryWrite(request, request.Message.Bytes);

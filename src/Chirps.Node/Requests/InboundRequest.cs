@@ -7,14 +7,19 @@ internal sealed class InboundRequest : IDisposable
 
     private readonly NodeRequests _requests;
     private readonly CancellationTokenSource _ending = new();
-    private RequestFrame _frame;
+
+    // The parts of the frame that are needed later. The whole frame is twice as large.
+    private readonly ulong _correlation;
+    private readonly uint _timeoutMilliseconds;
+    private readonly int _bodyBytes;
 
     // Set if this node canceled the handler, not the requester: the requester still waits, and is told what became of its request.
     private volatile bool _isEndedHere;
 
     public InboundRequest(NodeRequests requests, InboundMessage message, RequestFrame frame)
     {
-        (_requests, Message, _frame) = (requests, message, frame);
+        (_requests, Message, Topic) = (requests, message, frame.Topic);
+        (_correlation, _timeoutMilliseconds, _bodyBytes) = (frame.Correlation, (uint)frame.Timeout.TotalMilliseconds, frame.Body.Length);
         if (frame.Timeout == TimeSpan.Zero)
         {
             Abandon();
@@ -27,17 +32,17 @@ internal sealed class InboundRequest : IDisposable
     public long ArrivedAt { get; } = Environment.TickCount64;
 
     /// <summary>When the requester stops waiting, on the same clock.</summary>
-    public long Deadline => ArrivedAt + (long)_frame.Timeout.TotalMilliseconds;
+    public long Deadline => ArrivedAt + _timeoutMilliseconds;
 
-    public string Topic => _frame.Topic;
+    public string Topic { get; }
 
     /// <summary>The body of the request, valid until the request is disposed of.</summary>
-    public ReadOnlyMemory<byte> Body => _frame.Body;
+    public ReadOnlyMemory<byte> Body => Message.Payload[^_bodyBytes..];
 
     /// <summary>Canceled when the requester no longer waits, or this node stops answering.</summary>
     public CancellationToken Abandoned => _ending.Token;
 
-    internal (Engine.Membership.MemberId From, ulong Correlation) Key => (Message.From, _frame.Correlation);
+    internal (Engine.Membership.MemberId From, ulong Correlation) Key => (Message.From, _correlation);
 
     /// <summary>How many requests its responder handles at a time; 0 unless its handler runs.</summary>
     public int Concurrency { get; private set; }
@@ -53,13 +58,6 @@ internal sealed class InboundRequest : IDisposable
     /// <param name="body">The body. It is copied before this returns.</param>
     /// <param name="detail">See <see cref="RequestFrame.StoppedDetail"/> and <see cref="RequestFrame.NullDetail"/>.</param>
     public void Answer(RequestKind kind, ReadOnlyMemory<byte> body, string detail = "") => _requests.Answer(this, kind, body, detail);
-
-    /// <inheritdoc cref="MessageBody.Compact"/>
-    public void Compact()
-    {
-        Message.Compact();
-        _frame = _frame with { Body = Message.Payload[^Body.Length..] };
-    }
 
     /// <summary>Whether the requester still waits for the answer.</summary>
     public bool IsAwaited => _isEndedHere || !_ending.IsCancellationRequested;
