@@ -66,6 +66,53 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_large_import_keeps_its_order_and_does_not_delay_other_channels()
+    {
+        const int Imported = 2500;
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var connection = await _server.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+        for (var number = 0; number < Imported; number++)
+        {
+            await mesh.PublishAsync(transaction, "import", number, _key);
+        }
+
+        await mesh.PublishAsync(transaction, "orders", 0);
+        await transaction.CommitAsync();
+
+        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
+        var imported = await mesh.ReplayAsync<int>("import", new ReplayOptions { Follow = true, Limit = Imported }, timeout.Token).ToListAsync(timeout.Token);
+        var order = await mesh.ReplayAsync<int>("orders").SingleAsync();
+        Assert.Equal(Enumerable.Range(0, Imported), imported.Select(static message => message.Value));
+        Assert.InRange(imported.Count(message => message.StoredAt <= order.StoredAt), 0, Imported / 2);
+    }
+
+    [Fact]
+    public async Task A_session_that_began_without_a_backlog_does_not_read_all_of_one_for_each_batch()
+    {
+        const int Backlog = 20_000;
+        var options = new Chirps.Node.PostgresOptions();
+        _hosts.Postgres!(options);
+        await (await StoreKit.OpenAsync(StoreKit.SettingsOf(_server.ConnectionString, options.Schema))).DisposeAsync();
+        await using var connection = await _server.OpenAsync();
+        await using var moves = connection.CreateCommand();
+        moves.CommandText = $"""
+            set local search_path = {options.Schema};
+            {MoveAfterAdding(1)}
+            {MoveAfterAdding(Backlog)}
+            select idx_tup_fetch + seq_tup_read from pg_stat_xact_user_tables where relid = 'pending'::regclass
+            """;
+
+        Assert.InRange((long)(await moves.ExecuteScalarAsync())!, 1, Backlog / 4);
+
+        static string MoveAfterAdding(int count) => $"""
+            insert into pending (cluster, channel, partitions, retention, key_hash, origin, id, headers, payload)
+            select 'c', 'orders', 1, 0, 0, 0, gen_random_uuid(), '', '' from generate_series(1, {count});
+            do $$ begin perform move_pending('c'); end $$;
+            """;
+    }
+
+    [Fact]
     public async Task An_open_transaction_delays_no_other_publisher_and_is_not_skipped()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];

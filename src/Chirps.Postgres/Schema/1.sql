@@ -67,6 +67,8 @@ create table chirps.pending (
   headers bytea not null,
   payload bytea not null,
   primary key (cluster, seq)) with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000);
+-- The condition is always true. It keeps other queries on the primary key: while the table is empty, both look equally good.
+create index on chirps.pending (cluster, channel, seq) where partitions > 0;
 
 create table chirps.handled (
   id uuid,
@@ -375,10 +377,29 @@ begin
   return true;
 end $$;
 
--- Moves the oldest pending messages into their channels, and returns the partitions that have got some.
+-- Returns the rows of the next messages to move. Channels take turns, so a large import delays only its own.
+-- The order by channel, with sorts discouraged, makes each search use the index of channels.
+create function chirps.choose_pending(_cluster bytea) returns tid[] language plpgsql stable @indexes set enable_sort = off as $$
+begin
+  return array(
+    with recursive own as not materialized (select ctid as place, * from chirps.pending where cluster = _cluster and partitions > 0),
+    waiting (channel) as (
+      (select channel from own order by channel limit 1)
+      union all
+      select later.channel from waiting w, lateral (select channel from own where channel > w.channel order by channel limit 1) later),
+    oldest as (
+      select place, seq, bytes, row_number() over (partition by w.channel order by seq) as turn from waiting w,
+        lateral (
+          select place, seq, length(payload) as bytes from own where channel between w.channel and w.channel
+          order by channel, seq limit (select 1 + 999 / count(*) from waiting)) firsts
+      order by turn, seq limit 1000)
+    select place from (select place, sum(bytes) over (order by turn, seq) - bytes as bytes_before from oldest) counted
+    where bytes_before < 4194304);
+end $$;
+
+-- Moves some pending messages into their channels, and returns the partitions that have got some.
 create function chirps.move_pending(_cluster bytea) returns table (to_channel bytea, to_number int) language plpgsql @indexes as $$
 declare
-  _seqs bigint[];
   _batch record;
 begin
   if not exists (select from chirps.pending where cluster = _cluster) then
@@ -387,13 +408,10 @@ begin
 
   -- One node at a time, so that the messages keep their order.
   perform from chirps.clusters where name = _cluster for no key update;
-  _seqs := array(
-    select seq from (
-      select seq, sum(bytes) over (order by seq) - bytes as bytes_before
-      from (select seq, length(payload) as bytes from chirps.pending where cluster = _cluster order by seq limit 1000) oldest) counted
-    where bytes_before < 4194304);
+
+  -- Not by their numbers: a plan from the time when the table was empty would compare each row with each number.
   for _batch in
-    with moved as (delete from chirps.pending where cluster = _cluster and seq = any (_seqs) returning *),
+    with moved as (delete from chirps.pending where ctid = any ((select chirps.choose_pending(_cluster))::tid[]) returning *),
     layouts as materialized (
       select channel, chirps.ensure(_cluster, channel, partitions, retention) as partitions
       from (select distinct on (channel) channel, partitions, retention from moved order by channel, seq) firsts),
