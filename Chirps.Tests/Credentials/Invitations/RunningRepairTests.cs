@@ -116,4 +116,21 @@ public sealed class RunningRepairTests : IAsyncLifetime
         var worker = await _mesh.StartAsync("worker-1", options => options.Tls.Invitation = _mesh.Invite(signer, DateTimeOffset.UtcNow)).WaitAsync(MeshFixture.WaitTimeout);
         Assert.Equal("worker-1", worker.Certificates.Material.ReadIdentity().Node);
     }
+
+    [Fact]
+    [NeedsQuic]
+    [Expects(LogEvent.NoTcpPort, LogEvent.InvitationPortUnavailable, LogEvent.WaitingForCertificate)]
+    public async Task A_TCP_port_that_becomes_free_serves_both_invitations_and_members()
+    {
+        var address = MeshFixture.ReservedAddress();
+        using var other = new TcpListener(IPEndPoint.Parse(address));
+        other.Start();
+        var signer = await _mesh.StartAsync("node-1", options => (options.Tls.CaKeyPath, options.Mesh.ListenAddress) = (_mesh.KeyPath, address));
+
+        other.Stop();
+
+        var invitation = _mesh.Invite(signer, DateTimeOffset.UtcNow);
+        await _mesh.StartAsync("worker-1", options => (options.Tls.Invitation, options.Backends.Quic.Provider) = (invitation, Chirps.Quic.TransportProvider.Tcp)).WaitAsync(MeshFixture.WaitTimeout);
+        await MeshFixture.Eventually("the worker has joined", () => signer.Membership.Members.Count(static member => member.IsPresent) == 2);
+    }
 }

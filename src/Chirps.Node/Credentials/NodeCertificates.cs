@@ -87,7 +87,10 @@ internal sealed partial class NodeCertificates : IAsyncDisposable
         {
             bool IsUpToDate() => (isFirst || Stopwatch.GetElapsedTime(_started) > _signingDelay) && !sync.IsBehind;
             _issuer = new CertificateIssuer(_options, _self, id => _node.Membership.TryGet(id, out var member) && member.IsPresent, IsUpToDate, _revocations, _node.Counters, _clock, _logger);
-            _invitations = new InvitationServer(_issuer, () => _material, _node.Transport, address, _node.Counters, _logger);
+
+            // With membership over UDP, the transport has another port.
+            var isShared = _options.Backends.Quic.Provider is TransportProvider.Auto or TransportProvider.Tcp && _node.Transport.LocalEndPoint.Port == address.Port;
+            _invitations = new InvitationServer(_issuer, () => _material, isShared ? _node.Transport : null, address, _node.Counters, _logger);
             Run("Announcing the authority", AnnounceAuthorityAsync);
         }
 

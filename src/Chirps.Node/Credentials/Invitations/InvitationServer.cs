@@ -25,7 +25,7 @@ internal sealed partial class InvitationServer : IDisposable
 
     private readonly CertificateIssuer _issuer;
     private readonly Func<TlsMaterial> _material;
-    private readonly ITransportEndpoint _transport;
+    private readonly ITransportEndpoint? _transport;
     private readonly MeshMetrics _metrics;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
@@ -36,27 +36,38 @@ internal sealed partial class InvitationServer : IDisposable
     /// <summary>Starts serving.</summary>
     /// <param name="issuer">Decides about requests.</param>
     /// <param name="material">Returns the node's certificate.</param>
-    /// <param name="transport">Shares its TCP port, if that is the port of the mesh.</param>
+    /// <param name="transport">The transport, if the TCP port of the mesh is its own; otherwise <see langword="null"/>.</param>
     /// <param name="mesh">The address of the mesh.</param>
     /// <param name="metrics">Counts connections that are refused without being read.</param>
     /// <param name="logger">Receives failures.</param>
-    public InvitationServer(CertificateIssuer issuer, Func<TlsMaterial> material, ITransportEndpoint transport, IPEndPoint mesh, MeshMetrics metrics, ILogger logger)
+    public InvitationServer(CertificateIssuer issuer, Func<TlsMaterial> material, ITransportEndpoint? transport, IPEndPoint mesh, MeshMetrics metrics, ILogger logger)
     {
         (_issuer, _material, _transport, _metrics, _logger) = (issuer, material, transport, metrics, logger);
-        if (transport.LocalEndPoint.Port == mesh.Port && transport.TryShareTcpPort(InvitationProtocol.Preamble[0], Take))
+        if (TryShare())
         {
             return;
         }
 
-        // With membership over UDP, or a provider without TCP, the TCP port is free.
-        _ = LoopGuard.RunAsync("Accepting new nodes", stopping => AcceptAsync(mesh, stopping), logger, TimeProvider.System, _stopping.Token);
+        _ = LoopGuard.RunAsync("Accepting new nodes", stopping => transport is null ? AcceptAsync(mesh, stopping) : ShareLaterAsync(mesh, stopping), logger, TimeProvider.System, _stopping.Token);
     }
 
     public void Dispose()
     {
-        _transport.TryShareTcpPort(InvitationProtocol.Preamble[0], null);
+        _transport?.TryShareTcpPort(InvitationProtocol.Preamble[0], null);
         _stopping.Cancel();
         _listener?.Dispose();
+    }
+
+    private bool TryShare() => _transport?.TryShareTcpPort(InvitationProtocol.Preamble[0], Take) == true;
+
+    /// <summary>The transport takes its port as soon as that is free. A listener of this class would compete with it.</summary>
+    private async Task ShareLaterAsync(IPEndPoint mesh, CancellationToken stopping)
+    {
+        LogNoPort(mesh.ToString(), "the port is in use");
+        while (!TryShare())
+        {
+            await Task.Delay(_listenPause, stopping).ConfigureAwait(false);
+        }
     }
 
     private async Task AcceptAsync(IPEndPoint mesh, CancellationToken stopping)
