@@ -82,6 +82,16 @@ public sealed class HostReloadTests : IDisposable
         Assert.Equal(FailureReason.TooLarge, (await node.SendAsync(node.Membership.Self.Id, new byte[11], Profile.Control, "t")).Reason);
     }
 
+    [Fact]
+    public async Task Settings_that_are_added_after_AddChirps_are_named_without_their_values()
+    {
+        using var host = await StartAsync("""{ "ControlBytes": 20 }""", late: ["Chirps:Limits:ControlBytes=20", "Chirps:Mesh:Zone=secret", "Chirps:Consensus:LeaseTime=5s"]);
+
+        Assert.Equal(
+            "The setting Chirps:Mesh:Zone has changed since AddChirps read it, and is not in effect. Add all sources of configuration before that call",
+            Assert.Single(_log.At(LogLevel.Warning), static line => line.StartsWith("The setting", StringComparison.Ordinal)));
+    }
+
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     private static bool Refuses(IHost host, int bytes)
@@ -90,7 +100,7 @@ public sealed class HostReloadTests : IDisposable
         return node.SendAsync(node.Membership.Self.Id, new byte[bytes], Profile.Control, "t").AsTask().GetAwaiter().GetResult().Reason == FailureReason.TooLarge;
     }
 
-    private async Task<IHost> StartAsync(string limits = "{}", Action<MeshOptions>? configure = null)
+    private async Task<IHost> StartAsync(string limits = "{}", Action<MeshOptions>? configure = null, string[]? late = null)
     {
         Write(limits);
         var builder = Host.CreateEmptyApplicationBuilder(settings: null);
@@ -103,6 +113,7 @@ public sealed class HostReloadTests : IDisposable
             options.Mesh.DataDirectory = _directory;
             configure?.Invoke(options);
         });
+        builder.Configuration.AddCommandLine(late ?? []);
         var host = builder.Build();
         await host.StartAsync();
         return host;

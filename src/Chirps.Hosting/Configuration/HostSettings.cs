@@ -10,12 +10,14 @@ namespace Chirps.Hosting.Configuration;
 internal sealed class HostSettings(IConfiguration configuration, Action<MeshOptions>? configure) : IReloadableSettings
 {
     private readonly Dictionary<FileConfigurationProvider, MeshConfigurationException> _unreadable = [];
+    private KeyValuePair<string, string?>[] _read = [];
 
     /// <summary>Reads the options of the node.</summary>
     /// <exception cref="MeshConfigurationException">The section has unknown keys or invalid values. The message names each of them.</exception>
     public MeshOptions Read()
     {
         var options = OptionsReader.Read(configuration, ChirpsServiceCollectionExtensions.HostSections);
+        _read = NodeValues();
         configure?.Invoke(options);
         ThrowIfInvalid(options);
         return options;
@@ -39,7 +41,10 @@ internal sealed class HostSettings(IConfiguration configuration, Action<MeshOpti
     public IEnumerable<(string Key, string Problem)> Warnings()
     {
         OptionEntry[] options = [.. OptionCatalog.Of(new MeshOptions(), MeshOptions.Section)];
-        return UnusedSettings.Find(configuration.AsEnumerable(), options).Concat(DurationText.Warnings(configuration.AsEnumerable(), options));
+
+        // They are not applied: released versions have ignored them, and another directory or name would hide the node's data.
+        var late = NodeValues().Except(_read).Select(static one => (one.Key, "has changed since AddChirps read it, and is not in effect. Add all sources of configuration before that call"));
+        return [.. UnusedSettings.Find(configuration.AsEnumerable(), options), .. DurationText.Warnings(configuration.AsEnumerable(), options), .. late];
     }
 
     public ChangedSettings Use() => _unreadable.Count == 0 ? new ChangedSettings(Read(), []) : throw _unreadable.Values.First();
@@ -66,6 +71,14 @@ internal sealed class HostSettings(IConfiguration configuration, Action<MeshOpti
 
         return watch;
     }
+
+    private KeyValuePair<string, string?>[] NodeValues() =>
+    [
+        .. configuration.GetSection(MeshOptions.Section).GetChildren()
+            .ExceptBy(ChirpsServiceCollectionExtensions.HostSections, static section => section.Key, StringComparer.OrdinalIgnoreCase)
+            .SelectMany(static section => section.AsEnumerable())
+            .Where(static one => one.Value is not null),
+    ];
 
     private sealed class SettingsWatch(Func<bool> check) : IDisposable
     {
