@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Chirps.Hosting;
 using Chirps.Node;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Node;
@@ -72,6 +73,22 @@ public sealed class LossReportTests : IAsyncLifetime
 
         Assert.Single(Warnings("The host stops before its subscriber has handled 3 messages of topic orders"));
         Assert.Equal((3, 0), (CountOf(host, "stopped"), CountOf(host, "unsubscribed")));
+    }
+
+    [Fact]
+    [Expects(LogEvent.MessagesAbandoned, "Microsoft.Extensions.Hosting")]
+    public async Task A_start_that_fails_reports_the_messages_that_waited_for_a_class()
+    {
+        var migration = new LifeCycle.App.Service(start: static _ => throw new InvalidOperationException("the migration has failed"));
+        var host = _hosts.Build(
+            "a",
+            HostKind.Plain,
+            services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(_log)).AddSingleton<IHostedService>(migration).AddSubscriber<int, Unreached>("orders"));
+        await SendThreeAsync(host.Services.GetRequiredService<IMesh>());
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => host.RunAsync());
+
+        Assert.Single(Warnings("The host stops before its subscriber has handled 3 messages of topic orders"));
     }
 
     [Fact]
@@ -159,4 +176,9 @@ public sealed class LossReportTests : IAsyncLifetime
 
     private Task<IHost> StartAsync(Action<MeshOptions>? configure = null)
         => _hosts.StartHostAsync("a", services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(_log)), configure);
+
+    private sealed class Unreached : IMeshHandler<int>
+    {
+        public ValueTask HandleAsync(int value, MeshMessage<int> message, CancellationToken cancellationToken) => default;
+    }
 }

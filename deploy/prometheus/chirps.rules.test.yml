@@ -305,6 +305,22 @@ tests:
       - eval_time: 6m
         alertname: ChirpsUnhealthyNode
         exp_alerts: []
+  - name: a single lost message
+    interval: 1m
+    input_series:
+      - series: 'chirps_losses_total{instance="a",cause="gap"}'
+        values: "0 0 1x30"
+      - series: 'chirps_losses_total{instance="a",cause="unsubscribed"}'
+        values: "0 0 1x30"
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ChirpsMessagesLost
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, cause: gap}
+            exp_annotations: {summary: "a has discarded accepted messages or events: gap"}
+      - eval_time: 20m
+        alertname: ChirpsMessagesLost
+        exp_alerts: []
   - name: a slow node
     interval: 30s
     input_series:

@@ -74,6 +74,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} loses messages: {{ $labels.reason }}"
+      # An application that disposes of a busy subscription has chosen that loss.
+      - alert: ChirpsMessagesLost
+        expr: sum by (instance, cause) (increase(chirps_losses_total{cause!="unsubscribed"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has discarded accepted messages or events: {{ $labels.cause }}"
       - alert: ChirpsControlSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(chirps_control_duration_seconds_bucket[5m]))) > 0.5
         for: 5m

@@ -18,6 +18,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
     private readonly SubscriberRetries _retries;
     private readonly CancellationTokenSource _ending = new();
     private readonly HandlerPump<InboundMessage> _pump;
+    private volatile bool _isStarted;
     private volatile bool _isDisposed;
 
     /// <summary>Whether the stop of the host has reported the unfinished messages.</summary>
@@ -59,7 +60,11 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
     public IDisposable AddTopic(string topic) => _services.Node.Subscribers.AddTopic(_subscription, topic);
 
-    public void Start() => _pump.Open();
+    public void Start()
+    {
+        _isStarted = true;
+        _pump.Open();
+    }
 
     public void BeginStop()
     {
@@ -74,7 +79,9 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
     public void Cancel()
     {
-        if (_services.LifeCycle.IsStopping && !_ending.IsCancellationRequested && _pump.Unfinished is > 0 and var count && !Interlocked.Exchange(ref _isAbandoned, true))
+        // A host whose start has failed is disposed of without a stop.
+        var endsWithHost = _services.LifeCycle.IsStopping || !_isStarted;
+        if (endsWithHost && !_ending.IsCancellationRequested && _pump.Unfinished is > 0 and var count && !Interlocked.Exchange(ref _isAbandoned, true))
         {
             _failures.Abandoned(Topic, count);
         }
