@@ -87,7 +87,7 @@ internal sealed class ProviderPeers(DeliveryServices services)
     {
         if (_isWithdrawn)
         {
-            Task.Run(() => request.Answer(RequestKind.Refused, default)).Ignore();
+            request.RefuseLater();
             return true;
         }
 

@@ -28,14 +28,11 @@ internal readonly record struct ClusterRuns(string Own, long Run, ClusterRun[] O
     }
 
     /// <summary>Returns the subscriptions that <see cref="Applying"/> leaves out for one that began later, each with that successor.</summary>
-    public IEnumerable<(ExplicitRecord Record, ExplicitRecord Successor)> Superseded(ExplicitRecord[] ofStream)
-    {
-        var applying = Applying(ofStream);
-        return from hidden in ofStream.Except(applying)
-               let successor = applying.Where(one => PurposeOf(one) == PurposeOf(hidden)).MinBy(static one => one.After)
-               where successor?.After.Sequence > hidden.After.Sequence && !hidden.Grain().IsClient()
-               select (hidden, successor);
-    }
+    public static IEnumerable<(ExplicitRecord Record, ExplicitRecord Successor)> Superseded(ExplicitRecord[] ofStream, ExplicitRecord[] applying)
+        => from hidden in ofStream.Except(applying)
+           let successor = applying.Where(one => PurposeOf(one) == PurposeOf(hidden)).MinBy(static one => one.After)
+           where successor?.After.Sequence > hidden.After.Sequence && !hidden.Grain().IsClient()
+           select (hidden, successor);
 
     private long RunOf(string cluster) => Array.Find(Others, other => other.Cluster == cluster)?.Run ?? long.MaxValue;
 }

@@ -54,8 +54,9 @@ internal sealed class ExplicitSubscriptions(DeliveryServices services)
     private IEnumerable<Subscription> FindInLog(StreamId stream)
     {
         var (runs, stored) = (Runs, Stored(stream));
-        var superseded = runs.Superseded(stored).Where(one => LogDecides(one.Record));
-        return runs.Applying(stored).Where(LogDecides).Select(one => new Subscription(one.ToState(services.Provider)) { Record = one, IsInherited = runs.IsInherited(one) })
+        var applying = runs.Applying(stored);
+        var superseded = ClusterRuns.Superseded(stored, applying).Where(one => LogDecides(one.Record));
+        return applying.Where(LogDecides).Select(one => new Subscription(one.ToState(services.Provider)) { Record = one, IsInherited = runs.IsInherited(one) })
             .Concat(superseded.Select(one => new Subscription(one.Record.ToState(services.Provider)) { Record = one.Record, Successor = one.Successor }));
     }
 

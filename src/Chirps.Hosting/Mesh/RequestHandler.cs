@@ -72,8 +72,6 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
 
     private static byte[] Describe(Exception exception) => Encoding.UTF8.GetBytes($"{exception.GetType().FullName}\n{exception.Readable().Message}");
 
-    private static void RefuseLater(InboundRequest request) => _ = Task.Run(() => request.Answer(RequestKind.Refused, default));
-
     private void Offer(bool isOffered)
     {
         lock (_gate)
@@ -103,7 +101,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
     {
         if (_refusesOtherNodes && request.Message.From != _services.Node.Membership.Self.Id)
         {
-            RefuseLater(request);
+            request.RefuseLater();
             return true;
         }
 

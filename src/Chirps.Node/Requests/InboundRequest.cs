@@ -59,6 +59,9 @@ internal sealed class InboundRequest : IDisposable
     /// <param name="detail">See <see cref="RequestFrame.StoppedDetail"/> and <see cref="RequestFrame.NullDetail"/>.</param>
     public void Answer(RequestKind kind, ReadOnlyMemory<byte> body, string detail = "") => _requests.Answer(this, kind, body, detail);
 
+    /// <summary>Refuses the request from another thread, for callers on that of the transport.</summary>
+    public void RefuseLater() => Task.Run(() => Answer(RequestKind.Refused, default));
+
     /// <summary>Whether the requester still waits for the answer.</summary>
     public bool IsAwaited => _isEndedHere || !_ending.IsCancellationRequested;
 

@@ -1,6 +1,6 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using System.Threading.Channels;
 using Chirps.Engine.Membership;
 using Microsoft.Extensions.Logging;
 
@@ -21,11 +21,13 @@ internal sealed partial class RequestCycles
     private static readonly TimeSpan _period = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan _answerTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly Channel<Nested> _sent = Channel.CreateBounded<Nested>(new BoundedChannelOptions(WatchedMax) { FullMode = BoundedChannelFullMode.DropOldest });
+    private readonly ConcurrentQueue<Nested> _sent = new();
+    private readonly ChangeSignal _added = new();
     private readonly MeshNode _node;
     private readonly NodeRequests _requests;
     private readonly OpenRequests _open;
     private volatile Nested[] _watched = [];
+    private int _sentCount;
     private bool _isStarted;
 
     public RequestCycles(MeshNode node, NodeRequests requests, OpenRequests open)
@@ -39,7 +41,14 @@ internal sealed partial class RequestCycles
     /// <summary>Watches a request that a handler has sent.</summary>
     public void Add(InboundRequest handling, MemberId target, string topic, ulong number)
     {
-        _sent.Writer.TryWrite(new Nested(handling, target, topic, number));
+        _sent.Enqueue(new Nested(handling, target, topic, number));
+        var count = Interlocked.Increment(ref _sentCount);
+        if (count > WatchedMax)
+        {
+            TakeOldest();
+        }
+
+        _added.Raise();
         if (!Interlocked.Exchange(ref _isStarted, true))
         {
             using var outsideOfHandler = ExecutionContext.SuppressFlow();
@@ -53,16 +62,33 @@ internal sealed partial class RequestCycles
         return true;
     }
 
+    private Nested? TakeOldest()
+    {
+        if (!_sent.TryDequeue(out var oldest))
+        {
+            return null;
+        }
+
+        Interlocked.Decrement(ref _sentCount);
+        return oldest;
+    }
+
     private bool IsOpen(Nested one) => one.Handling.Concurrency > 0 && _requests.IsPending(one.Number, one.Target);
 
     private HandlerWait[] OwnWaits() => [.. _watched.Where(IsOpen).Select(one => one.ToWait(Self))];
 
     private async Task WatchAsync(CancellationToken stopping)
     {
-        while (_watched.Length > 0 || await _sent.Reader.WaitToReadAsync(stopping).ConfigureAwait(false))
+        while (true)
         {
+            var added = _added.Next;
+            if (_watched.Length == 0 && _sent.IsEmpty)
+            {
+                await added.WaitAsync(stopping).ConfigureAwait(false);
+            }
+
             List<Nested> watched = [.. _watched];
-            for (var left = _sent.Reader.Count; left > 0 && _sent.Reader.TryRead(out var one); left--)
+            for (var left = _sent.Count; left > 0 && TakeOldest() is { } one; left--)
             {
                 watched.Add(one);
             }

@@ -48,17 +48,17 @@ internal sealed class FrameSender(IMesh mesh, HubTopics topics, UnconfirmedFrame
     /// <summary>Runs a function when the node has joined, in the order of the calls.</summary>
     public Task<T> AfterJoin<T>(Func<T> send)
     {
-        lock (_gate)
+        if (_started.IsCompleted)
         {
-            if (!_started.IsCompleted)
-            {
-                var turn = _started.ContinueWith(_ => send(), TaskScheduler.Default);
-                _started = turn;
-                return turn;
-            }
+            return Task.FromResult(send());
         }
 
-        return Task.FromResult(send());
+        lock (_gate)
+        {
+            var turn = _started.ContinueWith(_ => send(), TaskScheduler.Default);
+            _started = turn;
+            return turn;
+        }
     }
 
     /// <summary>Sends a call to one member, or to all others, and returns the receipt of each.</summary>
