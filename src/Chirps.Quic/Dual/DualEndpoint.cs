@@ -14,9 +14,7 @@ namespace Chirps.Quic.Dual;
 /// </remarks>
 internal sealed partial class DualEndpoint : ITransportEndpoint
 {
-    private const int Attempts = 20;
-
-    private static readonly TimeSpan _attemptPause = TimeSpan.FromMilliseconds(10);
+    private const int PortsTried = 20;
 
     private readonly ILogger _logger;
     private readonly ITransportHandler _owner;
@@ -161,9 +159,9 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
             var same = options with { Bind = new IPEndPoint(options.Bind.Address, quic.LocalEndPoint.Port) };
             try
             {
-                return (quic, ListenOverTcp());
+                return (quic, OpenTcp(same, listens: true));
             }
-            catch (SocketException) when (options.Bind.Port == 0 && tried < Attempts)
+            catch (SocketException) when (options.Bind.Port == 0 && tried < PortsTried)
             {
                 quic.Dispose(); // another port may be free for both
             }
@@ -179,20 +177,6 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
             {
                 quic.Dispose();
                 throw;
-            }
-
-            // After a restart within the process, a child process that is just starting can still have the former socket.
-            TcpEndpoint ListenOverTcp(int attempt = 1)
-            {
-                try
-                {
-                    return OpenTcp(same, listens: true);
-                }
-                catch (SocketException) when (options.Bind.Port != 0 && attempt < Attempts)
-                {
-                    Thread.Sleep(_attemptPause);
-                    return ListenOverTcp(attempt + 1);
-                }
             }
 
             TcpEndpoint OpenTcp(QuicEndpointOptions options, bool listens)

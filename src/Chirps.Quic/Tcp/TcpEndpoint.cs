@@ -26,6 +26,7 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
     private volatile TcpEndpoint? _second; // takes the connections of the second protocol of the port
     private volatile Socket? _listener;
     private bool _isAcceptPaused; // on the loop's thread
+    private bool _isShutDown; // on the loop's thread, which must not end before it has closed the listener
     private bool _stopping;
 
     /// <param name="options">The address, the credentials and the limits.</param>
@@ -303,7 +304,7 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
                 Counters.Held(-1);
             }
 
-            isLast = _stopping && _connections.Count == 0;
+            isLast = _isShutDown && _connections.Count == 0;
         }
 
         if (isLast)
@@ -413,6 +414,7 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
 
     private void ShutDown()
     {
+        _isShutDown = true;
         if (_listener != null)
         {
             Loop.Forget(_listener);

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using System.Security.Authentication;
 using Chirps.Quic;
 using Chirps.Quic.Dual;
+using Chirps.Quic.Tcp;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Quic;
 using DemoTools;
@@ -29,6 +30,22 @@ public sealed class DualTests : IDisposable
     }
 
     public void Dispose() => _provider.Dispose();
+
+    [Fact]
+    public async Task The_TCP_port_is_free_after_a_stop_during_which_the_last_connection_ends()
+    {
+        using var first = (TcpEndpoint)OpenWithoutUdp(FreePort.Take());
+        using var client = Open(TransportProvider.Tcp, TestPki.Client, _client);
+        _server.OnClosed = _ => first.Dispose();
+        client.Connect(first.LocalEndPoint, "server");
+        await _provider.Until(() => !_client.Connections.IsEmpty && !_server.Connections.IsEmpty, "both sides are connected");
+
+        _client.Connections.Single().Close(0, "done");
+        Assert.True(first.Loop.Join(Expect.WaitTimeout));
+        using var second = OpenWithoutUdp(first.LocalEndPoint.Port);
+
+        Assert.Equal(first.LocalEndPoint, second.LocalEndPoint);
+    }
 
     /// <summary>A child process has such copies between its fork and its exec.</summary>
     [Fact]
