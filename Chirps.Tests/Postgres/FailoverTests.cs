@@ -133,6 +133,43 @@ public sealed class FailoverTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task A_transaction_that_reaches_a_restored_server_before_its_node_is_accepted()
+    {
+        await using var former = await PostgresCluster.StartAsync(standbys: 1, isSynchronous: false);
+        await former.FailOverAsync(); // so the new server has a lower timeline
+        await using var restored = await PostgresServer.StartAsync();
+        using var name = new TcpProxy(IPEndPoint.Parse(former.Primary.Host));
+        await using var hosts = new MeshHosts { Postgres = options => options.ConnectionString = PostgresServer.ConnectionStringOf(name.EndPoint.ToString()) };
+        var mesh = (await hosts.StartAsync("a"))[0];
+        Assert.Equal(SendOutcome.Persisted, (await mesh.PublishAsync("orders", 1)).Outcome);
+        await restored.RunProgramAsync("pg_dump", "--dbname", former.Primary.Source, "--format=custom", "--file", restored.PathOf("dump"));
+        await restored.RunProgramAsync("pg_restore", "--dbname", restored.Source, restored.PathOf("dump"));
+
+        name.Server = IPEndPoint.Parse(restored.Host);
+        await using var connection = await restored.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+        await mesh.PublishAsync(transaction, "orders", 2);
+        await transaction.CommitAsync();
+
+        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
+        var stored = await mesh.ReplayAsync<int>("orders", new ReplayOptions { Follow = true, Limit = 2 }, timeout.Token).ToListAsync(timeout.Token);
+        Assert.Equal([1, 2], stored.Select(static message => message.Value).Order());
+    }
+
+    [Fact]
+    public async Task Channels_can_be_created_after_a_move_that_left_the_sequences_behind()
+    {
+        await using var server = await PostgresServer.StartAsync();
+        await using var hosts = new MeshHosts { Postgres = options => options.ConnectionString = server.ConnectionString };
+        var mesh = (await hosts.StartAsync("a"))[0];
+        Assert.Equal(SendOutcome.Persisted, (await mesh.PublishAsync("orders", 1)).Outcome);
+
+        await server.ExecuteAsync("select count(setval(oid, 1, false)) from pg_class where relkind = 'S'");
+
+        Assert.Equal(SendOutcome.Persisted, (await mesh.PublishAsync("invoices", 1)).Outcome);
+    }
+
+    [Fact]
     public async Task A_warning_that_does_not_concern_the_standbys_fails_no_commit()
     {
         await using var server = await PostgresServer.StartAsync();

@@ -12,6 +12,8 @@ internal sealed class Database : IAsyncDisposable
 
     private readonly ChangeSignal _changed = new();
     private readonly GuardedLoop _loop;
+    private readonly Lock _searching = new();
+    private Task _search = Task.CompletedTask;
     private volatile Session? _last;
     private volatile string? _failure;
     private volatile bool _isDisposed;
@@ -54,6 +56,18 @@ internal sealed class Database : IAsyncDisposable
         }
 
         return _last ?? throw NotConnected();
+    }
+
+    /// <summary>Looks for the successor of a session now, and waits for its connection. A pooler can change to another server without closing a connection.</summary>
+    /// <returns>Whether there is a later session.</returns>
+    public async Task<bool> IsReplacedAsync(Session session, CancellationToken cancellationToken)
+    {
+        await Task.WhenAny(session.Ended, SearchAsync(session, CancellationToken.None)).WaitAsync(cancellationToken).ConfigureAwait(false);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(Settings.Timeout);
+        Task connected = SessionAsync(waits: true, limit.Token).AsTask();
+        await connected.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return _last != session;
     }
 
     /// <summary>Runs a statement.</summary>
@@ -171,7 +185,21 @@ internal sealed class Database : IAsyncDisposable
             }
 
             // Not awaited alone: a frozen host must not delay the next session.
-            await Waits.ForAnyAsync([session.Ended, EndIfSucceededAsync(session, stopping)], Timeout.InfiniteTimeSpan, TimeProvider.System, stopping).ConfigureAwait(false);
+            await Waits.ForAnyAsync([session.Ended, SearchAsync(session, stopping)], Timeout.InfiniteTimeSpan, TimeProvider.System, stopping).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Callers share a search, because it needs a connection.</summary>
+    private Task SearchAsync(Session session, CancellationToken stopping)
+    {
+        lock (_searching)
+        {
+            if (_search.IsCompleted)
+            {
+                _search = Task.Run(() => EndIfSucceededAsync(session, stopping), CancellationToken.None);
+            }
+
+            return _search;
         }
     }
 

@@ -17,6 +17,8 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, boo
     /// <summary>Fails outside of a transaction, where the statement would commit by itself. The statement takes this lock anyway.</summary>
     private const string RequireTransaction = "lock table chirps.clusters in access share mode";
 
+    private bool IsRepeated { get; init; }
+
     public static UserTransaction Of(DbTransaction transaction)
     {
         ArgumentNullException.ThrowIfNull(transaction);
@@ -59,6 +61,12 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, boo
             if (await batch.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is T result)
             {
                 return result;
+            }
+
+            // The application may have reached a new server before this node. The statement has had no effect, so it can be repeated.
+            if (!IsRepeated && await link.IsReplacedAsync(store, cancellationToken).ConfigureAwait(false))
+            {
+                return await (this with { IsRepeated = true }).RunAsync<T>(link, sql, arguments, cancellationToken).ConfigureAwait(false);
             }
 
             // A retry should not get another connection to a former primary. This cannot reach a data source that Chirps was not given.

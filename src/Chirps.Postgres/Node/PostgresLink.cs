@@ -67,6 +67,9 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
         return _store.Database.Last;
     }
 
+    /// <inheritdoc cref="Database.IsReplacedAsync"/>
+    public Task<bool> IsReplacedAsync(Session session, CancellationToken cancellationToken) => _store!.Database.IsReplacedAsync(session, cancellationToken);
+
     /// <inheritdoc cref="PendingMover.Watch"/>
     public void Watch(long transaction) => _mover?.Watch(transaction);
 

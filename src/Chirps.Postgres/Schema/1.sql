@@ -1,5 +1,6 @@
 -- Version 1 of the schema of Chirps.
 -- Names are UTF-8 in bytea, because text refuses NUL. Times are microseconds since 1970.
+-- Ids are random, because a move by logical replication leaves sequences behind.
 
 -- oldest is the lowest version whose nodes may use this schema.
 create table chirps.version (version int primary key, oldest int not null);
@@ -9,7 +10,7 @@ create table chirps.clusters (name bytea primary key, created bigint not null);
 
 -- A retention of 0 or less keeps messages for ever.
 create table chirps.channels (
-  id bigint generated always as identity primary key,
+  id bigint primary key default uuid_hash_extended(gen_random_uuid(), 0),
   cluster bytea not null,
   name bytea not null,
   created bigint not null,
@@ -20,7 +21,7 @@ create table chirps.channels (
 -- first is the oldest offset. first_stored and first_total are those of the message before it.
 -- A partition without a channel was emptied or deleted, and its messages are being removed.
 create table chirps.partitions (
-  id bigint generated always as identity primary key,
+  id bigint primary key default uuid_hash_extended(gen_random_uuid(), 0),
   channel bigint references chirps.channels,
   number int not null,
   created bigint not null,
