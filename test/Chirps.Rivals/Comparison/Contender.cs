@@ -12,4 +12,7 @@ internal sealed record Contender(string Name, LoggedProcess[] Workers, LoggedPro
 
     /// <summary>The processor time of all processes, servers included, in seconds.</summary>
     public double ProcessorSeconds => Workers.Concat(Servers).Sum(static process => process.ProcessorTime.TotalSeconds);
+
+    /// <summary>Changes the size of messages, but only if it differs: a baseline of 0.5.0 lacks that command.</summary>
+    public Task ResizeAsync(int former, int size) => size == former ? Task.CompletedTask : Sender.AskAsync($"size {size}");
 }
