@@ -81,6 +81,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.ReaderSkipped)]
     public async Task A_token_whose_event_has_expired_gets_the_gap_and_then_the_oldest_event()
     {
         _server = await ServerKit.StartAsync(static options => options with { SegmentBytes = 64 * 1024 });
