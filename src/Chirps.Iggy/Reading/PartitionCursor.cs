@@ -39,6 +39,9 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <inheritdoc cref="ReadHistory.End"/>
     public ulong End => _history.End;
 
+    /// <inheritdoc cref="ReadHistory.MessageBytes"/>
+    public long MessageBytes => _history.MessageBytes;
+
     /// <summary>Whether errors have lasted, and are reported.</summary>
     public bool IsUnreadable => _problem.IsReported && !_hasLost;
 
@@ -61,6 +64,9 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
 
     /// <summary>Sets an end that is known from elsewhere, so that an empty answer before it is not believed.</summary>
     public void Expect(ulong end) => _history.End = end;
+
+    /// <inheritdoc cref="ReadHistory.Invalidate"/>
+    public void Invalidate() => _history.Invalidate();
 
     /// <inheritdoc cref="ReadHistory.Begin"/>
     public void Begin()

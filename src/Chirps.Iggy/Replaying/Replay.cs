@@ -12,9 +12,13 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
     /// <summary>A missing channel is requested this many times less often than a partition is polled.</summary>
     private const int MissingFactor = 10;
 
+    /// <summary>How often a replay that follows looks for added partitions.</summary>
+    private static readonly TimeSpan _compareInterval = TimeSpan.FromSeconds(1);
+
     private readonly List<ReplayCursor> _cursors = [];
     private StoreIdentity? _identity; // only for a replay with an end, whose offsets belong to one store
     private long? _refusedSince;
+    private long _comparedAt;
 
     private IChannelStore Store => backend.Link.Required().WithTimeout(backend.RequestTimeout);
 
@@ -69,11 +73,11 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
         }
     }
 
-    /// <summary>A replay that follows waits for a store that is away, and outlasts the refusals of one that is stopping or moving.</summary>
+    /// <summary>A replay that follows waits for a store or channel that is away, and outlasts the refusals of one that is stopping or moving.</summary>
     private void ThrowUnlessPassing(StoreException exception)
     {
         var time = backend.Reading.Time;
-        _refusedSince = exception.IsRefusal ? _refusedSince ?? time.GetTimestamp() : null;
+        _refusedSince = exception is { IsRefusal: true, IsMissing: false } ? _refusedSince ?? time.GetTimestamp() : null;
         var isLasting = _refusedSince is { } since && (exception.Fault != StoreFault.Refused || time.GetElapsedTime(since) >= DurableProblem.RefusalTime);
         if (!settings.Follow || isLasting)
         {
@@ -144,6 +148,22 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
         }
     }
 
+    /// <summary>Follows the partitions that the channel has gained. The node shares one list of the channels among its readers.</summary>
+    private async ValueTask AddPartitionsAsync(IChannelStore store, CancellationToken cancellationToken)
+    {
+        if (TimeProvider.System.GetElapsedTime(_comparedAt) < _compareInterval)
+        {
+            return;
+        }
+
+        _comparedAt = TimeProvider.System.GetTimestamp();
+        var current = await backend.Reading.Channels.FindAsync(store, channel).WaitAsync(cancellationToken).ConfigureAwait(false);
+        while (_cursors.Count < current?.Partitions)
+        {
+            _cursors.Add(new ReplayCursor(backend.Reading, channel, (uint)_cursors.Count, next: 0, end: ulong.MaxValue, _cursors[0].MessageBytes));
+        }
+    }
+
     private static ChannelStart StartOf(ReplayStart from) => new() { Instant = from.Kind == ReplayStartKind.Instant ? from.InstantValue : null };
 
     private ReplayCursor? Oldest() => _cursors.Where(cursor => cursor.Read.Count > 0).MinBy(cursor => cursor.Read.Peek().StoredAt);
@@ -172,6 +192,11 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
             }
 
             var store = Store;
+            if (settings is { Follow: true, Partition: null })
+            {
+                await AddPartitionsAsync(store, cancellationToken).ConfigureAwait(false);
+            }
+
             foreach (var cursors in empty.Chunk(concurrency))
             {
                 await Task.WhenAll(cursors.Select(cursor => cursor.PollAsync(store, (int)Math.Clamp(settings.AheadBytes / _cursors.Count / cursor.MessageBytes, 1, count), cancellationToken)))

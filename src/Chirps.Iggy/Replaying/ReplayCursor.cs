@@ -56,6 +56,11 @@ internal sealed class ReplayCursor(ReadServices services, string channel, uint p
             _cursor.Fail(exception);
             throw;
         }
+        catch (StoreException exception) when (!hasEnd && exception.IsMissing)
+        {
+            // The partition may be created again. The others must not wait for that.
+            _cursor.Invalidate();
+        }
 
         if (hasEnd && HasMore && Read.Count == 0 && !_hasGoneBack)
         {
