@@ -151,8 +151,7 @@ public sealed class FailoverTests(ITestOutputHelper output)
         await mesh.PublishAsync(transaction, "orders", 2);
         await transaction.CommitAsync();
 
-        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
-        var stored = await mesh.ReplayAsync<int>("orders", new ReplayOptions { Follow = true, Limit = 2 }, timeout.Token).ToListAsync(timeout.Token);
+        var stored = await mesh.FirstStoredAsync<int>("orders", 2);
         Assert.Equal([1, 2], stored.Select(static message => message.Value).Order());
     }
 
@@ -256,8 +255,7 @@ public sealed class FailoverTests(ITestOutputHelper output)
         Assert.DoesNotContain("hunter2", channels.Status.ToString(), StringComparison.Ordinal);
         await server.RunAsync();
 
-        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
-        Assert.Equal(1, (await mesh.ReplayAsync<int>("orders", new ReplayOptions { Follow = true }, timeout.Token).FirstAsync(timeout.Token)).Value);
+        Assert.Equal(1, (await mesh.FirstStoredAsync<int>("orders", 1))[0].Value);
         Assert.Contains("no synchronous standby", channels.Status.Caveat, StringComparison.Ordinal);
     }
 

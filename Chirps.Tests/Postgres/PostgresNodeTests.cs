@@ -128,7 +128,7 @@ public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_copy_into_PostgreSQL_keeps_offsets_times_and_progress_after_retention_and_a_copy_out_warns()
+    public async Task A_copy_into_PostgreSQL_keeps_offsets_times_progress_and_marks_after_retention_and_a_copy_out_warns()
     {
         var other = SharedServer.NewName();
         await _server.ExecuteAsync($"create database {other}");
@@ -143,6 +143,9 @@ public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
         await source.AppendAsync(5, 3);
         await source.Store.StoreProgressAsync(StoreKit.Channel, 0, DurableChannels.GroupPrefix + "billing", 7, _none);
         await source.Store.RegisterAsync(StoreKit.Channel, new ReaderRecord(ReaderKind.Group, "billing"), _none);
+        await source.Store.StoreProgressAsync("expired", 0, DurableChannels.GroupPrefix + "billing", 1, _none);
+        var marks = Enumerable.Range(0, 6000).Select(static number => new HandledMark(new Guid(1 + (number / 3), 0, 0, new byte[8]), StoreKit.Channel, $"{number % 3}", DateTime.UtcNow.AddDays(1)));
+        await source.Store.AddHandledAsync([.. marks], _none);
 
         var copied = await CopyAsync(Url, otherUrl);
         await source.AppendAsync(8, 1);
@@ -154,6 +157,9 @@ public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
         Assert.Equal(await source.Store.MarkAtAsync(StoreKit.Channel, 0, 6, _none), await target.Store.MarkAtAsync(StoreKit.Channel, 0, 6, _none));
         Assert.Equal(7ul, await target.Store.LoadProgressAsync(StoreKit.Channel, 0, DurableChannels.GroupPrefix + "billing", _none));
         Assert.Equal(1ul, (await target.Store.DescribeAsync("expired", 0, _none))!.End);
+        Assert.Equal(1ul, await target.Store.LoadProgressAsync("expired", 0, DurableChannels.GroupPrefix + "billing", _none));
+        var first = await target.Store.ReadHandledAsync(Guid.Empty, _none);
+        Assert.Equal(6000, first.Count + (await target.Store.ReadHandledAsync(first[^1].Id, _none)).Count);
         Assert.DoesNotContain("other offsets", copied.Error, StringComparison.Ordinal);
         Assert.Contains("orders: the messages have other offsets in the target", back.Error, StringComparison.Ordinal);
     }

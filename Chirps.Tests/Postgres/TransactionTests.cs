@@ -57,8 +57,7 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
 
         await transaction.CommitAsync();
 
-        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
-        foreach (var message in await mesh.ReplayAsync<string>("orders", new ReplayOptions { Follow = true, Limit = ids.Count }, timeout.Token).ToListAsync(timeout.Token))
+        foreach (var message in await mesh.FirstStoredAsync<string>("orders", ids.Count))
         {
             var plain = await mesh.PublishAsync("orders", "", new SendOptions(OrderingKey: message.Value));
             Assert.Equal((ids[message.Value], message.Value, plain.Partition, "t"), (message.MessageId, message.Key, message.Partition, message.Headers["tenant"]));
@@ -80,8 +79,7 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
         await mesh.PublishAsync(transaction, "orders", 0);
         await transaction.CommitAsync();
 
-        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
-        var imported = await mesh.ReplayAsync<int>("import", new ReplayOptions { Follow = true, Limit = Imported }, timeout.Token).ToListAsync(timeout.Token);
+        var imported = await mesh.FirstStoredAsync<int>("import", Imported);
         var order = await mesh.ReplayAsync<int>("orders").SingleAsync();
         Assert.Equal(Enumerable.Range(0, Imported), imported.Select(static message => message.Value));
         Assert.InRange(imported.Count(message => message.StoredAt <= order.StoredAt), 0, Imported / 2);

@@ -102,7 +102,8 @@ internal static partial class CopyCommand
     private static async Task<int> CopyAsync(ChannelCopy copy, InvocationConfiguration console, bool isJson, CancellationToken cancellationToken)
     {
         var isComplete = true;
-        foreach (var channel in await copy.PlanAsync(cancellationToken))
+        var channels = await copy.PlanAsync(cancellationToken);
+        foreach (var channel in channels)
         {
             var report = await copy.CopyAsync(channel, cancellationToken);
             isComplete &= report.Damaged == 0;
@@ -117,6 +118,11 @@ internal static partial class CopyCommand
                     DisplayFormat.Line($"{channel}: copied {DisplayFormat.Count(report.Copied, "message")}, and the progress of {DisplayFormat.Count(report.Readers, "reader")}{damage}"));
             }
 
+            foreach (var (reader, count) in report.Missed)
+            {
+                await console.Error.WriteLineAsync(DisplayFormat.Line($"{channel}: {DisplayFormat.Count(count, "message")} expired in the source, and {reader} has not processed them"));
+            }
+
             if (report.HasOtherOffsets)
             {
                 await console.Error.WriteLineAsync(
@@ -124,6 +130,7 @@ internal static partial class CopyCommand
             }
         }
 
+        await copy.CopyMarksAsync(channels, cancellationToken);
         return isComplete ? ExitCode.Ok : ExitCode.Negative;
     }
 

@@ -241,6 +241,19 @@ public sealed class CopyCommandTests : IAsyncLifetime
         void PublishAfterFirst(CopyReport report) => Task.Run(() => SendAsync(_target.Client, "orders", 0, 100, report.Copied == 1 ? 1 : 0)).Wait();
     }
 
+    [Fact]
+    public async Task A_group_whose_unread_messages_have_expired_is_named()
+    {
+        await SendAsync(_source, "orders", 0, 1000, 20);
+        await _source.StoreOffsetAsync(_billing, Stream, "orders", 0, 0);
+        await _source.DeleteSegmentsAsync(Stream, "orders", 0, 2);
+        var expired = (await ReadAsync(_source, "orders", 0))[0].Number - 1001;
+
+        var typed = await CopyAsync(SourceUrl, _target.Url);
+
+        Assert.Contains($"orders: {expired} messages expired in the source, and billing has not processed them", typed.Error, StringComparison.Ordinal);
+    }
+
     private Task<Typed> CopyAsync(string from, string to, params string[] more)
         => RunningSilo.TypeAsync(CancellationToken.None, ["channels", "copy", "--from", from, "--to", to, "--stream", Stream, .. more]);
 

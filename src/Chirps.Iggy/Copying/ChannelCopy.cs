@@ -70,9 +70,26 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
         await from.Progress.StoreAsync(_target, channel, from.Ends, cancellationToken).ConfigureAwait(false);
         await MarkCopiedAsync(from, await RegisterMarkAsync(from, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
         var copiedEnds = (await _target.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false))?.Ends() ?? [];
-        return report with { Readers = from.Progress.Readers, HasOtherOffsets = !copiedEnds.SequenceEqual(from.Ends) };
+        var oldest = await StartsAsync(from, new ulong[from.Ends.Length], from.Ends, cancellationToken).ConfigureAwait(false);
+        return report with { Readers = from.Progress.Readers, Missed = from.Progress.MissedBefore(oldest), HasOtherOffsets = !copiedEnds.SequenceEqual(from.Ends) };
 
         async Task<CopyReport> AppendUnreadAsync() => await AppendAsync(from, [await RegisterMarkAsync(from, cancellationToken).ConfigureAwait(false)], cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Copies the marks of handled messages, if both stores have such marks. Readers repeat messages after a copy, and must still recognize them.</summary>
+    /// <exception cref="StoreException">A server failed.</exception>
+    public async Task CopyMarksAsync(string[] channels, CancellationToken cancellationToken)
+    {
+        if (_source is not IMarkingStore from || _target is not IMarkingStore to)
+        {
+            return;
+        }
+
+        var wanted = channels.ToHashSet();
+        for (var after = Guid.Empty; await from.ReadHandledAsync(after, cancellationToken).ConfigureAwait(false) is [.., var last] marks; after = last.Id)
+        {
+            await to.AddHandledAsync(marks.FindAll(mark => wanted.Contains(mark.Channel)), cancellationToken).ConfigureAwait(false);
+        }
     }
 
     // The parts of a copy, which a handover combines in another way. All throw like CopyAsync.

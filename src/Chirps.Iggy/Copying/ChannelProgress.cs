@@ -86,6 +86,15 @@ internal sealed class ChannelProgress
         ulong CountOf(ulong[] done) => starts.Index().Aggregate(0ul, (sum, start) => sum + Math.Max(DoneOf(done, (uint)start.Index, ends[start.Index]), start.Item) - start.Item);
     }
 
+    /// <summary>Returns the readers that have not processed some messages before the oldest one of each partition, and how many.</summary>
+    public (string Reader, ulong Count)[] MissedBefore(ulong[] oldest)
+    {
+        var counts = _listed.Select(record => (Reader: record.Name, Count: CountOf(_done.GetValueOrDefault(record.ProgressName, []))));
+        return [.. counts.Where(static one => one.Count > 0)];
+
+        ulong CountOf(ulong[] done) => oldest.Index().Aggregate(0ul, (sum, first) => sum + first.Item - Math.Min(done.ElementAtOrDefault(first.Index), first.Item));
+    }
+
     /// <summary>Stores the progress in the target of a copy. Progress that is already further stays.</summary>
     /// <param name="target">The target.</param>
     /// <param name="channel">The channel in the target.</param>
@@ -102,7 +111,14 @@ internal sealed class ChannelProgress
         {
             for (var partition = 0u; partition < ends.Length; partition++)
             {
-                var next = await new TargetPartition(target, channel, partition).TranslateAsync(DoneOf(done, partition, ends[partition]), cancellationToken).ConfigureAwait(false);
+                var before = DoneOf(done, partition, ends[partition]);
+                var next = await new TargetPartition(target, channel, partition).TranslateAsync(before, cancellationToken).ConfigureAwait(false);
+                if (next == 0 && target is IImportingStore && await target.DescribeAsync(channel, partition, cancellationToken).ConfigureAwait(false) is { } copied)
+                {
+                    // All that it has processed has expired. The target keeps the offsets, so without progress a group would report that as a gap.
+                    next = Math.Min(before, copied.CountedFirst);
+                }
+
                 if (next > await LoadAsync(target, channel, reader, partition, cancellationToken).ConfigureAwait(false))
                 {
                     await target.StoreProgressAsync(channel, partition, reader, next, cancellationToken).ConfigureAwait(false);

@@ -41,6 +41,9 @@ internal sealed record CopyReport(string Channel)
     /// <summary>The readers that had already processed some of the appended messages, and how many.</summary>
     public IReadOnlyList<(string Reader, ulong Count)> Repeats { get; init; } = [];
 
+    /// <summary>The readers whose unprocessed messages have expired in the source, and how many. In the target, they may notice no gap.</summary>
+    public IReadOnlyList<(string Reader, ulong Count)> Missed { get; init; } = [];
+
     /// <summary>Whether the messages have other offsets in the target, so that positions which applications have stored are invalid.</summary>
     public bool HasOtherOffsets { get; init; }
 }

@@ -63,6 +63,24 @@ internal sealed partial record PostgresStore
         return [.. all.Where(record => record.Kind != ReaderKind.Unlisted || !listed.Contains(record.Name)).Distinct()];
     }
 
+    public Task<List<HandledMark>> ReadHandledAsync(Guid after, CancellationToken cancellationToken)
+    {
+        var page = Read("select id, channel, consumer_group, expires from chirps.handled where cluster = $1 and id > $3 order by id fetch first 5000 rows with ties", "", after);
+        return RunAsync(page, Rows.Each(static row => new HandledMark(row.GetGuid(0), Text(row, 1), Text(row, 2), row.GetDateTime(3))), cancellationToken);
+    }
+
+    public Task AddHandledAsync(List<HandledMark> marks, CancellationToken cancellationToken)
+    {
+        var add = Write(
+            "insert into chirps.handled select m.id, $1, m.channel, m.reader, m.expires from unnest($3, $4, $5, $6) m (id, channel, reader, expires) on conflict do nothing",
+            "",
+            marks.Select(static mark => mark.Id).ToArray(),
+            marks.Select(static mark => Bytes(mark.Channel)).ToArray(),
+            marks.Select(static mark => Bytes(mark.Group)).ToArray(),
+            marks.Select(static mark => mark.Expires).ToArray());
+        return RunAsync(add, Rows.NoneAsync, cancellationToken);
+    }
+
     public async Task ClearHandledAsync(string channel, string group, CancellationToken cancellationToken)
     {
         // No index finds the marks of a group, so each statement goes through one range of ids.
