@@ -170,14 +170,14 @@ internal sealed partial class Pump
 
     private async Task GiveUpAsync(StreamMessage message, Exception failure, int attempts, bool isRewind, CancellationToken cancellationToken)
     {
-        if (isRewind)
-        {
-            Services.Node.Losses.Count(LossCause.GivenUp, 1);
-            LogRewindSkipped(Services.Log, Subscription.Grain, Subscription.State.Stream, message.Offset, failure);
-        }
-        else if (!await Services.Failures.GiveUpAsync(message.DeadLetterFor(Subscription.Grain), attempts, failure, () => cancellationToken.IsCancellationRequested))
+        if (!await Services.Failures.GiveUpAsync(message.DeadLetterFor(Subscription.Grain), attempts, failure, () => cancellationToken.IsCancellationRequested))
         {
             throw new OperationCanceledException();
+        }
+
+        if (isRewind)
+        {
+            LogRewindSkipped(Services.Log, Subscription.Grain, Subscription.State.Stream, message.Offset, failure);
         }
 
         _subscriber.Skip(message);

@@ -180,8 +180,8 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(LogEvent.RewindRetried, LogEvent.RewindSkipped)]
-    public async Task An_event_that_fails_during_a_rewind_is_reported_and_costs_no_other()
+    [Expects(LogEvent.RewindRetried, LogEvent.RewindSkipped, LogEvent.ConsumerGaveUp)]
+    public async Task An_event_that_fails_during_a_rewind_becomes_a_dead_letter_and_costs_no_other()
     {
         _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 2 };
         await _cluster.InitializeAsync();
@@ -193,6 +193,7 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
 
         await inbox.AssertGetsAsync(1, 3);
         Assert.IsType<StreamEventDeliveryFailureException>(Assert.Single(inbox.Errors));
+        Assert.Equal(1ul, (await (await _cluster.Channels.ReplayAsync($"{_cluster.Channel}.dead", new ReplaySettings())).SingleAsync()).Dead?.Offset);
     }
 
     [Fact]
