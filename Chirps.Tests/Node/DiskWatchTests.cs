@@ -85,4 +85,18 @@ public sealed class DiskWatchTests
             return watch.Health;
         }
     }
+
+    [Fact]
+    [Trait("Group", "waits")]
+    public async Task The_disk_of_a_store_outside_the_data_directory_is_probed_too()
+    {
+        await using var mesh = new MeshFixture();
+        var options = mesh.Options("a");
+        var store = options.Backends.Iggy.DataDirectory = Directory.CreateDirectory(Path.Combine(mesh.Directory, "other-disk")).FullName;
+        await mesh.StartAsync(options);
+
+        Directory.SetLastWriteTimeUtc(store, DateTime.UnixEpoch);
+
+        await MeshFixture.Eventually("the node writes to it", () => Directory.GetLastWriteTimeUtc(store) > DateTime.UnixEpoch);
+    }
 }

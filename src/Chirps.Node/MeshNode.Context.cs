@@ -93,5 +93,7 @@ public sealed partial class MeshNode : INodeContext
 
     void INodeContext.AddCheck(Func<HealthCheck?> check) => _addedChecks.Enqueue(check);
 
+    void INodeContext.WatchDisk(string directory) => _diskWatch.Add(directory);
+
     void INodeContext.OnLeaving(Func<CancellationToken, Task> handOver) => _handovers.Enqueue(handOver);
 }

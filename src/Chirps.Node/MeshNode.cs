@@ -79,6 +79,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         Certificates = new NodeCertificates(this, options, credentials, wallClock, loggers);
         _logger = loggers.CreateLogger<MeshNode>();
         _diskWatch = new DiskWatch(_claim.Identity, TickDisk, TimeProvider.System, _logger);
+        _diskWatch.Add(options.Backends.Iggy.DataDirectory);
         _otherNodes = new OtherNodesData(options.Mesh.DataDirectory, self, _logger);
         _metrics = new MeshMetrics(meters, options.Mesh.Cluster, self.ToString());
         _wallClock = wallClock;

@@ -55,6 +55,7 @@ internal sealed class VoterNode : IAsyncDisposable
         node.Channel.Open(AnswerAsync);
         mesh.AddCheck(Health.Check);
         mesh.AddCheck(node.Setbacks.Check);
+        mesh.WatchDisk(node.Options.DataDirectory);
         mesh.OnLeaving(HandOverAsync);
         _steering = LoopGuard.RunAsync("Managing the voters", _ => SteerAsync(), node.Log.Logger, TimeProvider.System, _stopping.Token);
     }

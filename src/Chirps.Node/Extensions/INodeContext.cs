@@ -128,6 +128,9 @@ internal interface INodeContext : IMeshNode
     /// <summary>Adds a check to the node's health. It must be cheap and thread-safe, and returns <see langword="null"/> while it has nothing to report.</summary>
     void AddCheck(Func<HealthCheck?> check);
 
+    /// <summary>Reports it if the disk of a configured directory hangs. An empty name is ignored.</summary>
+    void WatchDisk(string directory);
+
     /// <summary>Adds work that each <see cref="IMeshNode.LeaveAsync"/> awaits first, while the node can still send.</summary>
     void OnLeaving(Func<CancellationToken, Task> handOver);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node;
@@ -16,10 +17,12 @@ internal sealed partial class DiskWatch(FileIdentity lockFile, Action work, Time
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     private readonly string _directory = Path.GetDirectoryName(lockFile.Path)!;
+    private readonly ConcurrentQueue<string> _others = new();
     private Task _running = Task.CompletedTask;
     private long? _queuedAt;
     private long? _probedAt;
     private long _busySince = Idle;
+    private volatile string? _probedOther;
     private volatile bool _isLost;
     private volatile bool _hangs;
 
@@ -27,9 +30,12 @@ internal sealed partial class DiskWatch(FileIdentity lockFile, Action work, Time
     public HealthCheck? Health => (_isLost, _hangs) switch
     {
         (true, _) => new("disk", false, $"{lockFile.Path} or its directory was deleted or replaced: stored data may be lost. Restart the process"),
-        (_, true) => new("disk", true, $"the disk of {_directory} does not answer: nothing can be stored") { IsDegraded = true },
+        (_, true) => new("disk", true, $"the disk of {_probedOther ?? _directory} does not answer: nothing can be stored") { IsDegraded = true },
         _ => null,
     };
+
+    /// <summary>Also probes a directory that may be on another disk, while it exists. Any thread.</summary>
+    public void Add(string directory) => _others.Enqueue(directory);
 
     /// <summary>Never waits for the disk. Calls must not overlap.</summary>
     public void Tick()
@@ -38,7 +44,7 @@ internal sealed partial class DiskWatch(FileIdentity lockFile, Action work, Time
         var hangs = busySince != Idle && time.GetElapsedTime(busySince) > _timeout;
         if (hangs && !_hangs)
         {
-            LogHangs(logger, _directory, _timeout.TotalSeconds);
+            LogHangs(logger, _probedOther ?? _directory, _timeout.TotalSeconds);
         }
 
         _hangs = hangs;
@@ -74,6 +80,7 @@ internal sealed partial class DiskWatch(FileIdentity lockFile, Action work, Time
         finally
         {
             Volatile.Write(ref _busySince, Idle);
+            _probedOther = null;
         }
     }
 
@@ -86,6 +93,20 @@ internal sealed partial class DiskWatch(FileIdentity lockFile, Action work, Time
             _probedAt = time.GetTimestamp();
             File.SetLastWriteTimeUtc(lockFile.Path, time.GetUtcNow().UtcDateTime);
             DiskSync.PhysicalDirectory(_directory);
+            ProbeOthers();
+        }
+    }
+
+    private void ProbeOthers()
+    {
+        foreach (var directory in _others)
+        {
+            _probedOther = directory;
+            if (Directory.Exists(directory))
+            {
+                Directory.SetLastWriteTimeUtc(directory, time.GetUtcNow().UtcDateTime);
+                DiskSync.PhysicalDirectory(directory);
+            }
         }
     }
 
