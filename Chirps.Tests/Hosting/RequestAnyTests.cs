@@ -47,6 +47,25 @@ public sealed class RequestAnyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.HandlerFailed)]
+    public async Task A_responder_that_keeps_throwing_is_not_taken_for_the_least_busy_one()
+    {
+        var (a, b) = (await StartAsync("a", detectsFailures: false), await StartAsync("b", detectsFailures: false));
+        using var busy = await RespondAsync(a, caller: a, _release.Task);
+        using var broken = await RespondAsync(b, caller: a, Task.FromException(new FormatException()));
+        var owed = a.RequestAsync<int, string>(a.Self.Id, 0, Topic, _idempotent);
+        for (var failures = 0; failures < 3; failures++)
+        {
+            await Assert.ThrowsAsync<MeshRequestException>(() => AskAsync(a));
+        }
+
+        var next = AskAsync(a);
+        _release.SetResult();
+
+        Assert.Equal(("a", "a"), (await owed, await next));
+    }
+
+    [Fact]
     public async Task Failover_finds_a_responder_that_started_after_the_request()
     {
         var (a, b) = (await StartAsync("a", detectsFailures: false), await StartAsync("b", detectsFailures: false));

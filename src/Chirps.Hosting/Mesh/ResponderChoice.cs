@@ -18,7 +18,7 @@ internal readonly struct ResponderChoice(MeshNode node, NodeRequests requests, M
         List<MemberId>? tried = null;
         while (responders.Count > 0)
         {
-            var chosen = responders.Count == 1 ? responders[0] : Best(responders);
+            var chosen = responders.Count == 1 ? responders[0] : Best(topic, responders);
             yield return chosen.ToNodeId();
 
             tried ??= [];
@@ -28,12 +28,12 @@ internal readonly struct ResponderChoice(MeshNode node, NodeRequests requests, M
         }
     }
 
-    private MemberId Best(List<MemberId> responders)
+    private MemberId Best(string topic, List<MemberId> responders)
     {
-        var (best, bestRank) = (responders[0], RankOf(responders[0]));
+        var (best, bestRank) = (responders[0], RankOf(responders[0], topic));
         for (var index = 1; index < responders.Count; index++)
         {
-            var rank = RankOf(responders[index]);
+            var rank = RankOf(responders[index], topic);
             if (rank.CompareTo(bestRank) < 0)
             {
                 (best, bestRank) = (responders[index], rank);
@@ -44,12 +44,13 @@ internal readonly struct ResponderChoice(MeshNode node, NodeRequests requests, M
     }
 
     /// <summary>The lowest rank is the best. Open requests count before the distance: this node is always the nearest, and would otherwise keep all its requests.</summary>
-    private (bool IsSuspect, bool IsNotReady, bool IsInOtherZone, int Open, long Distance, int Random) RankOf(MemberId id)
+    private (bool IsSuspect, bool IsNotReady, bool IsFailing, bool IsInOtherZone, int Open, long Distance, int Random) RankOf(MemberId id, string topic)
     {
         var isAlive = node.Membership.TryGet(id, out var member) && member.Status == MemberStatus.Alive;
         var ready = members.FindReady(id);
         var ownZone = node.Options.Mesh.Zone;
         var roundTrip = node.RoundTripTo(id) ?? TimeSpan.MaxValue;
-        return (!isAlive, ready is null, ownZone.Length > 0 && ready?.Zone != ownZone, requests.OpenAt(id), roundTrip.Ticks / _equallyNear.Ticks, Random.Shared.Next());
+        var isInOtherZone = ownZone.Length > 0 && ready?.Zone != ownZone;
+        return (!isAlive, ready is null, requests.IsFailing(id, topic), isInOtherZone, requests.OpenAt(id), roundTrip.Ticks / _equallyNear.Ticks, Random.Shared.Next());
     }
 }

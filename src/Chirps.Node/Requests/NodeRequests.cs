@@ -5,6 +5,7 @@ using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Engine.State;
 using Chirps.Node.Links;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node.Requests;
 
@@ -64,6 +65,8 @@ internal sealed class NodeRequests : IAsyncDisposable
         _ = AnnounceAsync("", isAnswered: true);
     }
 
+    public ILogger Log => _node.Log;
+
     /// <summary>Whether no more answers can arrive, because the node has left or stops.</summary>
     public bool HasEnded => _pending.IsDisposed || _node.Ended.IsCancellationRequested;
 
@@ -116,6 +119,9 @@ internal sealed class NodeRequests : IAsyncDisposable
 
     /// <summary>Returns the number of this node's requests, of all topics, that wait for the answer of a member.</summary>
     public int OpenAt(MemberId member) => _asked.TryGetValue(member, out var asked) ? asked.Open : 0;
+
+    /// <inheritdoc cref="AskedMember.IsFailing"/>
+    public bool IsFailing(MemberId member, string topic) => _asked.TryGetValue(member, out var asked) && asked.IsFailing(topic, Environment.TickCount64);
 
     /// <summary>Returns the alive and suspect members that answer a topic.</summary>
     public List<MemberId> Responders(string topic)

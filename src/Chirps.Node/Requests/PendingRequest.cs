@@ -52,6 +52,7 @@ internal sealed class PendingRequest : INumberedRequest, IValueTaskSource
     /// <param name="answer">The result; <see langword="null"/> if the request was canceled.</param>
     public void Complete(RequestAnswer? answer)
     {
+        _asked?.Record(Topic, answer?.Outcome, Environment.TickCount64);
         _asked?.RequestEnded();
         (_answer, _asked) = (answer, null);
         _core.SetResult(true);
