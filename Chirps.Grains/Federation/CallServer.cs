@@ -46,7 +46,7 @@ internal sealed class CallServer(IServiceProvider services) : ILifecycleParticip
     {
         if (frame.Kind == CallFrameKind.Cancel && _cancellable.TryGetValue((from, frame.Number), out var running))
         {
-            running.CancelGuarded();
+            running.CancelGuarded(services.GetRequiredService<INodeContext>().Log);
         }
         else if (frame.Kind == CallFrameKind.Call)
         {

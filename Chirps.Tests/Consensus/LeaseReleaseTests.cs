@@ -41,6 +41,7 @@ public sealed class LeaseReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.CallbackFailed)]
     public async Task A_callback_that_throws_does_not_prevent_the_release()
     {
         var leases = LongLeases(await _mesh.StartAsync("a"));

@@ -86,7 +86,7 @@ internal sealed class SimulatedHolder
                 return;
             }
 
-            var lease = _lease = new Lease(name, result.Number, command.Attempt, session, static _ => Task.CompletedTask);
+            var lease = _lease = new Lease(name, result.Number, command.Attempt, session, log: null, static _ => Task.CompletedTask);
             (_workingOn, _promisedUntil) = (null, default);
             if (lease.IsHeld)
             {

@@ -314,6 +314,71 @@ public class ChannelConsumerTests : IAsyncLifetime
         await Assert.ThrowsAsync<ArgumentException>(() => mesh.PublishAsync("chirps.jobs", 1).AsTask());
     }
 
+    [Fact]
+    public async Task A_consumer_can_be_replaced_while_the_disposed_one_still_works()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        var (begun, released, handled) = (new TaskCompletionSource(), new TaskCompletionSource(), new ConcurrentQueue<(string Node, int Job)>());
+        var first = mesh.Consume<int>("jobs", "workers", async (_, _, stop) =>
+        {
+            begun.TrySetResult();
+            await released.Task;
+            stop.ThrowIfCancellationRequested();
+        });
+        await PublishAsync(mesh, 0, 20);
+        await begun.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        first.Dispose();
+        Work(mesh, handled).Dispose();
+        await using var last = Work(mesh, handled);
+        released.SetResult();
+
+        await MeshFixture.Eventually("the last one has all jobs", () => handled.Count >= 20);
+        Assert.Equal(Enumerable.Range(0, 20), handled.Select(static one => one.Job).Order());
+    }
+
+    [Theory]
+    [InlineData(false, 6)]
+    [InlineData(true, 6)]
+    [InlineData(true, 2)]
+    public async Task A_replay_follows_added_partitions_and_a_channel_that_is_created_again(bool isDeleted, int partitions)
+    {
+        var host = await _hosts.StartHostAsync("a");
+        var (mesh, channels) = (host.Services.GetRequiredService<IMesh>(), host.Services.GetRequiredService<IDurableChannels>());
+        await ReachesServerAsync(mesh);
+        await PublishAsync(mesh, 0, 20);
+        using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
+        var replay = await channels.ReplayAsync("jobs", new ReplaySettings { Follow = true });
+        var read = 0;
+        var reading = replay.Where(static item => item.Gap is null).Select(item => (Number: ++read, item.Payload)).Take(80).ToListAsync(timeout.Token);
+        await MeshFixture.Eventually("the replay is at the end", () => read == 20);
+
+        if (isDeleted)
+        {
+            await channels.DeleteAsync("jobs");
+        }
+
+        await channels.SetPartitionsAsync("jobs", partitions, force: true);
+        await PublishAsync(mesh, 20, 80);
+
+        Assert.Equal(Enumerable.Range(0, 80), (await reading).Select(static item => int.Parse(item.Payload, null)).Order());
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerGaveUp)]
+    public async Task Dead_letters_are_kept_as_long_as_the_messages_of_their_channel()
+    {
+        var host = await _hosts.StartHostAsync("a", configure: static options => options.Backends.Iggy.Retention = TimeSpan.FromDays(1));
+        var (mesh, channels) = (host.Services.GetRequiredService<IMesh>(), host.Services.GetRequiredService<IDurableChannels>());
+        await channels.RetainAsync("jobs", TimeSpan.FromDays(30));
+        await using var consumer = Work(mesh, []);
+
+        await mesh.PublishAsync("jobs", "no number");
+
+        await MeshFixture.Eventually("it is a dead letter", async () => await channels.FindAsync("jobs.dead") is not null);
+        Assert.Equal(TimeSpan.FromDays(30), (await channels.FindAsync("jobs.dead"))!.Retention);
+    }
+
     private static IMeshSubscription Work(IMesh mesh, ConcurrentQueue<(string, int)> handled) => mesh.Consume<int>("jobs", "workers", async (job, _, _) =>
     {
         await Task.Delay(1, CancellationToken.None);

@@ -8,6 +8,7 @@ using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Chirps.Node.Raft;
 using Chirps.Tests.Fakes;
+using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -25,7 +26,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     public Task DisposeAsync() => _hosts.DisposeAsync().AsTask();
 
     [Fact]
-    [Expects(LogEvent.HandlerFailed)]
+    [Expects(LogEvent.HandlerFailed, LogEvent.CallbackFailed)]
     public async Task A_cancellation_callback_may_throw_when_a_handler_times_out_and_so_may_OnError()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];
@@ -39,7 +40,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(LogEvent.HandlerFailed)] // if the deadline passes before the handler registers its callback
+    [Expects(LogEvent.HandlerFailed, LogEvent.CallbackFailed)] // the first one if the deadline passes before the handler registers its callback
     public async Task A_cancellation_callback_may_throw_when_a_request_times_out()
     {
         var mesh = (await _hosts.StartAsync("a"))[0];
@@ -60,6 +61,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
 
     [Fact]
     [Trait("Group", "waits")]
+    [Expects(LogEvent.CallbackFailed)]
     public async Task A_host_leaves_the_mesh_although_a_cancellation_callback_of_its_consumer_throws()
     {
         var other = (await _hosts.StartAsync("a"))[0];
@@ -79,6 +81,7 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     [InlineData("shard")]
     [InlineData("schedule")]
     [Trait("Group", "waits")]
+    [Expects(LogEvent.CallbackFailed)]
     public async Task A_cancellation_callback_of_work_under_a_lease_does_not_throw_into_the_code_that_cancels(string kind)
     {
         var host = await _hosts.StartHostAsync("a", static services => services.AddChirpsConsensus(static consensus => consensus.Voters = ["a"]));
@@ -219,6 +222,23 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_exception_of_a_cancellation_callback_is_logged(bool isConsumer)
+    {
+        using var log = new WarningLog();
+        var mesh = (await _hosts.StartHostAsync("a", services => services.AddSingleton<ILoggerFactory>(log))).Services.GetRequiredService<IMesh>();
+        using var consumer = mesh.Consume<int>("jobs", "workers", (job, _, token) => HangAsync(job, token));
+        using var subscriber = mesh.Subscribe<int>("news", (job, _, token) => HangAsync(job, token));
+        await (isConsumer ? mesh.PublishAsync("jobs", 1) : mesh.SendToAsync(mesh.Self.Id, 1, MessageProfile.Control, "news"));
+        await MeshFixture.Eventually("the handler runs", () => !_handled.IsEmpty);
+
+        (isConsumer ? consumer : subscriber).Dispose();
+
+        await MeshFixture.Eventually("it is logged", () => log.Count(LogEvent.CallbackFailed) == 1);
+    }
+
     private static async Task ExchangeAsync(IMesh from, IMesh to)
     {
         var topic = $"echo-{to.Self.Id}";
@@ -248,12 +268,12 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     private async ValueTask HangAsync(int job, CancellationToken token)
     {
         var canceled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _handled.Enqueue(job);
         _ = token.Register(() =>
         {
             canceled.SetCanceled(token);
             throw new FormatException();
         });
+        _handled.Enqueue(job);
         await canceled.Task;
     }
 

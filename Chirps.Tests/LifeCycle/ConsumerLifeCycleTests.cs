@@ -9,6 +9,7 @@ namespace Chirps.Tests.LifeCycle;
 public sealed class ConsumerLifeCycleTests : LifeCycleSuite
 {
     private readonly TaskCompletionSource<Exception> _error = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _attemptsMax = 2;
 
     [Theory]
     [InlineData(Form.Class, HostKind.Plain, false)]
@@ -98,6 +99,23 @@ public sealed class ConsumerLifeCycleTests : LifeCycleSuite
         Assert.Equal(["next"], other.Script.Finished);
     }
 
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task A_last_attempt_that_fails_during_the_stop_is_left_to_the_next_member()
+    {
+        _attemptsMax = 1;
+        var (other, app) = await StartMessageAsync(Form.Class);
+        app.Script.AfterWait = static () => throw new InvalidOperationException("a client has stopped");
+        other.Script.Gate.Open();
+
+        await app.BeginStopAsync();
+        app.Script.Gate.Open();
+        await app.StopAsync();
+        await other.StartAsync();
+
+        await other.Script.FinishedAsync("wait");
+    }
+
     private static async Task PublishAsync(App app, string value) => (await app.Mesh.PublishAsync("orders", value, new SendOptions { OrderingKey = "one" })).EnsureAccepted();
 
     /// <summary>Returns the host of the store, which is still in its migration, and an application whose handler runs.</summary>
@@ -112,7 +130,7 @@ public sealed class ConsumerLifeCycleTests : LifeCycleSuite
 
     private Action<IServiceCollection> Consumer(Form form, TimeSpan? timeout = null)
     {
-        var options = new ConsumeOptions { Timeout = timeout, Retry = new RetryOptions { AttemptsMax = 2 }, OnError = (_, exception) => _error.TrySetResult(exception) };
+        var options = new ConsumeOptions { Timeout = timeout, Retry = new RetryOptions { AttemptsMax = _attemptsMax }, OnError = (_, exception) => _error.TrySetResult(exception) };
         return form == Form.Class
             ? services => services.AddConsumer<string, Script>("orders", "billing", options)
             : WithDelegate((mesh, script) => mesh.Consume<string>("orders", "billing", script.HandleAsync, options));

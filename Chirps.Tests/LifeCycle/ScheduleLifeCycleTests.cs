@@ -1,4 +1,5 @@
 using Chirps.Consensus;
+using Chirps.Consensus.Schedules;
 using Chirps.Hosting;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Hosting;
@@ -68,6 +69,50 @@ public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
         migration.Open();
 
         Assert.Equal(1, (await Runs(other).NextAsync()).Attempt);
+    }
+
+    [Theory]
+    [MemberData(nameof(Forms))]
+    [Trait("Group", "waits")]
+    public async Task A_run_that_throws_during_the_stop_is_repeated_as_the_same_attempt(Form form)
+    {
+        var (other, migration) = await StartUntilWorkAsync(Form.Class);
+        var app = await StartWorkAsync("b", form);
+        var run = await Runs(app).NextAsync();
+        var store = other.Host.Services.GetRequiredService<RunStore>();
+
+        await app.BeginStopAsync();
+        if (form == Form.Class)
+        {
+            await MeshFixture.Eventually("a kill would not count", async () => await store.ReadProgressAsync(Name, default) is ({ Open.Fences: [] }, _));
+        }
+
+        run.End.SetException(new IOException());
+        migration.Open();
+
+        Assert.Equal(1, (await Runs(other).NextAsync()).Attempt);
+        await app.StopAsync();
+    }
+
+    [Fact]
+    [Expects(LogEvent.ScheduledRunIsLong)]
+    public async Task A_run_that_holds_up_the_next_one_is_reported()
+    {
+        var (log, hostClock) = (new RecordingLogger(), new FakeTimeProvider(DateTimeOffset.UtcNow));
+        var app = await StartAsync("a", services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log)).AddSingleton<TimeProvider>(hostClock)
+            .AddSingleton<LeasedRuns>().AddChirpsConsensus().AddSchedule<LeasedWork>(Name, "* * * * *", Options, LeaseTime));
+        await MeshFixture.Eventually("the voters are founded, and a run begins", () =>
+        {
+            hostClock.Advance(TimeSpan.FromMilliseconds(100));
+            _clock.Advance(TimeSpan.FromSeconds(10));
+            return Runs(app).Unread > 0;
+        });
+        var run = await Runs(app).NextAsync();
+
+        hostClock.Advance(TimeSpan.FromMinutes(1));
+
+        await MeshFixture.Eventually("it warns", () => log.At(LogLevel.Warning).Any(static line => line.Contains("has not ended", StringComparison.Ordinal)));
+        run.End.SetResult();
     }
 
     [Fact]

@@ -110,7 +110,7 @@ public interface IMesh
     /// the message is retried and finally moved to the dead-letter channel <c>CHANNEL.dead</c>.
     /// </param>
     /// <param name="options">Options of the consumer; <see langword="null"/> for the defaults.</param>
-    /// <returns>The consumer. Dispose it to leave the group. Before this node joins the group again, await <see cref="IAsyncDisposable.DisposeAsync"/>.</returns>
+    /// <returns>The consumer. Dispose it to leave the group.</returns>
     /// <exception cref="InvalidOperationException">This node is already a member of the group, or no backend for durable messages is configured.</exception>
     IMeshSubscription Consume<T>(string channel, string group, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, ConsumeOptions? options = null) => throw new NotSupportedException();
 

@@ -22,7 +22,11 @@ public static class ChirpsHandlerExtensions
         where THandler : class, IMeshHandler<T>
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);
-        return HandlerClass.Add<THandler>(services, (provider, mesh) => mesh.CreateSubscriber<T>(topic, new ScopedCalls(provider, topic).HandleAsync<T, THandler>, options, isClass: true));
+        return HandlerClass.Add<THandler>(services, (provider, mesh) =>
+        {
+            mesh.Usage.AddClass(typeof(THandler), topic);
+            return mesh.CreateSubscriber<T>(topic, new ScopedCalls(provider, topic).HandleAsync<T, THandler>, options, isClass: true);
+        });
     }
 
     /// <summary>Handles messages of a durable channel as a member of a consumer group, like <see cref="IMesh.Consume"/>.</summary>

@@ -291,6 +291,37 @@ public sealed class PartitionWorkTests
         Assert.Equal(1099ul, work.TryStartUntried()?.Message.Offset);
     }
 
+    [Fact]
+    public void The_next_owner_waits_for_the_rest_of_a_chosen_pause()
+    {
+        var (work, next) = (Begun((0, "a"), (1, "a"), (2, "a")), new PartitionWork());
+        var first = work.TryStart(0)!;
+        PartitionWork.Fail(first, _rule, 0, 0.5, new RetryChoice(IsFinal: false, TimeSpan.FromSeconds(20)));
+        work.Retry(first, 20_000);
+
+        next.Begin(0, 0, WorkProgress.Parse(work.Progress(5000)!.ToString()));
+        Read(next, end: 3, static _ => "a");
+
+        Assert.Empty(Run(next, now: 14_999));
+        Assert.Equal([0ul], Run(next, now: 15_000));
+        Read(next, end: 3, static _ => "a");
+        Read(next, end: 3, static _ => "a");
+        Assert.Equal([1ul, 2], Run(next, now: 15_000));
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public void A_kill_counts_as_a_crash_of_the_running_message_unless_the_member_was_stopping(bool isLeaving, int crashes)
+    {
+        var work = Begun((0, "a"));
+        work.TryStart(0)!.IsRecorded = true;
+
+        work.IsLeaving = isLeaving;
+
+        Assert.Equal(crashes, Assert.Single(work.Progress(0)!.Keys).Crashes);
+    }
+
     private static PartitionWork Begun(params (ulong Offset, string Key)[] messages)
     {
         var work = new PartitionWork();

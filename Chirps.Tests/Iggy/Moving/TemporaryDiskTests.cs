@@ -106,10 +106,19 @@ public sealed class TemporaryDiskTests : IAsyncLifetime
         Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("disk: 2, of which 2 unread", StringComparison.Ordinal));
     }
 
-    private async Task<MeshNode> StartWithQueuedMessageAsync()
+    [Fact]
+    [Expects(LogEvent.NoDurableServer)]
+    public async Task A_lasting_node_says_how_many_queued_messages_wait_for_its_next_start()
+    {
+        await StopAsync(await StartWithQueuedMessageAsync(DiskKind.Lasting));
+
+        Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("stops with 1 durable messages in its outbox", StringComparison.Ordinal));
+    }
+
+    private async Task<MeshNode> StartWithQueuedMessageAsync(DiskKind disk = DiskKind.Temporary)
     {
         var options = _mesh.Options("pod");
-        (options.Mesh.Disk, options.Backends.Iggy.Host) = (DiskKind.Temporary, false);
+        (options.Mesh.Disk, options.Backends.Iggy.Host) = (disk, false);
         var pod = await _mesh.StartAsync(options);
         Assert.Equal(Outcome.Queued, (await _mesh.PublishAsync(pod, 0)).Outcome);
         return pod;

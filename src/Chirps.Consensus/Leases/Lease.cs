@@ -12,15 +12,16 @@ public sealed class Lease : IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly Session _session;
+    private readonly ILogger? _log;
     private readonly Func<Lease, Task> _release;
     private readonly CancellationTokenSource _lost = new();
     private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private MeshInstant _guaranteedUntil = MeshInstant.Never; // set when the lease is revoked
     private Task? _notifying;
 
-    internal Lease(string name, long fence, long attempt, Session session, Func<Lease, Task> release)
+    internal Lease(string name, long fence, long attempt, Session session, ILogger? log, Func<Lease, Task> release)
     {
-        (Name, Fence, Attempt, _session, _release) = (name, fence, attempt, session, release);
+        (Name, Fence, Attempt, _session, _log, _release) = (name, fence, attempt, session, log, release);
         Lost = _lost.Token;
     }
 
@@ -123,7 +124,9 @@ public sealed class Lease : IAsyncDisposable
             }
 
             _guaranteedUntil = _session.Until;
-            return _notifying = cancel(_lost);
+            _notifying = cancel(_lost);
+            GuardedCancellation.Observe(_notifying, _log);
+            return _notifying;
         }
     }
 

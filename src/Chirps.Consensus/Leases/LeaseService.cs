@@ -161,7 +161,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
         var lease = await AcquireAsync(name, cancellationToken).ConfigureAwait(false);
         await using var released = lease.ConfigureAwait(false);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost);
-        using var link = either.CancelGuardedWith(cancellationToken);
+        using var link = either.CancelGuardedWith(client.Node.Log.Logger, cancellationToken);
         try
         {
             client.Node.Setbacks.Began(name);
@@ -225,7 +225,7 @@ internal sealed class LeaseService(ConsensusClient client, SessionHolder holder,
     {
         var metrics = client.Node.Metrics;
         var expiry = default(CancellationTokenRegistration);
-        var lease = new Lease(name, fence, attempt.Number, session, lease =>
+        var lease = new Lease(name, fence, attempt.Number, session, client.Node.Log.Logger, lease =>
         {
             expiry.Unregister();
             if (lease.HasExpiredUnreported && !holder.Stopping.IsCancellationRequested)

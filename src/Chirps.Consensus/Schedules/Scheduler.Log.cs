@@ -10,7 +10,7 @@ internal sealed partial class Scheduler
     private static partial void LogFailed(ILogger logger, Exception exception, string name, DateTimeOffset dueAt);
 
     [LoggerMessage(6102, LogLevel.Information, "Schedule {Name}: the occurrence of {DueAt:O} was interrupted, because the node stops or has lost the lease. It will be repeated")]
-    private static partial void LogInterrupted(ILogger logger, string name, DateTimeOffset dueAt);
+    private static partial void LogInterrupted(ILogger logger, Exception? exception, string name, DateTimeOffset dueAt);
 
     [LoggerMessage(6103, LogLevel.Warning,
         "Schedule {Name} has already run until {DoneUntil:O}, which is in the future. Check the clocks of the nodes. To run it before that time, use chirps leases rewind")]
@@ -27,4 +27,7 @@ internal sealed partial class Scheduler
 
     [LoggerMessage(6107, LogLevel.Error, "Schedule {Name} skips its occurrences until {Until:O}, because the process ended or stalled during each of its last {Runs} runs")]
     private static partial void LogPaused(ILogger logger, string name, DateTimeOffset until, int runs);
+
+    [LoggerMessage(6108, LogLevel.Warning, "Schedule {Name}: the run of {DueAt:O} has not ended after {Time}. No node runs a later occurrence until it ends. To cancel it, revoke its lease")]
+    private static partial void LogLong(ILogger logger, string name, DateTimeOffset dueAt, TimeSpan time);
 }

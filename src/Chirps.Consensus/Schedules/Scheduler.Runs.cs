@@ -11,6 +11,11 @@ internal sealed partial class Scheduler
     /// <summary>How long the beginning or the end of a run can take to be stored after the caller has canceled: the lease time, within these bounds.</summary>
     private static readonly (TimeSpan Min, TimeSpan Max) _storeTimeout = (TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10));
 
+    private static readonly TimeSpan _longRunMin = TimeSpan.FromMinutes(1);
+
+    /// <summary>Once set, this node waits before each run. It would otherwise repeat the failed one at once.</summary>
+    private volatile bool _hasFailedInStop;
+
     private async Task RunIfDueAsync(ScheduledWork schedule, Lease lease, CancellationToken draining, CancellationToken cancellationToken)
     {
         var (stored, version) = await store.ReadProgressAsync(lease.Name, draining).ConfigureAwait(false);
@@ -55,11 +60,12 @@ internal sealed partial class Scheduler
         }
 
         var run = new ScheduledRun(due.DueAt, lease) { Attempt = crashes + 1 };
+        using var watch = WarnIfLong(run, due.Progress.Next);
         var working = Task.Run(() => WorkAsync(run, schedule.Work, cancellationToken), CancellationToken.None);
         try
         {
-            // A stop withdraws the run at once, because the process may end before work that ignores its token does.
-            await ((Task)working).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // A stop withdraws the run at once, because the process may be killed before the work ends.
+            await ((Task)working).WaitAsync(draining).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!working.IsCompleted || !await working.ConfigureAwait(false))
             {
                 await WithdrawAsync(lease, storing.Token).ConfigureAwait(false);
@@ -72,6 +78,16 @@ internal sealed partial class Scheduler
                 await store.AdvanceAsync(lease.Name, due.Progress, storing.Token).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>A run that hangs keeps its lease, and so stops the schedule on all nodes.</summary>
+    private GuardedTimer WarnIfLong(ScheduledRun run, DateTimeOffset? next)
+    {
+        var interval = (next - run.DueAt).GetValueOrDefault();
+        var limit = TimeSpan.FromMilliseconds(Math.Clamp(interval.TotalMilliseconds, _longRunMin.TotalMilliseconds, int.MaxValue));
+        var timer = new GuardedTimer(() => LogLong(logger, run.Lease.Name, run.DueAt, limit), logger, hostTime);
+        timer.Change(limit, Timeout.InfiniteTimeSpan);
+        return timer;
     }
 
     /// <summary>Skips the next occurrences. It forgets only one crash, so that the next one pauses the schedule again.</summary>
@@ -114,7 +130,7 @@ internal sealed partial class Scheduler
     private async Task<bool> WorkAsync(ScheduledRun run, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(run.Lease.Lost);
-        using var link = either.CancelGuardedWith(cancellationToken);
+        using var link = either.CancelGuardedWith(logger, cancellationToken);
         node.Metrics.RunStarted();
         LogStarted(logger, run.Lease.Name, run.DueAt);
         try
@@ -131,6 +147,13 @@ internal sealed partial class Scheduler
         {
             // Reported below.
         }
+        catch (Exception exception) when (lifeCycle.AreServicesEnding())
+        {
+            // The job may have given up at ApplicationStopping, or have lost a service.
+            _hasFailedInStop = true;
+            LogInterrupted(logger, exception, run.Lease.Name, run.DueAt);
+            return false;
+        }
         catch (Exception exception)
         {
             // Rethrowing would stop this host, and then each host that repeats the occurrence.
@@ -145,7 +168,7 @@ internal sealed partial class Scheduler
 
         if (IsInterrupted(run.Lease, cancellationToken))
         {
-            LogInterrupted(logger, run.Lease.Name, run.DueAt);
+            LogInterrupted(logger, exception: null, run.Lease.Name, run.DueAt);
             return false;
         }
 

@@ -1,11 +1,12 @@
 using Chirps.Consensus.Sessions;
+using Chirps.Hosting;
 
 namespace Chirps.Consensus.Schedules;
 
 /// <summary>
 /// Runs scheduled work. When an occurrence is due, all nodes wait in line for its lease: the first one runs it, and the others find it done, or repeat it if the first one has died.
 /// </summary>
-internal sealed partial class Scheduler(RunStore store, ConsensusNode node, TimeProvider hostTime, ILogger<Scheduler> logger)
+internal sealed partial class Scheduler(RunStore store, ConsensusNode node, HandlerLifeCycle lifeCycle, TimeProvider hostTime, ILogger<Scheduler> logger)
 {
     /// <summary>After this time, the clock and the progress are read again: the clock may have been set, or a node with another expression may have left a run unfinished.</summary>
     private static readonly TimeSpan _longestSleep = TimeSpan.FromSeconds(10);
@@ -47,6 +48,11 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Time
         while (true)
         {
             draining.ThrowIfCancellationRequested();
+            if (_hasFailedInStop)
+            {
+                await Task.Delay(_longestSleep, draining).ConfigureAwait(false);
+            }
+
             var (stored, version) = await store.ReadProgressAsync(name, draining).ConfigureAwait(false);
             var now = time.GetUtcNow();
             var isAhead = stored?.DoneUntil - now > _clockTolerance + (stored?.Earlier is null ? TimeSpan.Zero : _crashPause);

@@ -1,5 +1,8 @@
+using Chirps.Node;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting.Configuration;
 
@@ -32,6 +35,11 @@ internal sealed partial class ConfigurationReloader(IReloadableSettings settings
         foreach (var (key, problem) in settings.Warnings())
         {
             LogUnused(key, problem);
+        }
+
+        if (services.GetServices<IConfigureOptions<MeshOptions>>().Any() || services.GetServices<IPostConfigureOptions<MeshOptions>>().Any())
+        {
+            LogUnused("of Configure<MeshOptions>", "does not apply to the node. Pass the function to AddChirps instead");
         }
 
         _applied = _seen = settings.Fingerprint();

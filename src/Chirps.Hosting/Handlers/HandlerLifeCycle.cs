@@ -26,9 +26,22 @@ internal sealed class HandlerLifeCycle : IDisposable
     /// <inheritdoc cref="StopPlan.HasBegun"/>
     public bool IsStopping => _stop.HasBegun;
 
+    /// <summary>Whether services may have ended. After a failed start, they are disposed of without a stop, and those of the application first.</summary>
+    public bool AreServicesEnding()
+    {
+        try
+        {
+            return _services.GetRequiredService<StopPlan>().HasBegun;
+        }
+        catch (ObjectDisposedException)
+        {
+            return true;
+        }
+    }
+
     /// <summary>Returns whether a handler may have failed only because a service has stopped before it, which is no reason for a dead letter.</summary>
     public bool IsCausedByStop(Exception exception, CancellationToken nodeEnded)
-        => exception is ObjectDisposedException or OperationCanceledException && (IsStopping || nodeEnded.IsCancellationRequested);
+        => exception is ObjectDisposedException or OperationCanceledException && (AreServicesEnding() || nodeEnded.IsCancellationRequested);
 
     /// <summary>Subscribes to the topics of all classes, so that no sender is refused while the host starts.</summary>
     public void CreateClasses(Mesh mesh)

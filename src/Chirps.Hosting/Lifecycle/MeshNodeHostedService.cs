@@ -1,17 +1,21 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting;
 
 /// <summary>Starts and stops the node with the host.</summary>
-internal sealed class MeshNodeHostedService : IHostedService
+internal sealed class MeshNodeHostedService : IHostedLifecycleService
 {
     private readonly MeshNodeHost _host;
     private readonly IServiceProvider _services;
 
-    public MeshNodeHostedService(MeshNodeHost host, IServiceProvider services, IHostApplicationLifetime lifetime)
+    /// <summary>Services that stop concurrently have no order, so the node waits for all of them. The web server is one.</summary>
+    private readonly bool _stopsLast;
+
+    public MeshNodeHostedService(MeshNodeHost host, IServiceProvider services, IHostApplicationLifetime lifetime, IOptions<HostOptions> options)
     {
-        (_host, _services) = (host, services);
+        (_host, _services, _stopsLast) = (host, services, options.Value.ServicesStopConcurrently);
 
         // Registered here and not in StartAsync, because another service, such as a silo, can start the node earlier.
         lifetime.ApplicationStopping.Register(host.CancelStart);
@@ -24,5 +28,13 @@ internal sealed class MeshNodeHostedService : IHostedService
         await Task.Run(() => _ = _services.GetRequiredService<Mesh>(), cancellationToken).ConfigureAwait(false);
     }
 
-    public Task StopAsync(CancellationToken cancellationToken) => _host.StopAsync(cancellationToken);
+    public Task StopAsync(CancellationToken cancellationToken) => _stopsLast ? Task.CompletedTask : _host.StopAsync(cancellationToken);
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => _stopsLast ? _host.StopAsync(cancellationToken) : Task.CompletedTask;
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 }

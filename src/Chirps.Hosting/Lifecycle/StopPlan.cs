@@ -86,7 +86,7 @@ internal sealed partial class StopPlan : IDisposable
     public async Task RunAsync(ShutdownPhase last, CancellationToken cancellationToken)
     {
         Begin();
-        using var aborting = cancellationToken.Register(_aborted.CancelGuarded);
+        using var aborting = cancellationToken.Register(() => _aborted.CancelGuarded());
         Task running;
         lock (_gate)
         {

@@ -34,6 +34,7 @@ internal sealed class ConsumerHandler(string channel, Func<GroupConsumer> join, 
     public ValueTask DisposeAsync()
     {
         BeginStop();
-        return new ValueTask(Ended);
+        var isRunning = _consumer is { Settings: var settings } ? GroupConsumer.FindCaller(settings.Channel, settings.Group) : null;
+        return new ValueTask(isRunning is null ? Ended : OwnHandler.WaitUnlessAwaitedAsync(Ended, isRunning));
     }
 }

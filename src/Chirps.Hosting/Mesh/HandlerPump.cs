@@ -14,6 +14,9 @@ internal sealed class HandlerPump<T>
 
     private const string LoopName = "Calling a handler";
 
+    /// <summary>The pump whose handler is the calling code, or has started it.</summary>
+    private static readonly AsyncLocal<HandlerPump<T>?> _calling = new();
+
     private readonly MessageQueue<T> _queue;
     private readonly ILogger _log;
     private readonly Func<T, ValueTask> _handle;
@@ -83,6 +86,13 @@ internal sealed class HandlerPump<T>
         }
     }
 
+    /// <summary>Returns a wait for a task that ends with the handlers, which one of them can await too.</summary>
+    public Task ForCaller(Task ended)
+    {
+        var begun = Math.Min(Volatile.Read(ref _next) + 1, _queue.Written);
+        return _calling.Value == this ? OwnHandler.WaitUnlessAwaitedAsync(ended, () => !HasFinished(begun)) : ended;
+    }
+
     private bool HasFinished(long count)
     {
         lock (_gate)
@@ -93,6 +103,7 @@ internal sealed class HandlerPump<T>
 
     private async Task RunAsync(int concurrency, CancellationToken cancellationToken)
     {
+        _calling.Value = this;
         using var free = new SemaphoreSlim(concurrency);
         await LoopGuard.RunAsync(LoopName, stopping => PumpAsync(concurrency, free, stopping), _log, TimeProvider.System, cancellationToken).ConfigureAwait(false);
 

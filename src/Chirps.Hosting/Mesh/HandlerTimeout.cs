@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Chirps.Hosting;
 
 /// <summary>Limits how long a handler takes for a message or a request.</summary>
@@ -11,17 +13,18 @@ internal static class HandlerTimeout
 
     /// <summary>Calls a handler, and cancels its token after the limit.</summary>
     /// <exception cref="TimeoutException">The handler stopped for that reason.</exception>
-    public static ValueTask CallAsync<T>(Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MeshMessage<T> message, TimeSpan? limit, CancellationToken cancellationToken)
-        => limit < _longest ? LimitMessageAsync(handler, message, limit.Value, cancellationToken) : handler(message.Value, message, cancellationToken);
+    public static ValueTask CallAsync<T>(Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MeshMessage<T> message, TimeSpan? limit, ILogger log, CancellationToken cancellationToken)
+        => limit < _longest ? LimitMessageAsync(handler, message, limit.Value, log, cancellationToken) : handler(message.Value, message, cancellationToken);
 
     /// <summary>The same for a responder.</summary>
     public static ValueTask<TReply> CallAsync<T, TReply>(
-        Func<T, MeshMessage<T>, CancellationToken, ValueTask<TReply>> handler, MeshMessage<T> message, TimeSpan? limit, CancellationToken cancellationToken)
-        => limit < _longest ? LimitAsync(handler, message, limit.Value, cancellationToken) : handler(message.Value, message, cancellationToken);
+        Func<T, MeshMessage<T>, CancellationToken, ValueTask<TReply>> handler, MeshMessage<T> message, TimeSpan? limit, ILogger log, CancellationToken cancellationToken)
+        => limit < _longest ? LimitAsync(handler, message, limit.Value, log, cancellationToken) : handler(message.Value, message, cancellationToken);
 
-    private static async ValueTask LimitMessageAsync<T>(Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MeshMessage<T> message, TimeSpan limit, CancellationToken cancellationToken)
+    private static async ValueTask LimitMessageAsync<T>(
+        Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, MeshMessage<T> message, TimeSpan limit, ILogger log, CancellationToken cancellationToken)
     {
-        await LimitAsync(HandleAsync, message, limit, cancellationToken).ConfigureAwait(false);
+        await LimitAsync(HandleAsync, message, limit, log, cancellationToken).ConfigureAwait(false);
 
         async ValueTask<bool> HandleAsync(T value, MeshMessage<T> same, CancellationToken limited)
         {
@@ -31,13 +34,13 @@ internal static class HandlerTimeout
     }
 
     private static async ValueTask<TResult> LimitAsync<T, TResult>(
-        Func<T, MeshMessage<T>, CancellationToken, ValueTask<TResult>> handler, MeshMessage<T> message, TimeSpan limit, CancellationToken cancellationToken)
+        Func<T, MeshMessage<T>, CancellationToken, ValueTask<TResult>> handler, MeshMessage<T> message, TimeSpan limit, ILogger log, CancellationToken cancellationToken)
     {
         var limited = new CancellationTokenSource();
         try
         {
-            using var link = limited.CancelGuardedWith(cancellationToken);
-            using var timer = limited.CancelGuardedAfter(limit);
+            using var link = limited.CancelGuardedWith(log, cancellationToken);
+            using var timer = limited.CancelGuardedAfter(limit, log);
             return await handler(message.Value, message, limited.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException exception) when (limited.IsCancellationRequested && !cancellationToken.IsCancellationRequested)

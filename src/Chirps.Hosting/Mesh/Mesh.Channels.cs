@@ -79,6 +79,7 @@ internal sealed partial class Mesh
             WarnAfter = HandlerTimeout.OrForever(options.WarnAfter),
             OutageExtension = outageExtension,
             Start = options.Start.Time,
+            IsStopping = _handlers.AreServicesEnding,
         };
         _usage.NoteReader(channel);
         consumer = new ConsumerHandler(channel, () => Join(settings), EndConsumerAsync);
@@ -100,7 +101,7 @@ internal sealed partial class Mesh
             try
             {
                 using var timing = _node.Counters.TimeHandler(HandlerCall.Channel);
-                await HandlerTimeout.CallAsync(handler, read, options.Timeout, cancellationToken).ConfigureAwait(false);
+                await HandlerTimeout.CallAsync(handler, read, options.Timeout, _logger, cancellationToken).ConfigureAwait(false);
             }
             catch (Exception exception) when (!cancellationToken.IsCancellationRequested && _handlers.IsCausedByStop(exception, _node.Ended))
             {
@@ -180,18 +181,22 @@ internal sealed partial class Mesh
         var (channel, group) = (settings.Channel, settings.Group);
         CheckNames(channel, group);
         var backend = _durable.Backend ?? throw new InvalidOperationException("This node has no route for durable messages. Check Chirps:Routes.");
-        if (_consumers.Keys.Any(one => one.Settings.Channel == channel && one.Settings.Group == group))
-        {
-            throw new InvalidOperationException(
-                $"This node already consumes channel '{channel}' as '{group}'. To replace that consumer, await its DisposeAsync first: Dispose does not wait until it has left the group. "
-                    + "To handle more messages at the same time, set ConsumeOptions.Concurrency.");
-        }
-
         backend.Use();
-        var consumer = new GroupConsumer(_node, backend, settings, _logger);
-        _consumers[consumer] = true;
-        ListConsumedChannels();
-        return consumer;
+        lock (_consumers)
+        {
+            var former = _consumers.Keys.Where(one => one.Settings.Channel == channel && one.Settings.Group == group).ToArray();
+            if (Array.Exists(former, static one => !one.IsLeaving))
+            {
+                throw new InvalidOperationException(
+                    $"This node already consumes channel '{channel}' as '{group}'. To replace that consumer, dispose of it first. "
+                        + "To handle more messages at the same time, set ConsumeOptions.Concurrency.");
+            }
+
+            var consumer = new GroupConsumer(_node, backend, settings, Task.WhenAll(former.Select(EndConsumerAsync)), _logger);
+            _consumers[consumer] = true;
+            ListConsumedChannels();
+            return consumer;
+        }
     }
 
     private void ListConsumedChannels()

@@ -43,6 +43,8 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
     /// <summary>The node of this host.</summary>
     internal MeshNode Node => _node;
 
+    internal UsageWarnings Usage => _usage;
+
     public MemberInfo Self => _node.SelfInfo();
 
     public IReadOnlyList<MemberInfo> Members => _members.All;

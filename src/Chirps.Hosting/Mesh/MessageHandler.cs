@@ -93,17 +93,19 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
     {
         _isDisposed = true;
         _subscription.Dispose();
-        _ending.CancelGuarded();
+        _ending.CancelGuarded(_failures.Log);
         _pump.Open();
         ReportDiscarded(_subscription.Discard());
     }
 
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => new(_pump.ForCaller(FinishAsync()));
+
+    private async Task FinishAsync()
     {
         _isDisposed = true;
         _subscription.Dispose();
         await Ended.ConfigureAwait(false);
-        _ending.CancelGuarded();
+        _ending.CancelGuarded(_failures.Log);
     }
 
     private async ValueTask HandleAsync(InboundMessage message)
@@ -128,7 +130,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                     _ending.Token.ThrowIfCancellationRequested();
                     using (_metrics.TimeHandler(HandlerCall.Message))
                     {
-                        await HandlerTimeout.CallAsync(_handler, attempt == 1 ? read : read with { Attempt = attempt }, _options.Timeout, _ending.Token).ConfigureAwait(false);
+                        await HandlerTimeout.CallAsync(_handler, attempt == 1 ? read : read with { Attempt = attempt }, _options.Timeout, _failures.Log, _ending.Token).ConfigureAwait(false);
                     }
 
                     _retries.Succeed();
@@ -158,7 +160,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                     begun ??= _failures.Time.GetTimestamp();
                     if (message.Profile != Profile.Durable || _retries.PauseAfter(exception, attempt, begun.Value, _failures.Time) is not { } pause)
                     {
-                        isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Threw, attempt).ConfigureAwait(false);
+                        isProcessed = await FailAsync(message, exception, attempt).ConfigureAwait(false);
                         break;
                     }
 
@@ -176,6 +178,18 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
         }
 
         _leavesDurable = true;
+    }
+
+    /// <summary>During the stop, a service that the handler needs may have ended before it. A Durable message then gets another attempt after the restart.</summary>
+    private ValueTask<bool> FailAsync(InboundMessage message, Exception exception, int attempts)
+    {
+        if (message.Profile != Profile.Durable || !_services.LifeCycle.AreServicesEnding())
+        {
+            return GiveUpAsync(message, exception, HandlerFailure.Threw, attempts);
+        }
+
+        _failures.Retry(message, exception, attempts);
+        return new(false);
     }
 
     private void ReportDiscarded(int count) => _metrics.Losses.Report(LossCause.Unsubscribed, Topic, _isAbandoned ? 0 : count);

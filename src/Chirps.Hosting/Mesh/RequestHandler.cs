@@ -67,7 +67,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
     public ValueTask DisposeAsync()
     {
         Close();
-        return new ValueTask(Ended);
+        return new ValueTask(_pump.ForCaller(Ended));
     }
 
     private static byte[] Describe(Exception exception) => Encoding.UTF8.GetBytes($"{exception.GetType().FullName}\n{exception.Readable().Message}");
@@ -154,7 +154,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
             using (_ending.Token.UnsafeRegister(static running => ((InboundRequest)running!).End(), request))
             using (_services.Node.Counters.TimeHandler(HandlerCall.Request))
             {
-                reply = await HandlerTimeout.CallAsync(_handler, read, _options.Timeout, request.Abandoned).ConfigureAwait(false);
+                reply = await HandlerTimeout.CallAsync(_handler, read, _options.Timeout, _services.Failures.Log, request.Abandoned).ConfigureAwait(false);
             }
 
             answer = _write(reply);

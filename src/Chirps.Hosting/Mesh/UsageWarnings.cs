@@ -23,6 +23,15 @@ internal sealed partial class UsageWarnings(SubscriberTable subscribers, IDurabl
         }
     }
 
+    /// <summary>Warns if a class has subscribed to the topic before.</summary>
+    public void AddClass(Type type, string topic)
+    {
+        if (!_checked.TryAdd((type.ToString(), topic), true))
+        {
+            LogAddedTwice(logger, type.Name, topic);
+        }
+    }
+
     /// <summary>Records a reader that the server may not know: a replay, or a consumer that has not joined yet.</summary>
     public void NoteReader(string channel) => IsFirst(nameof(IMesh.PublishAsync), channel);
 
@@ -83,4 +92,7 @@ internal sealed partial class UsageWarnings(SubscriberTable subscribers, IDurabl
 
     [LoggerMessage(2732, LogLevel.Warning, "PublishAsync stored a message in channel {Channel}, which has no reader. This node subscribes to a topic of that name: use EmitAsync to reach it")]
     private static partial void LogPublishedToTopic(ILogger logger, string channel);
+
+    [LoggerMessage(2735, LogLevel.Warning, "AddSubscriber was called again for {ClassName} and topic {Topic}, so that class gets each message once for each call")]
+    private static partial void LogAddedTwice(ILogger logger, string className, string topic);
 }

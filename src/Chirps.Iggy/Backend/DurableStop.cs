@@ -33,6 +33,10 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
         {
             LogLost(log, AtRisk);
         }
+        else if (outbox.Count > 0)
+        {
+            LogLeft(log, outbox.Count);
+        }
 
         return ValueTask.CompletedTask;
     }
@@ -60,4 +64,7 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
 
     [LoggerMessage(3293, LogLevel.Error, "This node stops before a server has taken the messages in its outbox. Durable messages lost with its temporary disk: {Count}")]
     private static partial void LogLost(ILogger logger, long count);
+
+    [LoggerMessage(3286, LogLevel.Warning, "This node stops with {Count} durable messages in its outbox. They are sent only when it starts again with this disk")]
+    private static partial void LogLeft(ILogger logger, long count);
 }

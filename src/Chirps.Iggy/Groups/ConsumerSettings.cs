@@ -25,6 +25,9 @@ internal sealed record ConsumerSettings(
     /// <summary>How long running handlers may delay the release of their partition.</summary>
     public required TimeSpan HandoverTimeout { get; init; }
 
+    /// <summary>Returns whether the host stops, and so the consumer.</summary>
+    public Func<bool> IsStopping { get; init; } = static () => false;
+
     /// <summary>Replaces <see cref="Handle"/>. Gets a partition and the offset of the first message that its handler previews.</summary>
     public Func<int, ulong, IPartitionHandler>? OpenPartition { get; init; }
 }

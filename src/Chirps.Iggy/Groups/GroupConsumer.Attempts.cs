@@ -12,6 +12,12 @@ internal sealed partial class GroupConsumer
     /// <summary>How long a message that may have ended a process waits for such a message of another group.</summary>
     private static readonly TimeSpan _suspectTimeout = TimeSpan.FromSeconds(30);
 
+    private static readonly AsyncLocal<Attempt?> _calling = new();
+
+    /// <summary>If the calling code is a handler of a group, or was started by one, returns a function that tells whether that handler still runs.</summary>
+    public static Func<bool>? FindCaller(string channel, string group)
+        => _calling.Value is { Partition.Claim.State: var state } attempt && state.Channel == channel && state.Group == group ? () => !attempt.HasReturned : null;
+
     private async Task RunAsync(Attempt attempt)
     {
         var item = attempt.Item;
@@ -57,7 +63,7 @@ internal sealed partial class GroupConsumer
         }
         finally
         {
-            attempt.TimesOutAt = long.MaxValue;
+            (attempt.TimesOutAt, attempt.HasReturned) = (long.MaxValue, true);
             if (hasTurn)
             {
                 _services.SuspectTurn.Release();
@@ -100,6 +106,7 @@ internal sealed partial class GroupConsumer
             }
             else
             {
+                _calling.Value = attempt;
                 await _settings.Handle!(item.Message, RetryRule.Next(item.Attempts), attempt.Token).ConfigureAwait(false);
             }
 
@@ -124,6 +131,12 @@ internal sealed partial class GroupConsumer
 
         // Crashes are already counted as attempts.
         var pause = failure is CrashedHandlerException ? null : attempt.Partition.Fail(item, _settings.Retry, choice);
+        if (pause is null && failure is not (UnreadableMessageException or CrashedHandlerException) && _settings.IsStopping())
+        {
+            // A service that the handler needs may have stopped before it, so the next member makes the last attempt.
+            pause = _watchInterval;
+        }
+
         if (pause is null)
         {
             return await GiveUpAsync(attempt, failure).ConfigureAwait(false) ? null : TimeSpan.Zero;
@@ -166,6 +179,8 @@ internal sealed partial class GroupConsumer
         public WorkItem Item => item;
 
         public long StartedAt { get; set; }
+
+        public bool HasReturned { get; set; }
 
         public CancellationToken Token { get; set; }
 

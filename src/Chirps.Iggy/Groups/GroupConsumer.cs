@@ -30,13 +30,12 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     private int _turn;
     private bool _isCanceled;
 
-    /// <summary>Joins the group.</summary>
-    /// <exception cref="InvalidOperationException">This node is already a member of the group.</exception>
-    public GroupConsumer(INodeContext node, ChannelBackend backend, ConsumerSettings settings, ILogger log)
+    /// <summary>Joins the group. It takes no partition until the former members on this node have left.</summary>
+    public GroupConsumer(INodeContext node, ChannelBackend backend, ConsumerSettings settings, Task formerLeft, ILogger log)
     {
         (_node, _services, _settings, _log) = (node, backend.Reading, settings, log);
         _failures = new FailureReports(backend, settings.Channel, settings.Group, log);
-        _older = new OlderConsumers(node, settings.Channel, settings.Group);
+        _older = new OlderConsumers(node, settings.Channel, settings.Group, formerLeft);
         _timer = new GuardedTimer(OnTimer, log, _services.Time);
         _ending = new Lazy<Task>(LeaveAsync);
         _outage = new Outage((long)settings.OutageExtension.GetValueOrDefault().TotalMilliseconds);
@@ -57,6 +56,9 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     /// <summary>The settings of the consumer.</summary>
     public ConsumerSettings Settings => _settings;
 
+    /// <summary>Whether <see cref="DisposeAsync"/> was called.</summary>
+    public bool IsLeaving => _ending.IsValueCreated;
+
     /// <summary>Cancels the running handlers, and starts no more.</summary>
     public void Cancel()
     {
@@ -72,8 +74,13 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
     private async Task LeaveAsync()
     {
+        lock (_gate)
+        {
+            _partitions.ForEach(static partition => partition.BeginLeave());
+        }
+
         await _member.DisposeAsync().ConfigureAwait(false);
-        _older.Dispose();
+        await _older.DisposeAsync().ConfigureAwait(false);
         await _timer.DisposeAsync().ConfigureAwait(false);
         _noPlace.Dispose();
         _noSuccess.Dispose();
@@ -86,6 +93,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         lock (_gate)
         {
             _partitions.Add(partition);
+            _services.Memory.AddPartitions(1);
         }
 
         var reading = partition.RunAsync(stopping.Token);
@@ -130,7 +138,8 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
         lock (_gate)
         {
-            _partitions.Remove(partition);
+            var wasOwned = _partitions.Remove(partition);
+            _services.Memory.AddPartitions(wasOwned ? -1 : 0);
             if (_running.Any(attempt => attempt.Partition == partition))
             {
                 // The next owner gets the messages of stuck handlers, so a late failure here must not make them dead letters.

@@ -233,6 +233,10 @@ internal sealed partial class GroupMember : IAsyncDisposable
         {
             await _services.Steering.BeginAsync(store, channel, _member.Group, _partitions, time, _leaving.Token).ConfigureAwait(false);
         }
+        else if (!_hasRegistered)
+        {
+            await GroupProgress.BeginAtOldestAsync(store, channel, _member.Group, _leaving.Token).ConfigureAwait(false);
+        }
 
         await store.TryRegisterAsync(channel, ReaderKind.Group, _member.Group, _leaving.Token).ConfigureAwait(false);
         _hasRegistered = true;

@@ -11,7 +11,7 @@ namespace Chirps.Iggy.Consumers;
 /// Keeps a consumer apart from the members of version 0.3 in its group. Those announce a topic in the mesh, divide the partitions among the nodes that announce it, and ask all nodes on it which
 /// partitions they have. This node answers but does not announce, and takes no partition while another node does.
 /// </summary>
-internal sealed class OlderConsumers : IDisposable
+internal sealed class OlderConsumers : IAsyncDisposable
 {
     private const string TopicPrefix = "chirps.consumers/";
 
@@ -23,15 +23,16 @@ internal sealed class OlderConsumers : IDisposable
     private readonly INodeContext _node;
     private readonly string _topic;
     private readonly Task _joined;
+    private readonly Task _responding;
     private volatile bool _areAbsent;
     private volatile bool _isAsking;
 
-    /// <exception cref="InvalidOperationException">This node is already a member of the group.</exception>
-    public OlderConsumers(INodeContext node, string channel, string group)
+    /// <summary>Begins to answer when the former members on this node have left, because a topic has one responder.</summary>
+    public OlderConsumers(INodeContext node, string channel, string group, Task formerLeft)
     {
         _node = node;
         _topic = TopicPrefix + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{channel}\0{group}")).AsSpan(0, 16));
-        node.Requests.Respond(_topic, Answer, isAnnounced: false);
+        _responding = RespondAsync(formerLeft);
         _joined = Task.WhenAny(node.Joined, Task.Delay(_joinTimeout));
     }
 
@@ -41,7 +42,7 @@ internal sealed class OlderConsumers : IDisposable
     /// <summary>Returns whether the group has members of version 0.3.</summary>
     public async Task<bool> ExistAsync(CancellationToken cancellationToken)
     {
-        await _joined.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await Task.WhenAll(_joined, _responding).WaitAsync(cancellationToken).ConfigureAwait(false);
         var others = _node.Membership.Members.Where(member => member.IsPresent && member.Id != _node.Self).Select(static member => member.Id).ToArray();
         if (Array.Exists(others, member => _node.Requests.Announces(member, _topic)))
         {
@@ -58,7 +59,17 @@ internal sealed class OlderConsumers : IDisposable
         return !_areAbsent;
     }
 
-    public void Dispose() => _node.Requests.Unrespond(_topic);
+    public async ValueTask DisposeAsync()
+    {
+        await _responding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _node.Requests.Unrespond(_topic);
+    }
+
+    private async Task RespondAsync(Task formerLeft)
+    {
+        await formerLeft.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _node.Requests.Respond(_topic, Answer, isAnnounced: false);
+    }
 
     private async Task<bool> IsOlderAsync(MemberId member, CancellationToken cancellationToken)
     {

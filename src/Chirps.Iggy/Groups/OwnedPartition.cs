@@ -168,7 +168,9 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
             }
         }
 
-        var done = stored ?? (progress is null ? await Cursor.OldestAsync(store, cancellationToken).ConfigureAwait(false) : 0);
+        // Without progress, the group is where it began, so that what has expired since is reported. The position can be that of a former channel.
+        var began = position?.Partitions.ElementAtOrDefault(claim.Partition).From ?? 0;
+        var done = stored ?? (progress is null && began > 0 ? Math.Min(began, await Cursor.OldestAsync(store, cancellationToken).ConfigureAwait(false)) : 0);
         var recordBefore = state.Unclean ? await Cursor.FetchEndAsync(store, cancellationToken).ConfigureAwait(false) : 0;
         Begin(done, progress, recordBefore);
 

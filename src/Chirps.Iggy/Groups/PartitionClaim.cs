@@ -97,7 +97,7 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
         lock (_gate)
         {
             _isCanceled = true;
-            _work?.CancelGuarded();
+            _work?.CancelGuarded(services.Log);
         }
     }
 
@@ -187,7 +187,7 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
             }
 
             // If the session is renewed after all, the log proves that the partition had no other owner, and the work continues with a new token.
-            _ = Watchdog.CancelAsync(work);
+            GuardedCancellation.Observe(Watchdog.CancelAsync(work), services.Log);
             _work = null;
         }
 

@@ -12,8 +12,6 @@ namespace Chirps.Iggy.Consumers;
 /// <param name="open">See <see cref="ConsumerSettings.OpenPartition"/>.</param>
 internal sealed class PartitionConsumer(ReadServices services, PartitionClaim claim, Action arrived, Func<int, ulong, IPartitionHandler>? open) : OwnedPartition(services, claim)
 {
-    private const int BatchMessages = 256;
-
     /// <summary>Many messages are deferred together, as when all grains of a partition resume after a restart.</summary>
     private const int DeferredMax = 16 * 1024;
 
@@ -100,6 +98,13 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         }
 
         return SaveAsync();
+    }
+
+    /// <inheritdoc cref="PartitionWork.IsLeaving"/>
+    public void BeginLeave()
+    {
+        Change(static work => work.IsLeaving = true);
+        Signal.Passed();
     }
 
     /// <inheritdoc cref="PartitionWork.Fail"/>
@@ -199,6 +204,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         ulong? wanted;
         lock (_gate)
         {
+            _work.OpenBytesMax = Services.Memory.Share;
             wanted = _work.TakeReadOffset(Services.Now);
         }
 
@@ -210,7 +216,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
             return;
         }
 
-        var answer = await Cursor.ReadAsync(store, from, BatchMessages, stopping).ConfigureAwait(false);
+        var answer = await Cursor.ReadAsync(store, from, Services.Memory.BatchFor(Cursor.MessageBytes), stopping).ConfigureAwait(false);
         var hasMoved = Take(from, answer);
         Cursor.Succeed();
         ulong next;

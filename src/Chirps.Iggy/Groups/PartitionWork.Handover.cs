@@ -9,6 +9,9 @@ internal sealed partial class PartitionWork
     /// <summary>The keys whose last message was slow. Their next one would probably delay the handover too.</summary>
     private HashSet<ulong>? _leftToNext;
 
+    /// <summary>Whether the member stops. If its process is then killed, as after a grace period, the running messages are not to blame.</summary>
+    public bool IsLeaving { get; set; }
+
     /// <summary>Whether no further message starts.</summary>
     public bool IsDraining => _awaited is { Count: 0 };
 

@@ -17,7 +17,7 @@ internal sealed partial class PartitionWork
     /// <summary>Whether no message has waited for a place at some time since the last check. Otherwise further keys could not start either.</summary>
     private bool _hasStartedAll;
 
-    private (int Count, long Bytes) HotShare => (OpenMax / 2 / _hot.Count, BytesMax / 2 / _hot.Count);
+    private (int Count, long Bytes) HotShare => (OpenMax / 2 / _hot.Count, OpenBytesMax / 2 / _hot.Count);
 
     /// <summary>Whether a key is hot, and has filled one of several parts of its share.</summary>
     private bool HasShare(KeyQueue key, int parts) => _hot.Count > 0 && _hot.Contains(key) && (key.Items.Count * parts >= HotShare.Count || key.Bytes * parts >= HotShare.Bytes);
@@ -37,6 +37,6 @@ internal sealed partial class PartitionWork
         }
 
         bool IsNewlyHot(KeyQueue key)
-            => key.Items.Count > 1 && (key.Items.Count >= OpenMax / HotParts || key.Bytes >= BytesMax / HotParts) && now - key.Items.Peek().ReadAt >= HotMilliseconds && !_hot.Contains(key);
+            => key.Items.Count > 1 && (key.Items.Count >= OpenMax / HotParts || key.Bytes >= OpenBytesMax / HotParts) && now - key.Items.Peek().ReadAt >= HotMilliseconds && !_hot.Contains(key);
     }
 }

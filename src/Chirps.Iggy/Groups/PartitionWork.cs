@@ -42,6 +42,9 @@ internal sealed partial class PartitionWork
     /// <summary>Reading pauses at this many blocked keys.</summary>
     public int BlockedMax { get; init; } = OpenMax;
 
+    /// <summary>Lowers <see cref="BytesMax"/> on a node with many partitions or little memory.</summary>
+    public long OpenBytesMax { get; set; } = BytesMax;
+
     /// <summary>The first offset that was never read.</summary>
     public ulong Next { get; private set; }
 
@@ -109,7 +112,7 @@ internal sealed partial class PartitionWork
             SetHotKeysAside(now);
         }
 
-        var (count, bytes) = _isFull ? (OpenMax / 8 * 7, BytesMax / 8 * 7) : (OpenMax, BytesMax);
+        var (count, bytes) = _isFull ? (OpenMax / 8 * 7, OpenBytesMax / 8 * 7) : (OpenMax, OpenBytesMax);
         _isFull = _open.Count >= count || _open.Bytes >= bytes;
         if (_isFull || (_blocked.Count >= BlockedMax && !IsProbing) || _blocked.Bytes >= BlockedBytesMax)
         {
@@ -208,6 +211,7 @@ internal sealed partial class PartitionWork
 
         item.Key.FailingSince ??= now;
         item.Key.FailedAt = now;
+        item.PausedUntil = now + (long?)choice.Pause?.TotalMilliseconds;
         return rule.PauseAfter(item.Attempts, TimeSpan.FromMilliseconds(now - item.Key.FailingSince.Value), chance, choice);
     }
 
@@ -259,7 +263,7 @@ internal sealed partial class PartitionWork
     public WorkProgress? Progress(long now)
         => _started.Next == 0 ? null : new WorkProgress(_started.Next, _started.StoredAt, [.. _keys.Values.Where(key => key.First < _started.Next).Select(key => ProgressOf(key, now))]);
 
-    private static KeyProgress ProgressOf(KeyQueue key, long now)
+    private KeyProgress ProgressOf(KeyQueue key, long now)
     {
         var progress = new KeyProgress(key.Hash, key.First, FailingFor: now - key.FailingSince);
         if (!key.Items.TryPeek(out var first))
@@ -267,9 +271,10 @@ internal sealed partial class PartitionWork
             return key.Saved is { } saved && saved.From == key.First ? saved : progress;
         }
 
-        return first.IsRecorded
+        var pause = first.PausedUntil > now ? first.PausedUntil - now : null;
+        return first.IsRecorded && !IsLeaving
             ? progress with { Attempts = RetryRule.Next(first.Attempts), Crashes = RetryRule.Next(first.Crashes) }
-            : progress with { Attempts = first.Attempts, Crashes = first.Crashes };
+            : progress with { Attempts = first.Attempts, Crashes = first.Crashes, Pause = pause };
     }
 
     private static void Count(ref (int Count, long Bytes) sum, WorkItem item, int sign)
@@ -362,12 +367,17 @@ internal sealed partial class PartitionWork
         var item = new WorkItem(message, key) { ReadAt = now };
         if (key.Saved is { } saved && saved.From == message.Offset)
         {
-            (item.Attempts, item.Crashes) = (saved.Attempts, saved.Crashes);
+            (item.Attempts, item.Crashes, item.PausedUntil) = (saved.Attempts, saved.Crashes, now + saved.Pause);
         }
 
         key.Items.Enqueue(item);
         Count(ref _open, item, 1);
-        if (key.Items.Count == 1)
+        if (item.PausedUntil is { } due)
+        {
+            key.Unread = message.Offset + 1;
+            Retry(item, due);
+        }
+        else if (key.Items.Count == 1)
         {
             _ready.Enqueue(item);
         }

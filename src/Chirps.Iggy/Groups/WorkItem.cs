@@ -21,6 +21,9 @@ internal sealed class WorkItem(ConsumedMessage message, KeyQueue key)
     /// <summary>How many of the last attempts ended with their process.</summary>
     public int Crashes { get; set; }
 
+    /// <summary>When the pause ends that the application has chosen, as for a rate limit. Unlike other pauses, it also applies to the next owner.</summary>
+    public long? PausedUntil { get; set; }
+
     /// <summary>Whether the running attempt is recorded, so that the next owner counts it as a crash.</summary>
     public bool IsRecorded { get; set; }
 }

@@ -23,13 +23,14 @@ internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<Ke
         var keys = new List<KeyProgress>(entries.Length);
         foreach (var entry in entries)
         {
-            if (entry.Split(':') is not [var hash, var offset, var attempts, var crashes, var failing, ..]
+            if (entry.Split(':') is not [var hash, var offset, var attempts, var crashes, var failing, .. var rest]
                 || !ulong.TryParse(hash, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var key) || !TryRead(offset, out var from) || from >= next)
             {
                 return null;
             }
 
-            keys.Add(new KeyProgress(key, from, (int)(Count(attempts, int.MaxValue) ?? 0), (int)(Count(crashes, int.MaxValue) ?? 0), Count(failing, long.MaxValue / 2)));
+            var pause = rest is [var left, ..] ? Count(left, long.MaxValue / 2) : null;
+            keys.Add(new KeyProgress(key, from, (int)(Count(attempts, int.MaxValue) ?? 0), (int)(Count(crashes, int.MaxValue) ?? 0), Count(failing, long.MaxValue / 2), pause));
         }
 
         return new WorkProgress(next, storedAt, keys);
@@ -37,7 +38,7 @@ internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<Ke
 
     /// <inheritdoc/>
     public override string ToString() => string.Join(' ', Keys
-        .Select(static key => string.Create(CultureInfo.InvariantCulture, $"{key.Key:x}:{key.From}:{key.Attempts}:{key.Crashes}:{key.FailingFor}"))
+        .Select(static key => string.Create(CultureInfo.InvariantCulture, $"{key.Key:x}:{key.From}:{key.Attempts}:{key.Crashes}:{key.FailingFor}{(key.Pause is null ? "" : ":")}{key.Pause}"))
         .Prepend(string.Create(CultureInfo.InvariantCulture, $"{Next} {StoredAt}")));
 
     private static bool TryRead(string text, out ulong number) => ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
@@ -51,4 +52,5 @@ internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<Ke
 /// <param name="Attempts">The number of attempts for the message at that offset.</param>
 /// <param name="Crashes">How many of the last attempts have not returned.</param>
 /// <param name="FailingFor">The milliseconds since the first failure of the key; <see langword="null"/> if it is not failing.</param>
-internal readonly record struct KeyProgress(ulong Key, ulong From, int Attempts = 0, int Crashes = 0, long? FailingFor = null);
+/// <param name="Pause">The remaining milliseconds of a pause that the application has chosen.</param>
+internal readonly record struct KeyProgress(ulong Key, ulong From, int Attempts = 0, int Crashes = 0, long? FailingFor = null, long? Pause = null);

@@ -38,6 +38,8 @@ internal sealed class ReadServices
 
     public SteeringLog Steering { get; }
 
+    public ConsumerMemory Memory { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 16);
+
     /// <summary>The set of running members of groups.</summary>
     public ConcurrentDictionary<GroupMember, bool> Members { get; } = new();
 

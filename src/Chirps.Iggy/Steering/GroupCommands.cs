@@ -15,6 +15,11 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
         var partitions = await CheckGroupAsync(cancellationToken).ConfigureAwait(false);
         await CheckVersionsAsync(cancellationToken).ConfigureAwait(false);
         await SetPausedAsync(true, cancellationToken).ConfigureAwait(false);
+        if (GroupConsumer.FindCaller(channel, group) is { } isRunning && !await OwnHandler.ReturnsSoonAsync(isRunning, cancellationToken).ConfigureAwait(false))
+        {
+            return false;
+        }
+
         var turn = GroupHold.TurnOf(backend, channel);
         await using var endTurn = turn.ConfigureAwait(false);
         if (!await turn.WaitAsync(cancellationToken).ConfigureAwait(false))

@@ -55,6 +55,14 @@ internal static class StoreExtensions
     public static async Task<ulong> OldestAsync(this IChannelStore store, string channel, PartitionSummary partition, CancellationToken cancellationToken)
         => await store.FirstAsync(channel, partition.Id, cancellationToken).ConfigureAwait(false) is { } first && first < partition.End ? first : partition.CountedFirst;
 
+    /// <summary>Returns the retention for a new channel of dead letters: the configured one, or a longer one of the channel that they come from.</summary>
+    public static async Task<TimeSpan> RetentionOfDeadLettersAsync(this IChannelStore store, string channel, TimeSpan configured, CancellationToken cancellationToken)
+    {
+        var name = channel[..^DurableChannels.DeadLetterSuffix.Length];
+        var origin = name.Length == 0 ? null : await store.DescribeAsync(name, ExactEnds.None, cancellationToken).ConfigureAwait(false);
+        return origin is null || origin.Summary.Limit < configured ? configured : origin.Summary.Retention;
+    }
+
     /// <summary>Changes how long a channel keeps its messages, if it exists.</summary>
     /// <param name="store">The store.</param>
     /// <param name="channel">The channel.</param>

@@ -175,6 +175,10 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
         {
             retention ??= await RetentionOfOthersInboxAsync(layout.Retention, cancellationToken).ConfigureAwait(false);
         }
+        else if (layout.Retention > TimeSpan.Zero && channel.EndsWith(DurableChannels.DeadLetterSuffix, StringComparison.Ordinal))
+        {
+            retention ??= await known.Store.RetentionOfDeadLettersAsync(channel, layout.Retention, cancellationToken).ConfigureAwait(false);
+        }
 
         var partitions = await known.Store.EnsureAsync(channel, ChannelLayout.Of(channel, layout.Partitions, retention ?? layout.Retention), cancellationToken).ConfigureAwait(false);
 

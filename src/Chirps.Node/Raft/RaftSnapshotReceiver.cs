@@ -44,7 +44,7 @@ internal sealed partial class RaftSnapshotReceiver : IDisposable
 
     public void Dispose()
     {
-        _closing.CancelGuarded();
+        _closing.CancelGuarded(_log);
         _parts.Writer.TryComplete();
     }
 

@@ -66,7 +66,7 @@ internal sealed class InboundRequest : IDisposable
     public bool IsAwaited => _isEndedHere || !_ending.IsCancellationRequested;
 
     /// <summary>Cancels the handler because the requester no longer waits. Returns before the handler is notified. Any thread.</summary>
-    public void Abandon() => _ending.CancelGuarded();
+    public void Abandon() => _ending.CancelGuarded(_requests.Log);
 
     /// <summary>Cancels the handler because this node stops answering.</summary>
     public void End()

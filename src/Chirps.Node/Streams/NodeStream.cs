@@ -245,7 +245,7 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
             _isComplete = true;
             _arrived.Writer.Complete();
             _readable.Raise();
-            _ended.CancelGuarded();
+            _ended.CancelGuarded(_log);
         }
         else if (!_isReaderDue)
         {
@@ -276,18 +276,18 @@ internal sealed class NodeStream : Stream, IDuplexPipe, IGuardedWork
         if (!_isComplete)
         {
             _isComplete = true;
-            _lost.CancelGuarded(); // first, so that a reader that gets the error finds the token canceled
+            _lost.CancelGuarded(_log); // first, so that a reader that gets the error finds the token canceled
             var error = _connection.ErrorOf(_stream, Service);
 
             // A pipe that ends with an error drops its unread bytes. The peer knows that they have arrived, so only a reset may do that.
             _lostConnection = _connection.Transport.IsOpen ? null : error;
             _arrived.Writer.Complete(_lostConnection is null ? error : null);
             _readable.Raise();
-            _ended.CancelGuarded();
+            _ended.CancelGuarded(_log);
         }
         else if (!_areWritesComplete)
         {
-            _lost.CancelGuarded(); // the peer has ended its direction, and no longer takes an answer
+            _lost.CancelGuarded(_log); // the peer has ended its direction, and no longer takes an answer
         }
 
         BecameWritable();

@@ -72,7 +72,7 @@ internal static partial class ExpectedLogs
     {
         FaultKind.Join => [LogEvent.RevocationApplied, LogEvent.IdleConsumers], // a new node learns of the revocation, and a fifth consumer gets none of four partitions
         FaultKind.Stop => // the host of the embedded server is away, and the only lasting node says what pauses with it
-            [LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.NoDurableServer, LogEvent.HostAbandonsStore, LogEvent.OnlyVoterStops],
+            [LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.NoDurableServer, LogEvent.OutboxLeftAtStop, LogEvent.HostAbandonsStore, LogEvent.OnlyVoterStops],
         FaultKind.Revocation => [LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer],
         FaultKind.DiskFull =>
         [

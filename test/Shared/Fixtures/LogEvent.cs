@@ -17,6 +17,7 @@ internal static class LogEvent
     public const int FileDamaged = 2060;
     public const int DataDirectoryLost = 2061;
     public const int DataOfOtherNode = 2062;
+    public const int CallbackFailed = 2048;
     public const int DiskHangs = 2063;
     public const int SettingsDiffer = 2070;
     public const int SubscriptionDropped = 2080;
@@ -120,6 +121,7 @@ internal static class LogEvent
     public const int StoreOnTemporaryDisk = 3290;
     public const int StoreTooLargeToMove = 3291;
     public const int StoreLostAtStop = 3292;
+    public const int OutboxLeftAtStop = 3286;
     public const int OutboxLostAtStop = 3293;
     public const int HostSuperseded = 3294;
     public const int HostingRecordDamaged = 3295;
@@ -177,6 +179,7 @@ internal static class LogEvent
     public const int ScheduledRunCrashed = 6104;
     public const int ScheduledRunGivenUp = 6105;
     public const int BothDayFields = 6106;
+    public const int ScheduledRunIsLong = 6108;
     public const int SchedulePaused = 6107;
     public const int LeaseClassFailed = 6110;
     public const int ShardCountsDiffer = 6111;

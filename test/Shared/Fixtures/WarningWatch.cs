@@ -27,6 +27,8 @@ public sealed partial class WarningWatch : ILoggerProvider
         "2102.UntrustedAuthority", "2503.UntrustedAuthority", "2553.UntrustedAuthority", "2572.UntrustedAuthority",
         "2401", "udp_packets_dropped:not_authentic", "udp_packets_dropped:not_a_packet",
 
+        "3286", // a test ends while messages are queued
+
         // An overloaded machine.
         "2014", // the others did not confirm a leave in time
         "2063", // a slow disk
