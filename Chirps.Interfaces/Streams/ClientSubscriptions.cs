@@ -54,10 +54,12 @@ internal sealed partial class ClientSubscriptions(IServiceProvider services, ILo
 
     public void NotifyGatewayCountChanged(int currentNumberOfGateways, int previousNumberOfGateways, bool connectionRecovered)
     {
-        if (currentNumberOfGateways > previousNumberOfGateways && !_wanted.IsEmpty)
+        // Orleans connects only for a call, so without the checks, a client that only listens would never return.
+        var isLost = currentNumberOfGateways == 0;
+        if ((isLost || currentNumberOfGateways > previousNumberOfGateways) && !_wanted.IsEmpty)
         {
             var connection = Interlocked.Increment(ref _connections);
-            Task.Run(() => KeepCheckingAsync(connection)).Ignore();
+            Task.Run(() => KeepCheckingAsync(connection, after: isLost ? _pause : TimeSpan.Zero)).Ignore();
         }
     }
 
@@ -65,8 +67,9 @@ internal sealed partial class ClientSubscriptions(IServiceProvider services, ILo
 
     public void Dispose() => _stopping.Cancel();
 
-    private async Task KeepCheckingAsync(int connection)
+    private async Task KeepCheckingAsync(int connection, TimeSpan after)
     {
+        await Task.Delay(after, _stopping.Token);
         var registry = OrleansTypes.PubSub(services, StreamPubSubType.ExplicitGrainBasedOnly);
         var options = new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = _stopping.Token };
         for (var checks = 0; checks < ChecksPerConnection && connection == Volatile.Read(ref _connections); await Task.Delay(_pause, _stopping.Token))

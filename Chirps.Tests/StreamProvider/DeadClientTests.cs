@@ -3,6 +3,7 @@ using Chirps.Grains.Cluster;
 using Chirps.Grains.OrleansInternals;
 using Chirps.Node;
 using Chirps.Tests.Cluster;
+using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
@@ -105,6 +106,24 @@ public sealed class DeadClientTests
             called.TrySetResult();
             return new TaskCompletionSource().Task.WaitAsync(2 * MeshFixture.WaitTimeout);
         }
+    }
+
+    [Fact]
+    [Expects("Orleans", "Polly")]
+    public async Task A_client_that_only_listens_connects_again_after_it_has_lost_its_last_gateway()
+    {
+        await using var server = await ServerKit.StartAsync();
+        await using var cluster = new StreamCluster { Silos = 1, ServerUrl = server.Url };
+        await cluster.InitializeAsync();
+        var (prices, first) = (StreamId.Create("prices", "tea"), cluster.Orleans.Silos[0]);
+        var client = await cluster.SubscribeAsync<int>(prices);
+        await cluster.DrainAsync();
+        var second = await cluster.Orleans.StartAdditionalSiloAsync();
+
+        await cluster.Orleans.StopSiloAsync(first);
+        await second.ServiceProvider.GetRequiredKeyedService<IStreamProvider>(StreamCluster.Events).GetStream<int>(prices).OnNextAsync(1);
+
+        await client.AssertGetsAsync(1);
     }
 
     private static Task DeadClient()
