@@ -268,12 +268,20 @@ public sealed class ThrowingCallbackTests : IAsyncLifetime
     private async ValueTask HangAsync(int job, CancellationToken token)
     {
         var canceled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = token.Register(() =>
+        try
         {
-            canceled.SetCanceled(token);
-            throw new FormatException();
-        });
-        _handled.Enqueue(job);
+            _ = token.Register(() =>
+            {
+                canceled.SetCanceled(token);
+                throw new FormatException();
+            });
+        }
+        finally
+        {
+            // If a timeout has already passed, the callback throws from Register.
+            _handled.Enqueue(job);
+        }
+
         await canceled.Task;
     }
 
