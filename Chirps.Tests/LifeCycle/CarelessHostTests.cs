@@ -72,4 +72,41 @@ public sealed class CarelessHostTests : IAsyncLifetime
         Assert.Single(log.Texts, static text => text.Contains("Configure<MeshOptions>", StringComparison.Ordinal));
         Assert.Single(log.Texts, static text => text.Contains("AddSubscriber was called again", StringComparison.Ordinal));
     }
+
+    [Fact]
+    [Expects(LogEvent.ClassLeftOut, "message_drops:no_subscriber")]
+    public async Task A_class_whose_service_is_missing_leaves_its_work_to_other_nodes()
+    {
+        var script = new Script("b");
+        var canary = (await _hosts.StartHostAsync("a", AddClasses)).Services.GetRequiredService<IMesh>();
+        await _hosts.StartHostAsync("b", services => AddClasses(services.AddScoped(_ => script)));
+
+        await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => canary.PublishAsync("orders", "tea").AsTask()));
+
+        Assert.Equal(SendFailure.NoSubscriber, (await canary.SendToAsync(canary.Self.Id, "tea", MessageProfile.Control, "news")).Reason);
+        await MeshFixture.Eventually("b has handled all", () => script.Finished.Count == 40);
+
+        static void AddClasses(IServiceCollection services) => services.AddConsumer<string, Script>("orders", "billing").AddSubscriber<string, Script>("news");
+    }
+
+    [Fact]
+    [Expects("Microsoft.Extensions.Hosting.Internal.Host.11")]
+    public async Task A_stop_during_the_start_lets_running_classes_finish_their_messages()
+    {
+        var (script, migration) = (new Script("a"), new Gate());
+        var host = _hosts.Build("a", HostKind.Plain, services => services.AddSingleton(script).AddSubscriber<string, Script>("news")
+            .AddSingleton<IHostedService>(new App.Service(start: migration.PassAsync)));
+        var running = host.RunAsync();
+        await migration.ReachedAsync();
+        var (mesh, lifetime) = (host.Services.GetRequiredService<IMesh>(), host.Services.GetRequiredService<IHostApplicationLifetime>());
+        script.AfterWait = () => mesh.PublishAsync("audit", "slow work").AsTask();
+        await mesh.SendToAsync(mesh.Self.Id, "wait", MessageProfile.Control, "news");
+        await mesh.SendToAsync(mesh.Self.Id, "queued", MessageProfile.Control, "news");
+        lifetime.ApplicationStopping.Register(script.Gate.Open);
+
+        await Task.Run(lifetime.StopApplication);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+        Assert.Equal(["wait", "queued"], script.Finished);
+    }
 }

@@ -72,12 +72,13 @@ public static class ChirpsLeaseExtensions
             throw new ArgumentException($"A class with the name '{name}' was added before {typeof(TClass).Name}. Only one of them would run, so give each its own name.", nameof(name));
         }
 
-        return HandlerClass.Add<TClass>(services.AddSingleton(used), (provider, _) => new ClaimingHandler((stopping, canceled) =>
-        {
-            var runner = provider.GetService<ClassRunner>()
-                ?? throw new InvalidOperationException($"The class {typeof(TClass).Name} needs leases. Call AddChirpsConsensus, too.");
-            return run(runner, stopping, canceled);
-        }));
+        return HandlerClass.Add<TClass>(
+            services.AddSingleton(used),
+            (provider, _) => new ClaimingHandler((stopping, canceled) => run(RunnerOf(provider), stopping, canceled)),
+            checkHost: static provider => RunnerOf(provider));
+
+        static ClassRunner RunnerOf(IServiceProvider provider)
+            => provider.GetService<ClassRunner>() ?? throw new InvalidOperationException($"The class {typeof(TClass).Name} needs leases. Call AddChirpsConsensus, too.");
     }
 
     /// <summary>Leaders and schedules use the name for their lease. Shards append their number, so they do not compete with those.</summary>

@@ -9,7 +9,7 @@ internal static class AmbientTransaction
     /// <returns>Null if there is none: a scope enlarges the execution context, which is copied for each request.</returns>
     public static TransactionScope? Suppress() => Exists() ? new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled) : null;
 
-    private static bool Exists()
+    public static bool Exists()
     {
         try
         {

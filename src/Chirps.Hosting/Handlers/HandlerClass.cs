@@ -8,16 +8,31 @@ namespace Chirps.Hosting;
 /// <summary>A class of the application that runs for the lifetime of the host.</summary>
 internal sealed class HandlerClass(Func<IServiceProvider, Mesh, IHandler> create)
 {
+    /// <summary>Throws if the host lacks a part of Chirps that the class needs.</summary>
+    public Action<IServiceProvider>? CheckHost { get; init; }
+
+    /// <summary>Returns why the class cannot be created, if that is known before its first use.</summary>
+    public required Func<IServiceProvider, Task<Exception?>> FindFaultAsync { get; init; }
+
     /// <summary>Adds a class that starts after the hosted services that were added so far, and is drained before they stop.</summary>
     /// <param name="services">The services of the host.</param>
     /// <param name="create">Called while the mesh is created, so services that need the mesh must not be resolved before <see cref="IHandler.Start"/>.</param>
+    /// <param name="checkHost">See <see cref="CheckHost"/>.</param>
     public static IServiceCollection Add<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TClass>(
-        IServiceCollection services, Func<IServiceProvider, Mesh, IHandler> create)
+        IServiceCollection services, Func<IServiceProvider, Mesh, IHandler> create, Action<IServiceProvider>? checkHost = null)
         where TClass : class
     {
         ArgumentNullException.ThrowIfNull(services);
         services.TryAddScoped<TClass>();
-        var added = new HandlerClass(create);
+        var added = new HandlerClass(create)
+        {
+            CheckHost = checkHost,
+
+            // A factory or an instance of the application needs no constructor.
+            FindFaultAsync = provider => services.LastOrDefault(static one => one.ServiceType == typeof(TClass))?.ImplementationType == typeof(TClass)
+                ? MissingServices.FindAsync(typeof(TClass), provider)
+                : Task.FromResult<Exception?>(null),
+        };
 
         // AddHostedService would add only the first service of a type.
         return services.AddSingleton(added).AddSingleton<IHostedService>(provider => new HandlerClassService(added, typeof(TClass), provider));

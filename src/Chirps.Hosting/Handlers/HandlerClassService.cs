@@ -1,11 +1,13 @@
+using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace Chirps.Hosting;
 
 /// <summary>The place of one handler class among the hosted services.</summary>
-internal sealed class HandlerClassService(HandlerClass added, Type type, IServiceProvider services) : IHostedLifecycleService
+internal sealed partial class HandlerClassService(HandlerClass added, Type type, IServiceProvider services) : IHostedLifecycleService
 {
     private readonly HandlerLifeCycle _lifeCycle = services.GetService<HandlerLifeCycle>()
         ?? throw new InvalidOperationException($"The handler class {type.Name} needs a mesh node. Call AddChirps, too.");
@@ -15,9 +17,9 @@ internal sealed class HandlerClassService(HandlerClass added, Type type, IServic
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StartAsync(CancellationToken cancellationToken) => _startsLast ? Task.CompletedTask : Task.Run(Start, cancellationToken);
+    public Task StartAsync(CancellationToken cancellationToken) => _startsLast ? Task.CompletedTask : Task.Run(StartClassAsync, cancellationToken);
 
-    public Task StartedAsync(CancellationToken cancellationToken) => _startsLast ? Task.Run(Start, cancellationToken) : Task.CompletedTask;
+    public Task StartedAsync(CancellationToken cancellationToken) => _startsLast ? Task.Run(StartClassAsync, cancellationToken) : Task.CompletedTask;
 
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -25,9 +27,24 @@ internal sealed class HandlerClassService(HandlerClass added, Type type, IServic
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    private void Start()
+    private async Task StartClassAsync()
     {
         _ = services.GetRequiredService<Mesh>(); // starts the node, if the class was added before it
-        _lifeCycle.Start(added);
+        added.CheckHost?.Invoke(services);
+        if (await added.FindFaultAsync(services).ConfigureAwait(false) is not { } fault)
+        {
+            _lifeCycle.Start(added);
+            return;
+        }
+
+        // It would take work that other nodes can do, and fail with all of it.
+        _lifeCycle.LeaveOut(added);
+        var problem = new HealthCheck($"class {type.Name}", true, $"it does not run: {fault.Message}") { IsDegraded = true };
+        services.GetRequiredService<INodeContext>().AddCheck(() => problem);
+        var log = services.GetRequiredService<ILogger<HandlerLifeCycle>>().Guarded();
+        LogLeftOut(log, type.Name, fault);
     }
+
+    [LoggerMessage(2736, LogLevel.Error, "The class {ClassName} cannot be created, so this node takes no work for it")]
+    private static partial void LogLeftOut(ILogger logger, string className, Exception exception);
 }

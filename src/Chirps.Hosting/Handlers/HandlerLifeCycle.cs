@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Chirps.Hosting;
 
@@ -9,6 +10,9 @@ internal sealed class HandlerLifeCycle : IDisposable
     /// <summary>How far a drain follows messages that handlers send to each other. A handler that keeps sending to itself would otherwise use up the shutdown time.</summary>
     private const int RoundsMax = 8;
 
+    /// <summary>How long classes can delay the cancellation of the host's start. It is short, because a handler may be the one that stops the host.</summary>
+    private static readonly TimeSpan _earlyStopTime = TimeSpan.FromSeconds(10);
+
     private readonly IServiceProvider _services;
     private readonly StopPlan _stop;
     private readonly Lock _gate = new();
@@ -16,6 +20,7 @@ internal sealed class HandlerLifeCycle : IDisposable
     private readonly List<IHandler> _classes = [];
     private readonly HashSet<IHandler> _delegates = [];
     private Task? _classesDrained;
+    private bool _watchesForEarlyStop;
 
     public HandlerLifeCycle(IServiceProvider services, StopPlan stop)
     {
@@ -25,6 +30,9 @@ internal sealed class HandlerLifeCycle : IDisposable
 
     /// <inheritdoc cref="StopPlan.HasBegun"/>
     public bool IsStopping => _stop.HasBegun;
+
+    /// <inheritdoc cref="StopPlan.Begun"/>
+    public CancellationToken Stopping => _stop.Begun;
 
     /// <summary>Whether services may have ended. After a failed start, they are disposed of without a stop, and those of the application first.</summary>
     public bool AreServicesEnding()
@@ -59,17 +67,15 @@ internal sealed class HandlerLifeCycle : IDisposable
     /// <summary>Starts a class, unless the stop has begun.</summary>
     public void Start(HandlerClass added)
     {
-        IHandler? handler;
-        lock (_gate)
-        {
-            _unstarted.Remove(added, out handler);
-        }
-
-        if (handler is not null)
+        if (TakeUnstarted(added) is { } handler)
         {
             Start(handler, _classes);
+            WatchForEarlyStop();
         }
     }
+
+    /// <summary>Ends a class instead of starting it.</summary>
+    public void LeaveOut(HandlerClass added) => TakeUnstarted(added)?.Cancel();
 
     /// <summary>Starts the handler of a delegate, which takes part in the stop unless it has ended before.</summary>
     public THandler StartDelegate<THandler>(THandler handler)
@@ -142,6 +148,31 @@ internal sealed class HandlerLifeCycle : IDisposable
     /// <summary>Does not throw, so that one failed handler cannot cut short the stop of the others.</summary>
     private static async Task WaitAsync(IEnumerable<Task> tasks, CancellationToken limit)
         => await Task.WhenAll(tasks).WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private IHandler? TakeUnstarted(HandlerClass added)
+    {
+        lock (_gate)
+        {
+            _unstarted.Remove(added, out var handler);
+            return handler;
+        }
+    }
+
+    /// <summary>
+    /// A host whose start is canceled stops no service, and disposes of them at once. So classes must finish within the callback. It runs before the one that cancels the start,
+    /// because it is registered later.
+    /// </summary>
+    private void WatchForEarlyStop()
+    {
+        var wasWatching = Interlocked.Exchange(ref _watchesForEarlyStop, true);
+        if (wasWatching || _services.GetService<IHostApplicationLifetime>() is not { } lifetime)
+        {
+            return;
+        }
+
+        var watch = lifetime.ApplicationStopping.Register(() => DrainClassesAsync(CancellationToken.None).Wait(_earlyStopTime));
+        lifetime.ApplicationStarted.Register(() => watch.Unregister());
+    }
 
     private void Start(IHandler handler, ICollection<IHandler> started)
     {

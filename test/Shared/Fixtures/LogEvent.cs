@@ -67,6 +67,8 @@ internal static class LogEvent
     public const int PublishToSubscribedName = 2732;
     public const int MessagesAbandoned = 2733;
     public const int StopOverdue = 2734;
+    public const int ClassLeftOut = 2736;
+    public const int PublishedOutsideScope = 2737;
     public const int ParameterIgnored = 2740;
     public const int ServerConnectionLost = 3002;
     public const int ServerConnectFailed = 3003;
@@ -181,6 +183,8 @@ internal static class LogEvent
     public const int BothDayFields = 6106;
     public const int ScheduledRunIsLong = 6108;
     public const int SchedulePaused = 6107;
+    public const int OccurrencesMissed = 6109;
+    public const int ScheduledRunRetried = 6119;
     public const int LeaseClassFailed = 6110;
     public const int ShardCountsDiffer = 6111;
     public const int WorkInterrupted = 6112;
