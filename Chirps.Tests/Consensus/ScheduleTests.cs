@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -162,7 +163,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     [Theory]
     [InlineData(3, 0, 4)]
     [InlineData(4, 1, 1)] // a later occurrence is due
-    [Expects(LogEvent.ScheduledRunCrashed)]
+    [Expects(LogEvent.ScheduledRunCrashed, LogEvent.OccurrencesMissed)]
     public async Task The_attempt_counts_the_crashes_of_the_same_occurrence(int crashes, int daysLater, int attempt)
     {
         await StoreCrashesAsync(crashes);
@@ -192,7 +193,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
-    [Expects(LogEvent.ScheduledRunCrashed, LogEvent.SchedulePaused)]
+    [Expects(LogEvent.ScheduledRunCrashed, LogEvent.SchedulePaused, LogEvent.OccurrencesMissed)]
     [Trait("Group", "waits")]
     public async Task A_job_that_is_due_again_before_each_takeover_pauses_after_four_crashes()
     {
@@ -244,7 +245,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
     }
 
     [Fact]
-    [Expects(LogEvent.ScheduleInFuture)]
+    [Expects(LogEvent.ScheduleInFuture, LogEvent.OccurrencesMissed)]
     [Trait("Group", "waits")]
     public async Task A_schedule_that_ran_with_a_fast_clock_continues_when_it_is_rewound()
     {
@@ -287,6 +288,7 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
 
     [Fact]
     [Trait("Group", "waits")]
+    [Expects(LogEvent.OccurrencesMissed)]
     public async Task Of_the_occurrences_that_were_missed_while_no_node_took_part_the_latest_is_made_up()
     {
         var (before, after) = (nodes.Hosts[1], nodes.Hosts[0]);
@@ -316,6 +318,37 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
         Assert.Equal(new LastRun(_noon, "b"), await store.ReadLastRunAsync(name, _stop.Token));
     }
 
+    [Fact]
+    [Expects(LogEvent.OccurrencesMissed)]
+    public async Task A_run_learns_which_occurrences_it_replaces()
+    {
+        var missed = new ConcurrentQueue<DateTimeOffset?>();
+        Schedule(nodes.Hosts[0], (run, lost) => Task.Run(() => missed.Enqueue(run.MissedSince), lost), _stop.Token);
+        _clock.Advance(_day);
+        await FinishedAsync(nodes.Hosts[0], _firstNight);
+
+        _clock.SetUtcNow(_noon.AddDays(4));
+        await FinishedAsync(nodes.Hosts[0], _firstNight.AddDays(3));
+
+        Assert.Equal([null, _firstNight + _day], missed);
+    }
+
+    [Theory]
+    [InlineData(2, 0, 3)]
+    [InlineData(9, 0, 4)]
+    [InlineData(9, 16, 1)]
+    [Expects(LogEvent.ScheduledRunRetried, LogEvent.ScheduledRunFailed)]
+    public async Task A_job_is_retried_until_it_succeeds_or_reaches_its_limit_or_its_next_occurrence(int failures, int pauseHours, int attempts)
+    {
+        var retry = new RetryOptions { AttemptsMax = 4, Decide = _ => RetryDecision.After(TimeSpan.FromHours(pauseHours)) };
+        Schedule(nodes.Hosts[0], (_, _) => _runs.Reader.Count > failures ? Task.CompletedTask : throw new IOException(), _stop.Token, retry: retry);
+
+        _clock.Advance(_day);
+        await FinishedAsync(nodes.Hosts[0], _firstNight);
+
+        Assert.Equal(attempts, _runs.Reader.Count);
+    }
+
     private static async Task ReturnWhenCanceledAsync(ScheduledRun run, CancellationToken lost) => await Task.Delay(Timeout.Infinite, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>Stores what processes leave behind that crash in the first night.</summary>
@@ -332,10 +365,10 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
         return stored?.DoneUntil == until && (await ConsensusMesh.Leases(host).ListAsync()).All(lease => lease.Name != _name);
     });
 
-    private void Schedule(IHost host, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken stop, string cron = "0 3 * * *")
+    private void Schedule(IHost host, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken stop, string cron = "0 3 * * *", RetryOptions? retry = null)
     {
         var node = host.Services.GetRequiredService<IMesh>().Self.Id.Value;
-        _schedules.Add(ConsensusMesh.Leases(host).ScheduleAsync(_name, cron, RecordAsync, new ScheduleOptions { TimeProvider = _clock }, stop));
+        _schedules.Add(ConsensusMesh.Leases(host).ScheduleAsync(_name, cron, RecordAsync, new ScheduleOptions { TimeProvider = _clock, Retry = retry }, stop));
 
         Task RecordAsync(ScheduledRun run, CancellationToken lost)
         {

@@ -95,7 +95,7 @@ public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
     }
 
     [Fact]
-    [Expects(LogEvent.ScheduledRunIsLong)]
+    [Expects(LogEvent.ScheduledRunIsLong, LogEvent.OccurrencesMissed)]
     public async Task A_run_that_holds_up_the_next_one_is_reported()
     {
         var (log, hostClock) = (new RecordingLogger(), new FakeTimeProvider(DateTimeOffset.UtcNow));
@@ -122,7 +122,7 @@ public sealed class ScheduleLifeCycleTests : LeaseLifeCycleSuite
         var log = new RecordingLogger();
 
         await StartAsync("a", services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log)).AddChirpsConsensus()
-            .AddSchedule<LeasedWork>("unlucky", "0 3 13 * FRI", Options).AddSchedule<LeasedWork>("weekly", "0 3 * * FRI", Options));
+            .AddSingleton<LeasedRuns>().AddSchedule<LeasedWork>("unlucky", "0 3 13 * FRI", Options).AddSchedule<LeasedWork>("weekly", "0 3 * * FRI", Options));
 
         Assert.Contains("unlucky", Assert.Single(log.At(LogLevel.Warning), static line => line.Contains("crontab", StringComparison.Ordinal)), StringComparison.Ordinal);
     }

@@ -67,6 +67,9 @@ internal sealed class CronSchedule
     /// <summary>Returns the progress with which no occurrence up to a time has to run.</summary>
     public ScheduleProgress ProgressAt(DateTimeOffset time) => new(_id, time, NextAfter(time));
 
+    /// <summary>Returns the next occurrence; the greatest time if there is none.</summary>
+    public DateTimeOffset NextAfter(DateTimeOffset time) => _expression.GetNextOccurrence(time, _zone) ?? DateTimeOffset.MaxValue;
+
     private static string[] FieldsOf(string schedule) => schedule.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
 
     private static CronExpression Parse(string schedule)
@@ -104,6 +107,4 @@ internal sealed class CronSchedule
 
         return NextAfter(after);
     }
-
-    private DateTimeOffset NextAfter(DateTimeOffset time) => _expression.GetNextOccurrence(time, _zone) ?? DateTimeOffset.MaxValue;
 }

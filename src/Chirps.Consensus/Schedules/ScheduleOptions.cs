@@ -10,4 +10,8 @@ public sealed record ScheduleOptions
     /// <summary>The clock that decides when an occurrence is due. A test can set a <c>FakeTimeProvider</c>; the mesh and its leases keep their own clock.</summary>
     /// <value><see langword="null"/>: the clock of the host.</value>
     public TimeProvider? TimeProvider { get; init; }
+
+    /// <summary>How a job that throws is retried. It stays on its node, and is given up when the next occurrence would be due before the next attempt.</summary>
+    /// <value><see langword="null"/>: it is not retried.</value>
+    public RetryOptions? Retry { get; init; }
 }

@@ -30,4 +30,10 @@ internal sealed partial class Scheduler
 
     [LoggerMessage(6108, LogLevel.Warning, "Schedule {Name}: the run of {DueAt:O} has not ended after {Time}. No node runs a later occurrence until it ends. To cancel it, revoke its lease")]
     private static partial void LogLong(ILogger logger, string name, DateTimeOffset dueAt, TimeSpan time);
+
+    [LoggerMessage(6109, LogLevel.Warning, "Schedule {Name} has missed its occurrences from {Since:O} on. Only the latest one runs, that of {DueAt:O}")]
+    private static partial void LogMissed(ILogger logger, string name, DateTimeOffset since, DateTimeOffset dueAt);
+
+    [LoggerMessage(6119, LogLevel.Warning, "Schedule {Name}: the occurrence of {DueAt:O} failed; it will be retried in {Pause}")]
+    private static partial void LogRetry(ILogger logger, Exception exception, string name, DateTimeOffset dueAt, TimeSpan pause);
 }

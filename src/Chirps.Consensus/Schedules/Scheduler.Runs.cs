@@ -13,6 +13,9 @@ internal sealed partial class Scheduler
 
     private static readonly TimeSpan _longRunMin = TimeSpan.FromMinutes(1);
 
+    /// <summary>A job that runs every few seconds misses some occurrences in every restart.</summary>
+    private static readonly TimeSpan _reportedGapMin = TimeSpan.FromMinutes(1);
+
     /// <summary>Once set, this node waits before each run. It would otherwise repeat the failed one at once.</summary>
     private volatile bool _hasFailedInStop;
 
@@ -59,7 +62,13 @@ internal sealed partial class Scheduler
             return;
         }
 
-        var run = new ScheduledRun(due.DueAt, lease) { Attempt = crashes + 1 };
+        var first = schedule.Cron.NextAfter(stored.DoneUntil);
+        var run = new ScheduledRun(due.DueAt, lease) { Attempt = crashes + 1, MissedSince = first < due.DueAt ? first : null };
+        if (due.DueAt - first >= _reportedGapMin)
+        {
+            LogMissed(logger, lease.Name, first, due.DueAt);
+        }
+
         using var watch = WarnIfLong(run, due.Progress.Next);
         var working = Task.Run(() => WorkAsync(run, schedule.Work, cancellationToken), CancellationToken.None);
         try

@@ -32,7 +32,8 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Hand
             LogBothDays(logger, name, schedule);
         }
 
-        return new ScheduledWork(name, cron, time, work);
+        var plain = new ScheduledWork(name, cron, time, work);
+        return options.Retry?.ToRule(logger) is { } rule ? plain with { Work = (run, token) => RetryAsync(plain, rule, run, token) } : plain;
     }
 
     /// <summary>Runs the occurrences of a schedule until canceled.</summary>
