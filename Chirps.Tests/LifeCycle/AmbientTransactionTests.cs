@@ -8,6 +8,7 @@ namespace Chirps.Tests.LifeCycle;
 public sealed class AmbientTransactionTests
 {
     [Fact]
+    [Expects(LogEvent.PublishedOutsideScope)]
     public async Task Handlers_do_not_join_the_transaction_of_the_code_that_has_started_them()
     {
         await using var hosts = new MeshHosts();

@@ -1,3 +1,4 @@
+using System.Transactions;
 using Chirps.Hosting;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Node;
@@ -65,6 +66,20 @@ public sealed class UsageWarningTests : LifeCycleSuite
         });
 
         Assert.Contains("channel prices", Assert.Single(Warnings("PublishAsync stored")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Expects(LogEvent.PublishedOutsideScope)]
+    public async Task Publishing_inside_a_scope_that_cannot_undo_it_warns_once()
+    {
+        var app = await StartAsync("a", services => Logged(services));
+        await app.Mesh.PublishAsync("outside", "tea");
+        using var scope = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled);
+
+        await app.Mesh.PublishAsync("orders", "tea");
+        await app.Mesh.PublishAsync("orders", "milk");
+
+        Assert.Contains("channel orders", Assert.Single(Warnings("TransactionScope")), StringComparison.Ordinal);
     }
 
     private IServiceCollection Logged(IServiceCollection services) => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(_log));

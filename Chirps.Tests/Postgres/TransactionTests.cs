@@ -318,6 +318,20 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task A_message_without_a_transaction_follows_one_that_its_node_has_committed()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+
+        for (var number = 0; number < 40; number += 2)
+        {
+            await PublishAsync(mesh, commits: true, number);
+            await mesh.PublishAsync("orders", number + 1, _key);
+        }
+
+        Assert.Equal(Enumerable.Range(0, 40), (await mesh.FirstStoredAsync<int>("orders", 40)).Select(static message => message.Value));
+    }
+
     private IMeshSubscription Consume(IMesh mesh) => mesh.Consume<int>("orders", "billing", (number, _, _) =>
     {
         _handled.Enqueue(number);

@@ -72,7 +72,7 @@ public static class TransactionExtensions
             """,
             [Encoding.UTF8.GetBytes(channel), layout.Partitions, PostgresStore.Microseconds(layout.Retention), hash, columns.Origins[0], outgoing.Id, columns.Headers[0], columns.Payloads[0]],
             cancellationToken).ConfigureAwait(false);
-        link.Watch(id);
+        link.Watch(id, channel);
         return outgoing.Id;
     }
 

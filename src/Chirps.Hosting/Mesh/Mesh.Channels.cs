@@ -28,6 +28,7 @@ internal sealed partial class Mesh
     public async ValueTask<SendReceipt> PublishAsync<T>(string channel, T message, SendOptions? options, CancellationToken cancellationToken)
     {
         using var encoded = _values.Write(channel, message);
+        _usage.PublishingAtOnce(channel);
         try
         {
             var receipt = (await _durable.OwnChannels.SendAsync(channel, encoded.Bytes, PublishSettingsOf(options), cancellationToken).ConfigureAwait(false)).ToReceipt();

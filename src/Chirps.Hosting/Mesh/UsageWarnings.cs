@@ -44,6 +44,15 @@ internal sealed partial class UsageWarnings(SubscriberTable subscribers, IDurabl
         }
     }
 
+    /// <summary>Warns if the caller has a transaction, which its message is not part of.</summary>
+    public void PublishingAtOnce(string channel)
+    {
+        if (AmbientTransaction.Exists() && IsFirst(nameof(AmbientTransaction), channel))
+        {
+            LogOutsideTransaction(logger, channel);
+        }
+    }
+
     /// <summary>Checks in the background that a channel has a reader, if this node subscribes to a topic of that name.</summary>
     public void Published(string channel)
     {
@@ -95,4 +104,7 @@ internal sealed partial class UsageWarnings(SubscriberTable subscribers, IDurabl
 
     [LoggerMessage(2735, LogLevel.Warning, "AddSubscriber was called again for {ClassName} and topic {Topic}, so that class gets each message once for each call")]
     private static partial void LogAddedTwice(ILogger logger, string className, string topic);
+
+    [LoggerMessage(2737, LogLevel.Warning, "PublishAsync to channel {Channel} is not part of the TransactionScope around it, so its message is delivered even after a rollback")]
+    private static partial void LogOutsideTransaction(ILogger logger, string channel);
 }

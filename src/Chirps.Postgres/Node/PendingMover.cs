@@ -25,7 +25,7 @@ internal sealed partial class PendingMover : IAsyncDisposable
     private readonly PostgresStore _store;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly ConcurrentDictionary<long, long> _watchedSince = new();
+    private readonly ConcurrentDictionary<(long Transaction, string Channel), long> _watchedSince = new();
     private readonly ChangeSignal _wanted = new();
     private readonly GuardedLoop _loop;
     private readonly Queue<Sighting> _sightings = new();
@@ -46,14 +46,17 @@ internal sealed partial class PendingMover : IAsyncDisposable
     public string? Problem => Age >= _ageMax ? $"a committed message has waited {Age.TotalSeconds:0} s for its channel: {_failure ?? "there are too many"}" : null;
 
     /// <summary>Makes the messages of a transaction move soon after its commit.</summary>
-    public void Watch(long transaction)
+    public void Watch(long transaction, string channel)
     {
         if (_watchedSince.Count < WatchedMax)
         {
-            _watchedSince.TryAdd(transaction, Environment.TickCount64);
+            _watchedSince.TryAdd((transaction, channel), Environment.TickCount64);
             _wanted.Raise();
         }
     }
+
+    /// <summary>Returns whether a watched transaction may have committed messages that are not in a channel yet.</summary>
+    public bool MayHave(string channel) => _watchedSince.Any(one => one.Key.Channel == channel);
 
     /// <summary>Takes the result of <see cref="PostgresStore.PollAsync"/>. One call at a time.</summary>
     public void Found(PendingRange pending)
@@ -95,12 +98,13 @@ internal sealed partial class PendingMover : IAsyncDisposable
             {
                 // Gives a transaction that has just published the time to commit.
                 await Task.Delay(isWanted ? _shortestPause : TimeSpan.Zero, stopping).ConfigureAwait(false);
-                var hasEnded = await ForgetEndedAsync(stopping).ConfigureAwait(false);
-                for (var mayHaveMore = hasEnded || _oldest is not null; mayHaveMore;)
+                var ended = await FindEndedAsync(stopping).ConfigureAwait(false);
+                for (var mayHaveMore = ended.Length > 0 || _oldest is not null; mayHaveMore;)
                 {
                     mayHaveMore = await _store.MovePendingAsync(stopping).ConfigureAwait(false);
                 }
 
+                Array.ForEach(ended, one => _watchedSince.TryRemove(one, out _));
                 (_failure, pause) = (null, isWanted ? _shortestPause : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, _longestPause.Ticks)));
             }
             catch (StoreException failure)
@@ -113,14 +117,11 @@ internal sealed partial class PendingMover : IAsyncDisposable
         }
     }
 
-    /// <returns>Whether a watched transaction has ended.</returns>
-    private async Task<bool> ForgetEndedAsync(CancellationToken stopping)
+    private async Task<(long Transaction, string Channel)[]> FindEndedAsync(CancellationToken stopping)
     {
         var watched = _watchedSince.ToArray();
-        var open = watched.Length == 0 ? [] : await _store.FindOpenAsync([.. watched.Select(static one => one.Key)], stopping).ConfigureAwait(false);
-        var ended = Array.FindAll(watched, one => !open.Contains(one.Key) || Environment.TickCount64 - one.Value > WatchMilliseconds);
-        Array.ForEach(ended, one => _watchedSince.TryRemove(one));
-        return ended.Length > 0;
+        var open = watched.Length == 0 ? [] : await _store.FindOpenAsync([.. watched.Select(static one => one.Key.Transaction)], stopping).ConfigureAwait(false);
+        return [.. watched.Where(one => !open.Contains(one.Key.Transaction) || Environment.TickCount64 - one.Value > WatchMilliseconds).Select(static one => one.Key)];
     }
 
     [LoggerMessage(3302, LogLevel.Warning, "Messages that were published in transactions are late: {Why}")]

@@ -71,7 +71,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     public Task<bool> IsReplacedAsync(Session session, CancellationToken cancellationToken) => _store!.Database.IsReplacedAsync(session, cancellationToken);
 
     /// <inheritdoc cref="PendingMover.Watch"/>
-    public void Watch(long transaction) => _mover?.Watch(transaction);
+    public void Watch(long transaction, string channel) => _mover?.Watch(transaction, channel);
 
     public override void Delivering(object message, string channel, string group) => TransactionExtensions.Remember(message, new ConsumedIn(this, channel, group));
 
@@ -95,7 +95,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
         var database = new Database(new DatabaseSettings(hosts, Schema, Stream) { ConnectionsMax = options.ConnectionsMax, Timeout = options.ServerTimeout, Changed = OnConnectionChanged }, Log);
         var store = new PostgresStore(database);
         var wakeUps = new MeshWakeUps(Node, store.Waits);
-        _store = store = store with { Announce = wakeUps.Announce };
+        _store = store = store with { MayHavePending = channel => _mover?.MayHave(channel) == true, Announce = wakeUps.Announce };
         _mover = new PendingMover(store, Time, Log);
         UseStore(store);
         _parts =

@@ -22,6 +22,9 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     /// <summary>Tells other processes that a partition has changed.</summary>
     public Action<PartitionName>? Announce { get; init; }
 
+    /// <summary>Returns whether this node may have committed messages that are not in a channel yet.</summary>
+    public Func<string, bool> MayHavePending { get; init; } = static _ => false;
+
     public bool IsConnected => Database.Current is not null;
 
     public StoreConnection Connection => new(Database, Database.Sessions) { Failovers = Database.Failovers };
@@ -37,6 +40,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
         var (ids, origins, headers, payloads) = MessageColumns.OfFirst(messages.Span);
         var append = Write("select chirps.append($1, $2, $3, $4, $5, $6, $7)", channel, (int)partition, ids, origins, headers, payloads);
         var limit = wait.Timeout is null ? new AppendWait(Timeout, AwaitsConnection: true) : wait;
+        await LetPendingGoFirstAsync(channel, limit, cancellationToken).ConfigureAwait(false);
         var offsets = await Database.RunAsync(append, Rows.ValueAsync<long[]>, limit, cancellationToken).ConfigureAwait(false);
         Changed(new PartitionName(channel, partition), wait.IsQuiet);
         return new Appended(ids.Length, new SendPlace(partition, (ulong)offsets[0]) { Offsets = offsets.Length > 1 ? Array.ConvertAll(offsets, static offset => (ulong)offset) : null });
@@ -136,13 +140,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
     /// <summary>Moves the oldest committed messages of transactions into their channels.</summary>
     /// <returns>Whether there were any.</returns>
-    public async Task<bool> MovePendingAsync(CancellationToken cancellationToken)
-    {
-        var move = new Statement("select * from chirps.move_pending($1)", _cluster) { IsWrite = true };
-        var partitions = await RunAsync(move, Rows.Each(static row => new PartitionName(Text(row, 0), (uint)row.GetInt32(1))), cancellationToken).ConfigureAwait(false);
-        partitions.ForEach(partition => Changed(partition));
-        return partitions.Count > 0;
-    }
+    public Task<bool> MovePendingAsync(CancellationToken cancellationToken) => MovePendingAsync(new AppendWait(Timeout, AwaitsConnection: true), cancellationToken);
 
     /// <summary>Returns those of some transactions that have not ended.</summary>
     public Task<long[]> FindOpenAsync(long[] transactions, CancellationToken cancellationToken) => RunAsync(
@@ -155,6 +153,27 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     private static string Text(NpgsqlDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
 
     private static long Signed(ulong value) => (long)Math.Min(value, long.MaxValue);
+
+    private async Task<bool> MovePendingAsync(AppendWait limit, CancellationToken cancellationToken)
+    {
+        var move = new Statement("select * from chirps.move_pending($1)", _cluster) { IsWrite = true };
+        var partitions = await Database.RunAsync(move, Rows.Each(static row => new PartitionName(Text(row, 0), (uint)row.GetInt32(1))), limit, cancellationToken).ConfigureAwait(false);
+        partitions.ForEach(partition => Changed(partition));
+        return partitions.Count > 0;
+    }
+
+    /// <summary>Keeps a message behind those that this node has just committed. It moves only one batch, so that a large import does not stop other publishers.</summary>
+    private async Task LetPendingGoFirstAsync(string channel, AppendWait limit, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await (MayHavePending(channel) ? MovePendingAsync(limit, cancellationToken) : Task.CompletedTask).ConfigureAwait(false);
+        }
+        catch (StoreException failure) when (failure.IsRefusal || failure.IsOfMessages)
+        {
+            // That is about other messages, and their mover reports it.
+        }
+    }
 
     /// <summary>Returns a statement whose first arguments are the cluster and a channel.</summary>
     private Statement Read(string sql, string channel, params object[] arguments) => new(sql, [_cluster, Bytes(channel), .. arguments]) { IsClaim = channel == DurableChannels.GroupLog };
