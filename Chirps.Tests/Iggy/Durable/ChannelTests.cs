@@ -278,6 +278,23 @@ public sealed class ChannelTests : IAsyncLifetime
         Assert.Equal(FailureReason.OutboxFull, (await alone.PublishAsync("orders", "x"u8.ToArray())).Reason);
     }
 
+    [Fact]
+    [Trait("Group", "waits")]
+    public async Task Hundreds_of_abandoned_groups_do_not_hide_the_lag_of_another_one()
+    {
+        await Publish("orders", "k", 0, 5);
+        var (store, watch) = (_mesh.Link(_node).Store!, _mesh.Backend(_node).Lags!);
+        for (var group = 0; group < 502; group++)
+        {
+            await store.TryRegisterAsync("orders", ReaderKind.Group, $"group-{group}", CancellationToken.None);
+        }
+
+        await watch.MeasureAsync(isComplete: true, CancellationToken.None);
+        var lags = await watch.MeasureAsync(isComplete: true, CancellationToken.None);
+
+        Assert.Equal((501, "*", 10, 10), (lags.Length, lags[^1].Labels[1], lags[^1].Lag, lags[^1].Stalled));
+    }
+
     private static HealthCheck Check(MeshNode node) => node.Health().Checks.Single(check => check.Name == IggyOptions.BackendName);
 
     private static IEnumerable<string> Texts(int from, int to) => Enumerable.Range(from, to - from).Select(number => $"{number}");

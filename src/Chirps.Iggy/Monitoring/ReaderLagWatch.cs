@@ -8,7 +8,7 @@ namespace Chirps.Iggy.Backend;
 /// <summary>Periodically measures the lag of the named readers and groups of all channels. One node does it for the whole mesh: the live one with the lowest name.</summary>
 internal sealed class ReaderLagWatch : IAsyncDisposable
 {
-    /// <summary>The maximum number of readers in the metric. Readers with the smallest lag are omitted.</summary>
+    /// <summary>The maximum number of readers in the metric. Those with the smallest lag are added up, so that abandoned readers cannot hide one that has just got stuck.</summary>
     private const int ReadersMax = 500;
 
     /// <summary>Every this many rounds, unchanged channels are measured too, because they may have new readers.</summary>
@@ -30,7 +30,7 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
             "chirps.durable.reader.lag",
             "{message}",
             "Messages of a channel (label channel) that a named reader or group (label reader) has not processed. "
-                + "Measured every 15 seconds by one node of the mesh, for the 500 readers that are furthest behind.",
+                + "Measured every 15 seconds by one node of the mesh, for the 500 readers that are furthest behind. The others are added up under the labels *.",
             ["channel", "reader"],
             () => [.. _lags.Select(static one => (one.Labels, one.Lag))]);
         node.Metrics.Gauge(
@@ -68,7 +68,14 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
         }
 
         _measured = measured;
-        return [.. lags.OrderByDescending(static one => one.Lag).Take(ReadersMax)];
+        var sorted = lags.OrderByDescending(static one => one.Lag).ToArray();
+        if (sorted.Length <= ReadersMax)
+        {
+            return sorted;
+        }
+
+        var others = sorted[ReadersMax..];
+        return [.. sorted[..ReadersMax], new ReaderLag(["*", "*"], others.Sum(static one => one.Lag), others.Sum(static one => one.Stalled))];
     }
 
     /// <summary>Returns the lag in the partitions that were already behind at the last measurement, and have the same progress.</summary>
