@@ -116,6 +116,25 @@ public sealed class ConsumerLifeCycleTests : LifeCycleSuite
         await other.Script.FinishedAsync("wait");
     }
 
+    [Fact]
+    [Trait("Group", "waits")]
+    public async Task The_host_of_the_store_waits_for_a_member_that_stops_with_it()
+    {
+        var host = await StartAsync("a");
+        await PublishAsync(host, "wait");
+        var app = await StartAsync("b", Consumer(Form.Class));
+        await app.Script.Gate.ReachedAsync();
+        await app.BeginStopAsync();
+        await SyncAsync(host, app);
+
+        var stopping = host.StopAsync();
+        await Assert.ThrowsAsync<TimeoutException>(() => stopping.WaitAsync(TimeSpan.FromSeconds(4))); // a claim lasts for 3 s without the store
+        app.Script.Gate.Open();
+        await Task.WhenAll(stopping, app.StopAsync()).WaitAsync(MeshFixture.WaitTimeout);
+
+        Assert.Equal(["wait"], app.Script.Finished);
+    }
+
     private static async Task PublishAsync(App app, string value) => (await app.Mesh.PublishAsync("orders", value, new SendOptions { OrderingKey = "one" })).EnsureAccepted();
 
     /// <summary>Returns the host of the store, which is still in its migration, and an application whose handler runs.</summary>

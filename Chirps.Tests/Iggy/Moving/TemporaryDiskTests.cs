@@ -115,6 +115,21 @@ public sealed class TemporaryDiskTests : IAsyncLifetime
         Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("stops with 1 durable messages in its outbox", StringComparison.Ordinal));
     }
 
+    [Fact]
+    [Expects(LogEvent.NoDurableServer)]
+    public async Task A_lasting_node_sends_its_backlog_to_a_reachable_store_before_it_leaves()
+    {
+        var pod = await StartWithQueuedMessageAsync(DiskKind.Lasting);
+        await Task.WhenAll(Enumerable.Range(1, 3000).Select(async number => await _mesh.PublishAsync(pod, number)));
+        var server = await StartAsync("server", DiskKind.Lasting);
+        await server.JoinAsync([pod.Membership.Self.Address.ToString()]);
+        await _mesh.AllUseAsync("server", pod);
+
+        await pod.HandOverAsync(CancellationToken.None);
+
+        Assert.Equal(0, _mesh.Channels(pod).Status.Outbox.Messages);
+    }
+
     private async Task<MeshNode> StartWithQueuedMessageAsync(DiskKind disk = DiskKind.Temporary)
     {
         var options = _mesh.Options("pod");

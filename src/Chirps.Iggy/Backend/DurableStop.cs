@@ -1,12 +1,19 @@
+using System.Diagnostics;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Iggy.Backend;
 
-/// <summary>Delays the leave of a node until no durable message is only on its temporary disk.</summary>
+/// <summary>Delays the leave of a node until no durable message is only on its temporary disk, and the members that stop with it no longer need its store.</summary>
 internal sealed partial class DurableStop(INodeContext node, StoreLink link, Outbox outbox, IggyHost? host, TimeSpan shutdownTimeout, TimeProvider time, ILogger log) : IAsyncDisposable
 {
     private static readonly TimeSpan _pollPause = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>How long a lasting node sends its outbox. It may never start again, as after a scale-down.</summary>
+    private static readonly TimeSpan _flushTime = TimeSpan.FromSeconds(5);
+
+    /// <summary>Within this time, a member that was told to stop together with this node has published that.</summary>
+    private static readonly TimeSpan _noticeTime = TimeSpan.FromMilliseconds(300);
 
     private TimeSpan _waited; // a node can be told to leave twice: by an operator, and then by its host
     private volatile bool _isEnded;
@@ -21,6 +28,7 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
         await WaitForOthersAsync(cancellationToken).ConfigureAwait(false);
         if (!Interlocked.Exchange(ref _hasWaited, true))
         {
+            await LingerAsync(cancellationToken).ConfigureAwait(false);
             host?.WarnIfAbandoning();
         }
     }
@@ -44,7 +52,7 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
     private async Task WaitForOthersAsync(CancellationToken cancellationToken)
     {
         var hasMoved = false;
-        while (!_isEnded && !cancellationToken.IsCancellationRequested && (shutdownTimeout < TimeSpan.Zero || _waited < shutdownTimeout))
+        while (HasTime(_waited, cancellationToken))
         {
             var isMoving = host?.HasPendingMove == true;
             hasMoved |= isMoving;
@@ -60,6 +68,34 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
             await Task.Delay(_pollPause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _waited += time.GetElapsedTime(started);
         }
+    }
+
+    /// <summary>Uses the system's clock, so that a stop does not depend on a test that has replaced the host's.</summary>
+    private async Task LingerAsync(CancellationToken cancellationToken)
+    {
+        var lingered = Stopwatch.StartNew();
+        while (HasTime(_waited + lingered.Elapsed, cancellationToken) && (IsFlushing(lingered.Elapsed) || HasStoppingUsers(lingered.Elapsed)))
+        {
+            await Task.Delay(_pollPause, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private bool HasTime(TimeSpan waited, CancellationToken cancellationToken)
+        => !_isEnded && !cancellationToken.IsCancellationRequested && (shutdownTimeout < TimeSpan.Zero || waited < shutdownTimeout);
+
+    private bool IsFlushing(TimeSpan lingered) => lingered < _flushTime && link.IsConnected && outbox.Count > 0;
+
+    /// <summary>Without the store, their running handlers would be canceled, and their last progress lost.</summary>
+    private bool HasStoppingUsers(TimeSpan lingered)
+    {
+        if (link.Host != node.Self || !link.IsConnected)
+        {
+            return false;
+        }
+
+        var mesh = MeshHosting.Of(node);
+        var stopping = mesh.Candidates.Where(one => one.IsStopping || lingered < _noticeTime).Select(static one => one.Member);
+        return mesh.Users.Any(user => user.Host == node.Self && stopping.Contains(user.Member));
     }
 
     [LoggerMessage(3293, LogLevel.Error, "This node stops before a server has taken the messages in its outbox. Durable messages lost with its temporary disk: {Count}")]
