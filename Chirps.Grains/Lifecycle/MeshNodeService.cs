@@ -42,6 +42,14 @@ internal sealed class MeshNodeService(MeshNodeHost host, StopPlan stop, IService
         // They run on the thread pool, and have subscribed to the node when the silo is ready.
         var running = await Task.Run(() => services.GetServices<IPublisher>().Select(publisher => publisher.RunAsync(_stopping.Token)).ToArray(), CancellationToken.None);
         _publishers = Task.WhenAll(running);
+        stop.StopDependent = StopSiloAsync;
+    }
+
+    /// <summary>A silo that the host reaches with no time left ends like one that crashes.</summary>
+    private async Task StopSiloAsync(CancellationToken cancellationToken)
+    {
+        await services.GetRequiredService<HandlerLifeCycle>().DrainClassesAsync(cancellationToken);
+        await services.GetRequiredService<Orleans.Runtime.Silo>().StopAsync(cancellationToken);
     }
 
     private async Task StopPublishers(CancellationToken cancellationToken)

@@ -36,7 +36,7 @@ internal sealed class StreamStop(StopPlan stop) : ILifecycleParticipant<ISiloLif
     {
         stop.Begin();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(stop.WorkTimeLeft);
+        limit.CancelAfter(stop.StepTime);
         foreach (var before in _before)
         {
             await before(limit.Token);

@@ -95,6 +95,23 @@ public sealed class StopOrderTests : IAsyncLifetime
         Assert.All(await Task.WhenAll(receipts), static receipt => Assert.Equal(1, receipt.Accepted));
     }
 
+    [Fact]
+    [Expects(LogEvent.StopOverdue)]
+    public async Task A_silo_stops_while_the_web_server_still_waits()
+    {
+        var server = new Gate();
+        var host = _hosts.Build("a", HostKind.Silo, services => services.AddSingleton<IHostedService>(new App.Service(stop: _ => server.PassAsync(CancellationToken.None)))
+            .Configure<HostOptions>(static options => options.ShutdownTimeout = TimeSpan.FromSeconds(50)));
+        await host.StartAsync();
+
+        var stopping = host.StopAsync();
+        await host.Services.GetRequiredService<Orleans.Runtime.Silo>().SiloTerminated.WaitAsync(MeshFixture.WaitTimeout);
+        server.Open();
+        await stopping;
+
+        Assert.Equal(MemberState.Left, host.Services.GetRequiredService<IMesh>().Self.State);
+    }
+
     private async Task StopsAsync(string order, bool hasOpenResponse)
     {
         var (work, server) = (new Work(), new Gate());

@@ -15,6 +15,7 @@ internal sealed partial class StopPlan : IDisposable
     // When each part of the stop must have ended, as a share of the shutdown time.
     private const double WorkShare = 0.8;
     private const double CanceledWorkShare = 0.85;
+    private const double DependentShare = 0.9;
     private const double HandOverShare = 0.95;
 
     /// <summary>The time of a phase that begins late.</summary>
@@ -55,6 +56,14 @@ internal sealed partial class StopPlan : IDisposable
 
     /// <summary>How long to wait for the end of canceled work.</summary>
     public TimeSpan CancelTime => IsLimited ? TimeSpan.FromTicks(Math.Min(_cancelTimeMax.Ticks, (_host.ShutdownTimeout * (CanceledWorkShare - WorkShare)).Ticks)) : _cancelTimeMax;
+
+    /// <summary>
+    /// Stops a service that needs the node until its end, if the host has not done that when the time for work is over. Its token is canceled at the end of the shutdown time.
+    /// </summary>
+    public Func<CancellationToken, Task>? StopDependent { get; set; }
+
+    /// <summary>How long a step that finishes work can take. It gets a moment even if it begins late.</summary>
+    public TimeSpan StepTime => TimeUntil(WorkShare, _phaseTimeMin);
 
     private bool IsLimited => _host.ShutdownTimeout >= TimeSpan.Zero && _host.ShutdownTimeout.TotalMilliseconds < int.MaxValue;
 
@@ -116,11 +125,28 @@ internal sealed partial class StopPlan : IDisposable
         }
 
         // First, because a logger can block.
-        _ = RunAsync(ShutdownPhase.Leave, CancellationToken.None);
+        _ = RunOverdueAsync();
         if (isFirst && _host.ShutdownTimeout >= _reportedTimeMin)
         {
             LogOverdue(_log, (_host.ShutdownTimeout * WorkShare).TotalSeconds);
         }
+    }
+
+    private async Task RunOverdueAsync()
+    {
+        if (StopDependent is not null && _host.ShutdownTimeout >= _reportedTimeMin)
+        {
+            await Task.Run(StopInTimeAsync).WaitAsync(TimeUntil(DependentShare, TimeSpan.Zero)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await RunAsync(ShutdownPhase.Leave, CancellationToken.None).ConfigureAwait(false);
+    }
+
+    private async Task StopInTimeAsync()
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_aborted.Token);
+        using var timer = limit.CancelGuardedAfter(TimeUntil(1, TimeSpan.Zero), _log);
+        await StopDependent!(limit.Token).ConfigureAwait(false);
     }
 
     private TimeSpan TimeUntil(double share, TimeSpan least)
@@ -132,7 +158,7 @@ internal sealed partial class StopPlan : IDisposable
     private TimeSpan TimeFor(ShutdownPhase phase) => phase switch
     {
         ShutdownPhase.FinishWork => TimeUntil(CanceledWorkShare, _phaseTimeMin),
-        ShutdownPhase.ReleaseLeases => TimeUntil(WorkShare, _phaseTimeMin),
+        ShutdownPhase.ReleaseLeases => StepTime,
         ShutdownPhase.HandOver => TimeUntil(HandOverShare, _phaseTimeMin),
         _ => Timeout.InfiniteTimeSpan, // until the host gives up
     };
