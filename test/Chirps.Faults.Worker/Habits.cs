@@ -21,6 +21,8 @@ public sealed class Habits
         KeepsResponseOpen = _random?.Next(6) == 0; // rare, because each stop then takes the whole ShutdownTimeout
     }
 
+    public bool IsCareless => _random is not null;
+
     public bool LocksInHandlers { get; }
 
     public bool HasHotKey { get; }

@@ -6,6 +6,9 @@ public sealed class DurableWorkload(Worker worker, IMesh mesh, ILeases leases, H
     /// <summary>Long enough for two handlers of one key to overlap if a partition has two readers.</summary>
     private static readonly TimeSpan _handlerTime = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>One member can own the hot keys of all nodes. At the usual time, they would arrive faster than it can handle them.</summary>
+    private static readonly TimeSpan _hotHandlerTime = TimeSpan.FromMilliseconds(1);
+
     protected override IAsyncDisposable[] Subscribe()
         => [Mesh.Consume<Note>("orders", "billing", ConsumeAsync), Mesh.Subscribe("inbox", Recorder(Flow.Inbox)), Mesh.Subscribe("broadcast", Recorder(Flow.Broadcast))];
 
@@ -23,7 +26,7 @@ public sealed class DurableWorkload(Worker worker, IMesh mesh, ILeases leases, H
     {
         await using var held = habits.LocksInHandlers && note.Key == "b" ? await leases.AcquireAsync("account", cancellationToken) : null;
         var began = Clock.Now;
-        await Task.Delay(_handlerTime, CancellationToken.None);
+        await Task.Delay(habits.IsCareless && note.Key == "a" ? _hotHandlerTime : _handlerTime, CancellationToken.None);
         Worker.Record(new Handled(Flow.Channel, note.Sender, note.Number, note.Key, began));
     }
 }
