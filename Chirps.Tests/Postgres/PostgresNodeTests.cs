@@ -190,6 +190,31 @@ public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
         Assert.Equal(["handled", "waiting"], _received);
     }
 
+    [Fact]
+    public async Task A_second_copy_applies_a_longer_retention_and_cleared_marks()
+    {
+        var (other, group) = (SharedServer.NewName(), new ReaderRecord(ReaderKind.Group, "billing"));
+        await _server.ExecuteAsync($"create database {other}");
+        var otherUrl = $"postgres://postgres@{_server.Host}/{other}";
+        await using var source = await StoreKit.OpenAsync(StoreKit.SettingsOf(Url, _schema));
+        await source.AppendAsync(0, 5);
+        await source.Store.ConfigureAsync(StoreKit.Channel, TimeSpan.FromDays(1), _none);
+        await source.Store.RegisterAsync(StoreKit.Channel, group, _none);
+        await source.Store.StoreProgressAsync(StoreKit.Channel, 0, group.ProgressName, 5, _none);
+        await source.Store.AddHandledAsync([new HandledMark(Guid.NewGuid(), StoreKit.Channel, group.Name, DateTime.UtcNow.AddDays(1))], _none);
+        await CopyAsync(Url, otherUrl);
+
+        await source.Store.ConfigureAsync(StoreKit.Channel, TimeSpan.FromDays(365), _none);
+        await source.Store.StoreProgressAsync(StoreKit.Channel, 0, group.ProgressName, 0, _none);
+        await source.Store.ClearHandledAsync(StoreKit.Channel, group.Name, _none);
+        await CopyAsync(Url, otherUrl);
+
+        await using var target = new StoreKit(StoreKit.SettingsOf(otherUrl, _schema));
+        Assert.Equal(TimeSpan.FromDays(365), (await target.Store.DescribeAsync(StoreKit.Channel, ExactEnds.None, _none))!.Summary.Retention);
+        Assert.Null(await target.Store.LoadProgressAsync(StoreKit.Channel, 0, group.ProgressName, _none));
+        Assert.Empty(await target.Store.ReadHandledAsync(Guid.Empty, _none));
+    }
+
     private ValueTask Receive(string text)
     {
         _received.Enqueue(text);

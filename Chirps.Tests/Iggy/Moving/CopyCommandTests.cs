@@ -120,6 +120,7 @@ public sealed class CopyCommandTests : IAsyncLifetime
         Assert.Equal(Enumerable.Range(0, 35), (await ReadAsync(_target.Client, "orders", 0)).Select(message => message.Number));
         Assert.Equal(32, await NextAsync(_target.Client, "orders", _billing));
 
+        await _target.Client.CreateTopicAsync(Stream, "chirps.groups", 1); // as a group does when it starts there
         await _target.Client.StoreOffsetAsync(_billing, Stream, "orders", 0, 33);
         Assert.Contains("orders: copied 0 messages", await AssertCopiedAsync(SourceUrl, _target.Url), StringComparison.Ordinal);
         Assert.Equal(34, await NextAsync(_target.Client, "orders", _billing));
@@ -252,6 +253,22 @@ public sealed class CopyCommandTests : IAsyncLifetime
         var typed = await CopyAsync(SourceUrl, _target.Url);
 
         Assert.Contains($"orders: {expired} messages expired in the source, and billing has not processed them", typed.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, 3)]
+    [InlineData(true, 9)]
+    public async Task A_second_copy_moves_a_group_back_unless_groups_have_run_on_the_target(bool haveRun, int next)
+    {
+        await SendAsync(_source, "orders", 0, 0, 10);
+        await _source.StoreOffsetAsync(_billing, Stream, "orders", 0, 8);
+        await AssertCopiedAsync(SourceUrl, _target.Url);
+        await _source.StoreOffsetAsync(_billing, Stream, "orders", 0, 2);
+        await _target.Client.CreateTopicAsync(Stream, haveRun ? "chirps.groups" : "other", 1);
+
+        await AssertCopiedAsync(SourceUrl, _target.Url);
+
+        Assert.Equal(next, await NextAsync(_target.Client, "orders", _billing));
     }
 
     private Task<Typed> CopyAsync(string from, string to, params string[] more)

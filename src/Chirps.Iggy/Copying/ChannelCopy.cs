@@ -67,6 +67,7 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
             return report;
         }
 
+        await FollowChangesAsync(from, cancellationToken).ConfigureAwait(false);
         await from.Progress.StoreAsync(_target, channel, from.Ends, cancellationToken).ConfigureAwait(false);
         await MarkCopiedAsync(from, await RegisterMarkAsync(from, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
         var copiedEnds = (await _target.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false))?.Ends() ?? [];
@@ -176,6 +177,23 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
 
     private static ChannelException InUse(string channel, string why)
         => new(ChannelFault.Refused, $"channel {channel} {why}. If nodes already use the target, --unread appends the messages that were not processed");
+
+    /// <summary>Applies what operators have changed since an earlier copy, where the target would otherwise delete or skip messages.</summary>
+    private async Task FollowChangesAsync(SourceChannel from, CancellationToken cancellationToken)
+    {
+        var wanted = from.State.Summary;
+        var copied = await _target.DescribeAsync(from.Name, ExactEnds.None, cancellationToken).ConfigureAwait(false);
+        if (wanted.Retention != TimeSpan.Zero && copied?.Summary.Limit < wanted.Retention)
+        {
+            await _target.ConfigureAsync(from.Name, wanted.Retention, cancellationToken).ConfigureAwait(false);
+        }
+
+        // Once groups have run on the target, the progress there is their own.
+        if (await _target.DescribeAsync(DurableChannels.GroupLog, ExactEnds.None, cancellationToken).ConfigureAwait(false) is null)
+        {
+            await from.Progress.RewindGroupsAsync(_target, from.Name, from.Ends, cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     private async Task<string> RegisterMarkAsync(SourceChannel channel, CancellationToken cancellationToken)
     {

@@ -132,6 +132,35 @@ internal sealed class ChannelProgress
         }
     }
 
+    /// <summary>Takes back the progress of an earlier copy for groups that were moved back since, and their marks of handled messages. Call it before <see cref="StoreAsync"/>.</summary>
+    public async Task RewindGroupsAsync(IChannelStore target, string channel, ulong[] ends, CancellationToken cancellationToken)
+    {
+        foreach (var group in _listed.Where(static record => record.Kind == ReaderKind.Group))
+        {
+            var ahead = new List<uint>();
+            for (var partition = 0u; partition < ends.Length; partition++)
+            {
+                var stored = await LoadAsync(target, channel, group.ProgressName, partition, cancellationToken).ConfigureAwait(false);
+                var done = DoneOf(_done.GetValueOrDefault(group.ProgressName, []), partition, ends[partition]);
+                if (stored > 0 && stored > await new TargetPartition(target, channel, partition).TranslateAsync(done, cancellationToken).ConfigureAwait(false))
+                {
+                    ahead.Add(partition);
+                }
+            }
+
+            // The marks first, so that the next run still finds the group after an interruption.
+            if (ahead.Count > 0 && target is IMarkingStore marking)
+            {
+                await marking.ClearHandledAsync(channel, group.Name, cancellationToken).ConfigureAwait(false);
+            }
+
+            foreach (var partition in ahead)
+            {
+                await target.StoreProgressAsync(channel, partition, group.ProgressName, 0, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
     private static ulong DoneOf(ulong[] done, uint partition, ulong end) => partition < done.Length && done[partition] <= end ? done[partition] : 0;
 
     private static bool IsReader(string reader)
