@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using System.Transactions;
 using Chirps.Iggy.Durable;
+using Chirps.Node;
 using Chirps.Postgres;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Node;
+using DemoTools;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -330,6 +332,37 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
         }
 
         Assert.Equal(Enumerable.Range(0, 40), (await mesh.FirstStoredAsync<int>("orders", 40)).Select(static message => message.Value));
+    }
+
+    [Fact]
+    public async Task Calls_that_are_awaited_together_keep_their_order()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var connection = await _server.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+
+        await Task.WhenAll(Enumerable.Range(0, 50).Select(number => mesh.PublishAsync(transaction, "orders", number, _key)));
+        await transaction.CommitAsync();
+
+        Assert.Equal(Enumerable.Range(0, 50), (await mesh.FirstStoredAsync<int>("orders", 50)).Select(static message => message.Value));
+    }
+
+    [Fact]
+    [Expects(LogEvent.PostgresUnavailable)]
+    public async Task A_transaction_follows_the_messages_that_its_node_has_queued()
+    {
+        const int Queued = 3000;
+        var reachable = _hosts.Postgres;
+        _hosts.Postgres = reachable + new Action<PostgresOptions>(static options => options.ConnectionString = $"Host=127.0.0.1;Port={FreePort.Take()};Username=postgres");
+        var before = await _hosts.StartHostAsync("a");
+        await Task.WhenAll(Enumerable.Range(0, Queued).Select(number => before.Services.GetRequiredService<IMesh>().PublishAsync("orders", number, _key).AsTask()));
+        await before.StopAsync();
+        _hosts.Postgres = reachable;
+        var mesh = (await _hosts.StartHostAsync("a", configure: static options => options.Mesh.Seeds.Nodes = [])).Services.GetRequiredService<IMesh>();
+
+        await PublishAsync(mesh, commits: true, Queued);
+
+        Assert.Equal(Queued, (await mesh.FirstStoredAsync<int>("orders", Queued + 1))[^1].Value);
     }
 
     private IMeshSubscription Consume(IMesh mesh) => mesh.Consume<int>("orders", "billing", (number, _, _) =>

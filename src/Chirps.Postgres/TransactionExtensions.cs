@@ -64,6 +64,8 @@ public static class TransactionExtensions
         var outgoing = own.Prepare(channel, message, options);
         var (layout, columns) = (link.LayoutOf(channel), MessageColumns.Of([outgoing.Encoded]));
         var hash = (long)XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(outgoing.OrderingKey));
+        using var turn = await ConnectionTurn.TakeAsync(transaction.Connection, cancellationToken).ConfigureAwait(false);
+        await own.WaitForOutboxAsync(channel, cancellationToken).ConfigureAwait(false);
         var id = await transaction.RunAsync<long>(
             link,
             $"""
@@ -88,6 +90,8 @@ public static class TransactionExtensions
         {
             throw new InvalidOperationException("The message has no id, because it was not published by Chirps.");
         }
+
+        using var turn = await ConnectionTurn.TakeAsync(transaction.Connection, cancellationToken).ConfigureAwait(false);
 
         // If a crash lost this commit after it has returned, the group would still count the message as handled.
         var added = await transaction.RunAsync<long[]>(

@@ -54,6 +54,9 @@ internal sealed partial class Mesh
         return prepared;
     }
 
+    /// <summary>Lets queued messages go before one from <see cref="Prepare"/>.</summary>
+    internal ValueTask WaitForOutboxAsync(string channel, CancellationToken cancellationToken) => _durable.Backend?.Precedence?.WaitAsync(channel, cancellationToken) ?? default;
+
     public IMeshSubscription Consume<T>(string channel, string group, Func<T, MeshMessage<T>, CancellationToken, ValueTask> handler, ConsumeOptions? options)
         => _handlers.StartDelegate(CreateConsumer(channel, group, handler, options));
 

@@ -89,6 +89,9 @@ internal sealed class ChannelBackend(
     /// <summary>Measures the lag of readers. Exposed for tests.</summary>
     internal ReaderLagWatch? Lags { get; private set; }
 
+    /// <summary><see langword="null"/> until durable messages are used.</summary>
+    internal OutboxPrecedence? Precedence { get; private set; }
+
     /// <summary>The logger of the readers.</summary>
     internal ILogger Log { get; } = loggers.CreateLogger<ChannelReader>();
 
@@ -354,6 +357,7 @@ internal sealed class ChannelBackend(
             link.Start(isLate);
             _notifications = new StoreNotifications(node, time);
             var held = new HeldPartitions();
+            Precedence = new OutboxPrecedence(_outbox, held);
             _refused = new RefusedMessages(Path.Combine(OutboxDirectory, "refused"), time);
             _sender = new OutboxSender(_outbox, _refused, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
             _outboxWatch = new OutboxWatch(_outbox, link, reading.Health, time, Log);
