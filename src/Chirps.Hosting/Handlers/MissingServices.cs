@@ -26,9 +26,9 @@ internal static class MissingServices
                 _ = scope.ServiceProvider.GetRequiredService(type);
                 return null;
             }
-            catch (InvalidOperationException exception)
+            catch (Exception exception) when (exception is not OutOfMemoryException)
             {
-                return exception;
+                return exception; // each container has its own type for this
             }
         }
     }
