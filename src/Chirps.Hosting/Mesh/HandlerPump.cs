@@ -38,12 +38,13 @@ internal sealed class HandlerPump<T>
     /// <param name="concurrency">The maximum number of items handled at the same time.</param>
     /// <param name="handle">Handles an item, and the failures of its handler.</param>
     /// <param name="log">Receives other failures.</param>
+    /// <param name="marksHandlers">Whether <see cref="ForCaller"/> is used. The mark enlarges the execution context, which a responder copies for each request.</param>
     /// <param name="cancellationToken">Stops handling, when the next item arrives or the queue is completed at the latest. Remaining items stay in the queue.</param>
-    public HandlerPump(MessageQueue<T> queue, int concurrency, Func<T, ValueTask> handle, ILogger log, CancellationToken cancellationToken)
+    public HandlerPump(MessageQueue<T> queue, int concurrency, Func<T, ValueTask> handle, ILogger log, bool marksHandlers, CancellationToken cancellationToken)
     {
         (_queue, _handle, _log, _isSerial) = (queue, handle, log, concurrency == 1);
         using var detached = AmbientTransaction.Suppress();
-        Ended = Task.Run(() => RunAsync(Math.Min(concurrency, ConcurrencyMax), cancellationToken), CancellationToken.None);
+        Ended = Task.Run(() => RunAsync(Math.Min(concurrency, ConcurrencyMax), marksHandlers, cancellationToken), CancellationToken.None);
     }
 
     /// <summary>Completes when the queue is completed and empty, or the token is canceled, and all started handlers have returned.</summary>
@@ -101,9 +102,9 @@ internal sealed class HandlerPump<T>
         }
     }
 
-    private async Task RunAsync(int concurrency, CancellationToken cancellationToken)
+    private async Task RunAsync(int concurrency, bool marksHandlers, CancellationToken cancellationToken)
     {
-        _calling.Value = this;
+        _calling.Value = marksHandlers ? this : null;
         using var free = new SemaphoreSlim(concurrency);
         await LoopGuard.RunAsync(LoopName, stopping => PumpAsync(concurrency, free, stopping), _log, TimeProvider.System, cancellationToken).ConfigureAwait(false);
 

@@ -40,7 +40,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
             subscription.Missed = sender => _failures.ReportMissed(onMissed, subscription.Topic, sender);
         }
 
-        _pump = new HandlerPump<InboundMessage>(subscription.Queue, options.Concurrency, HandleAsync, _failures.Log, _ending.Token)
+        _pump = new HandlerPump<InboundMessage>(subscription.Queue, options.Concurrency, HandleAsync, _failures.Log, marksHandlers: true, _ending.Token)
         {
             IsRepeatable = static message => message.Profile == Profile.Durable,
         };

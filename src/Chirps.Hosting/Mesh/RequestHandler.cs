@@ -36,7 +36,7 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
         var limits = services.Node.Options.Limits;
         _queue = new MessageQueue<InboundRequest>(options.Capacity ?? limits.SubscriberQueue, MemoryShare.AtMost(limits.SubscriberQueueBytes));
         requests.Respond(topic, TryTake, isAnnounced: false);
-        _pump = new HandlerPump<InboundRequest>(_queue, options.Concurrency, HandleAsync, services.Failures.Log, CancellationToken.None);
+        _pump = new HandlerPump<InboundRequest>(_queue, options.Concurrency, HandleAsync, services.Failures.Log, marksHandlers: false, CancellationToken.None);
         services.Watch.Add(_pump, topic, options, static request => request.Message);
     }
 
@@ -67,7 +67,8 @@ internal sealed class RequestHandler<TRequest, TReply> : IHandler, IMeshSubscrip
     public ValueTask DisposeAsync()
     {
         Close();
-        return new ValueTask(_pump.ForCaller(Ended));
+        var own = InboundRequest.HandledBy(_requests);
+        return new ValueTask(own?.Topic == Topic ? OwnHandler.WaitUnlessAwaitedAsync(Ended, () => own.Concurrency > 0) : Ended);
     }
 
     private static byte[] Describe(Exception exception) => Encoding.UTF8.GetBytes($"{exception.GetType().FullName}\n{exception.Readable().Message}");
