@@ -1,8 +1,8 @@
 namespace Chirps.Iggy.Backend;
 
-/// <summary>Lets queued messages reach the store before those of the application's transactions, which find a returning database earlier. Thread-safe.</summary>
+/// <summary>Lets queued messages reach the store before those of the application's transactions, which may reconnect first. Thread-safe.</summary>
 /// <param name="outbox">The outbox.</param>
-/// <param name="held">Its messages that cannot be sent, for which nobody waits.</param>
+/// <param name="held">The partitions that accept no messages. Callers do not wait for those.</param>
 internal sealed class OutboxPrecedence(Outbox outbox, HeldPartitions held)
 {
     /// <summary>For all callers together, so that an outbox that does not drain cannot slow down every transaction.</summary>
