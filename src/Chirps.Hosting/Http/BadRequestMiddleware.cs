@@ -21,6 +21,13 @@ internal static class BadRequestMiddleware
         {
             var fields = context.GetEndpoint()?.Metadata.GetMetadata<IAcceptsMetadata>()?.RequestType?.GetProperties() ?? [];
             context.Response.StatusCode = exception.StatusCode;
+
+            // The parser has left the body half read. If the client disconnects now, Kestrel's read of the next request fails with a warning.
+            if (exception.InnerException is JsonException && HttpProtocol.IsHttp11(context.Request.Protocol))
+            {
+                context.Response.Headers.Connection = "close";
+            }
+
             await context.Response.WriteAsJsonAsync(new { error = Describe(exception, fields) }, context.RequestAborted);
         }
     }
