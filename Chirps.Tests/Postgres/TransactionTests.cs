@@ -365,6 +365,53 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
         Assert.Equal(Queued, (await mesh.FirstStoredAsync<int>("orders", Queued + 1))[^1].Value);
     }
 
+    [Fact]
+    public async Task A_call_that_still_waits_at_the_rollback_fails()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var connection = await _server.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+        Task forgotten;
+
+        using (await ConnectionTurn.TakeAsync(connection, CancellationToken.None))
+        {
+            forgotten = mesh.PublishAsync(transaction, "orders", 1);
+            await transaction.RollbackAsync();
+        }
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => forgotten);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task A_handler_that_returns_after_a_rollback_of_its_mark_gets_the_message_again(bool commitsAfterError)
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var consumer = mesh.Consume<int>("orders", "billing", async (number, message, stop) =>
+        {
+            await using var connection = await _server.OpenAsync();
+            await using var transaction = await connection.BeginTransactionAsync(stop);
+            await message.TryMarkHandledAsync(transaction, stop);
+            _handled.Enqueue(number);
+            if (_handled.Count > 1)
+            {
+                await transaction.CommitAsync(stop);
+            }
+            else if (commitsAfterError)
+            {
+                await Assert.ThrowsAsync<PostgresException>(() => connection.ExecuteAsync("select 1 / 0", stop));
+                await transaction.CommitAsync(stop);
+            }
+        });
+
+        await PublishAsync(mesh, commits: true, 1, 2);
+
+        await MeshFixture.Eventually("the second one is handled", () => _handled.Contains(2));
+        Assert.Equal([1, 1, 2], _handled);
+    }
+
     private IMeshSubscription Consume(IMesh mesh) => mesh.Consume<int>("orders", "billing", (number, _, _) =>
     {
         _handled.Enqueue(number);

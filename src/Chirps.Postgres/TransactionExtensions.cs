@@ -1,6 +1,5 @@
 using System.Data.Common;
 using System.IO.Hashing;
-using System.Runtime.CompilerServices;
 using System.Text;
 using Chirps.Hosting;
 using Npgsql;
@@ -10,8 +9,6 @@ namespace Chirps.Postgres;
 /// <summary>Publishes and handles messages in the application's own transaction. With EF Core, pass <c>transaction.GetDbTransaction()</c>.</summary>
 public static class TransactionExtensions
 {
-    private static readonly ConditionalWeakTable<object, ConsumedIn> _consumed = [];
-
     /// <summary>
     /// Publishes a message if the transaction commits, and otherwise never. Messages with one key keep their order within a transaction, and between transactions that follow each other.
     /// </summary>
@@ -35,7 +32,7 @@ public static class TransactionExtensions
 
     /// <summary>
     /// Records in the handler's transaction that its group has handled a message. If another transaction is recording the same message, waits for its end.
-    /// The record is kept for <c>Backends:Postgres:KeepHandled</c>.
+    /// The record is kept for <c>Backends:Postgres:KeepHandled</c>. If the transaction is rolled back, the handler counts as failed, even if it returns.
     /// </summary>
     /// <param name="message">The object that the handler of a consumer has got.</param>
     /// <param name="transaction">An open transaction of Npgsql in the database of the channels.</param>
@@ -50,8 +47,6 @@ public static class TransactionExtensions
     /// <exception cref="InvalidOperationException">The message is not from a consumer of a channel in this database, or the connection is in no transaction.</exception>
     public static async Task<bool> TryMarkHandledAsync<T>(this MeshMessage<T> message, DbConnection connection, CancellationToken cancellationToken = default)
         => await TryMarkHandledAsync(message, UserTransaction.Of(connection), cancellationToken).ConfigureAwait(false);
-
-    internal static void Remember(object message, ConsumedIn consumed) => _consumed.Add(message, consumed);
 
     private static async Task<Guid> PublishAsync<T>(IMesh mesh, UserTransaction transaction, string channel, T message, SendOptions? options, CancellationToken cancellationToken)
     {
@@ -81,7 +76,7 @@ public static class TransactionExtensions
     private static async Task<bool> TryMarkHandledAsync<T>(MeshMessage<T> message, UserTransaction transaction, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(message);
-        if (!_consumed.TryGetValue(message, out var consumed))
+        if (ConsumedIn.Of(message) is not { } consumed)
         {
             throw new InvalidOperationException("Only a message that a consumer group has read from PostgreSQL can be marked as handled. Pass the object that the handler has got, and no copy.");
         }
@@ -94,18 +89,17 @@ public static class TransactionExtensions
         using var turn = await ConnectionTurn.TakeAsync(transaction.Connection, cancellationToken).ConfigureAwait(false);
 
         // If a crash lost this commit after it has returned, the group would still count the message as handled.
-        var added = await transaction.RunAsync<long[]>(
+        var markedBy = await transaction.RunAsync<long>(
             consumed.Link,
             $"""
             with added as (insert into chirps.handled select $4, $1, $5, $6, now() + $7 * interval '1 second' {UserTransaction.IfOwnStore} on conflict do nothing returning 1)
-            select array[(select count(*) from added)], case when current_setting('synchronous_commit') = 'off' then set_config('synchronous_commit', 'local', true) end
+            select coalesce((select pg_current_xact_id()::text::bigint from added), 0),
+                case when current_setting('synchronous_commit') = 'off' then set_config('synchronous_commit', 'local', true) end
             {UserTransaction.IfOwnStore}
             """,
             [message.MessageId, Encoding.UTF8.GetBytes(consumed.Channel), Encoding.UTF8.GetBytes(consumed.Group), consumed.Link.KeepHandled.TotalSeconds],
             cancellationToken).ConfigureAwait(false);
-        return added[0] > 0;
+        consumed.MarkedBy = markedBy;
+        return markedBy != 0;
     }
 }
-
-/// <summary>Where a message was consumed.</summary>
-internal sealed record ConsumedIn(PostgresLink Link, string Channel, string Group);

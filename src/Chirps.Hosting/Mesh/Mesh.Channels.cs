@@ -106,6 +106,10 @@ internal sealed partial class Mesh
             {
                 using var timing = _node.Counters.TimeHandler(HandlerCall.Channel);
                 await HandlerTimeout.CallAsync(handler, read, options.Timeout, _logger, cancellationToken).ConfigureAwait(false);
+                if (StoreLink is { } store)
+                {
+                    await store.VerifyHandledAsync(read, cancellationToken).ConfigureAwait(false);
+                }
             }
             catch (Exception exception) when (!cancellationToken.IsCancellationRequested && _handlers.IsCausedByStop(exception, _node.Ended))
             {

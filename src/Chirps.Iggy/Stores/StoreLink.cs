@@ -121,6 +121,10 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     {
     }
 
+    /// <summary>Called after that handler has returned.</summary>
+    /// <exception cref="InvalidOperationException">The store knows that its work was undone.</exception>
+    public virtual ValueTask VerifyHandledAsync(object message, CancellationToken cancellationToken) => default;
+
     /// <summary>Returns how this node creates a channel.</summary>
     public ChannelLayout LayoutOf(string channel) => Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.PartitionsOf(channel), Options.Retention);
 

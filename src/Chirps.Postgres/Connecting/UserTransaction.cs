@@ -8,8 +8,8 @@ namespace Chirps.Postgres;
 
 /// <summary>Runs a statement in a transaction of the application, but only if that is in the store of the node.</summary>
 /// <param name="Connection">Its connection.</param>
-/// <param name="IsCertain">Whether the connection is known to be in a transaction.</param>
-internal readonly record struct UserTransaction(NpgsqlConnection Connection, bool IsCertain)
+/// <param name="Transaction">The transaction, if the application has named it.</param>
+internal readonly record struct UserTransaction(NpgsqlConnection Connection, NpgsqlTransaction? Transaction)
 {
     /// <summary>Stands for the clause with which a statement has an effect only in the database that the node uses.</summary>
     public const string IfOwnStore = "@ifOwnStore";
@@ -27,16 +27,15 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, boo
             throw new ArgumentException($"The transaction must be one of Npgsql, and is a {transaction.GetType().Name}.", nameof(transaction));
         }
 
-        // This throws after a commit or a rollback.
-        _ = own.IsolationLevel;
-        return new UserTransaction(own.Connection!, IsCertain: true);
+        ThrowIfEnded(own);
+        return new UserTransaction(own.Connection!, own);
     }
 
     public static UserTransaction Of(DbConnection connection)
     {
         ArgumentNullException.ThrowIfNull(connection);
         return connection is NpgsqlConnection own
-            ? new UserTransaction(own, IsCertain: false)
+            ? new UserTransaction(own, null)
             : throw new ArgumentException($"The connection must be one of Npgsql, and is a {connection.GetType().Name}.", nameof(connection));
     }
 
@@ -44,17 +43,20 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, boo
     public async Task<T> RunAsync<T>(PostgresLink link, string sql, object[] arguments, CancellationToken cancellationToken)
     {
         var store = await link.KnownSessionAsync(cancellationToken).ConfigureAwait(false);
+
+        // A call that is not awaited can get here after a rollback.
+        ThrowIfEnded(Transaction);
         var statement = new NpgsqlBatchCommand(link.Schema.Qualify(sql.Replace(IfOwnStore, ClauseFor(store.Facts), StringComparison.Ordinal)));
         object[] all = [Encoding.UTF8.GetBytes(link.Stream), store.Created, store.Facts.Database, .. arguments];
         Array.ForEach(all, argument => statement.Parameters.Add(new NpgsqlParameter { Value = argument }));
         using var batch = new NpgsqlBatch(Connection) { BatchCommands = { statement } };
-        if (!IsCertain)
+        if (Transaction is null)
         {
             batch.BatchCommands.Insert(0, new NpgsqlBatchCommand(link.Schema.Qualify(RequireTransaction)));
         }
 
         // EF Core closes its connection between operations. Within a scope, Npgsql then returns the same one.
-        var opens = !IsCertain && Connection.State == ConnectionState.Closed;
+        var opens = Transaction is null && Connection.State == ConnectionState.Closed;
         await (opens ? Connection.OpenAsync(cancellationToken) : Task.CompletedTask).ConfigureAwait(false);
         try
         {
@@ -87,6 +89,9 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, boo
             await (opens ? Connection.CloseAsync() : Task.CompletedTask).ConfigureAwait(false);
         }
     }
+
+    /// <summary>The property throws after a commit or a rollback.</summary>
+    private static void ThrowIfEnded(NpgsqlTransaction? transaction) => _ = transaction?.IsolationLevel;
 
     /// <summary>
     /// The store has the row of the cluster, but a snapshot from before the first start does not see that, so the same server process counts too. A former primary that still runs has the row,

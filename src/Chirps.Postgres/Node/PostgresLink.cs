@@ -73,7 +73,23 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     /// <inheritdoc cref="PendingMover.Watch"/>
     public void Watch(long transaction, string channel) => _mover?.Watch(transaction, channel);
 
-    public override void Delivering(object message, string channel, string group) => TransactionExtensions.Remember(message, new ConsumedIn(this, channel, group));
+    public override void Delivering(object message, string channel, string group) => new ConsumedIn(this, channel, group).AttachTo(message);
+
+    /// <remarks>After a failed statement, PostgreSQL turns a commit into a rollback, and Npgsql reports success.</remarks>
+    public override async ValueTask VerifyHandledAsync(object message, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (ConsumedIn.Of(message) is { MarkedBy: not 0 and var transaction } && await _store!.IsRolledBackAsync(transaction, cancellationToken).ConfigureAwait(false))
+            {
+                throw new InvalidOperationException("The handler has returned, but the transaction with its mark was rolled back. It did not commit, or caught a database error before it did.");
+            }
+        }
+        catch (StoreException)
+        {
+            // An outage must not turn handled messages into dead letters.
+        }
+    }
 
     public override async ValueTask DisposeAsync()
     {

@@ -148,6 +148,12 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
         Rows.ValueAsync<long[]>,
         cancellationToken);
 
+    /// <summary>Returns whether a transaction has ended without a commit. After a failover, the server may not know it.</summary>
+    public Task<bool> IsRolledBackAsync(long transaction, CancellationToken cancellationToken) => RunAsync(
+        new Statement("select (pg_xact_status(id) = 'aborted') is true from cast($1::text as xid8) id where pg_visible_in_snapshot(id, pg_current_snapshot())", transaction),
+        Rows.ValueAsync<bool>,
+        cancellationToken);
+
     private static byte[] Bytes(string name) => Encoding.UTF8.GetBytes(name);
 
     private static string Text(NpgsqlDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
