@@ -113,6 +113,29 @@ public sealed class CacheTests(WebMesh mesh) : IClassFixture<WebMesh>
         Assert.Equal(0, CountTopics());
     }
 
+    [Theory]
+    [InlineData("remove", false)]
+    [InlineData("set", false)]
+    [InlineData("hybrid remove", false)]
+    [InlineData("remove", true)]
+    public async Task A_value_that_was_read_before_a_change_and_stored_after_it_is_evicted(string change, bool isLocal)
+    {
+        using TestCache other = Create(0), reader = Create(1);
+        var (writer, observer) = isLocal ? (reader, other) : (other, reader);
+        await observer.LoadAsync("last", "old");
+
+        await reader.Cache.GetOrSetAsync("tea", async stop =>
+        {
+            await _changes[change](writer);
+            await writer.PublishedAsync(1);
+            await writer.Cache.RemoveAsync("last", token: stop);
+            await observer.HasAsync("last", null);
+            return "old";
+        });
+
+        await reader.HasAsync("tea", null);
+    }
+
     private TestCache Create(int node, Action<IFusionCacheBuilder>? configure = null)
         => new(mesh, node, configure + (builder => builder.WithOptions(options => options.BackplaneChannelPrefix = _channel)));
 }

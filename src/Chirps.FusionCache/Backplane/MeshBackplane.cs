@@ -10,6 +10,8 @@ internal sealed class MeshBackplane(IMesh mesh, FirstLevel firstLevel, FactoryLo
 {
     private const int TopicHashBytes = 12;
 
+    private readonly RecentChanges _changes = new();
+    private Func<BackplaneMessage, ValueTask> _notify = static _ => default;
     private CacheSubscription? _subscription;
     private string _topic = "";
 
@@ -69,14 +71,36 @@ internal sealed class MeshBackplane(IMesh mesh, FirstLevel firstLevel, FactoryLo
 
         // The name of a channel can be any text.
         _topic = $"fusioncache.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(options.ChannelName!)), 0, TopicHashBytes)}";
-        _subscription = new CacheSubscription(mesh, _topic, firstLevel, options.IncomingMessageHandlerAsync!);
+        _notify = options.IncomingMessageHandlerAsync!;
+        _subscription = new CacheSubscription(mesh, _topic, firstLevel, change =>
+        {
+            _changes.Add(change);
+            return _notify(change);
+        });
         return _subscription.Announced;
     }
 
     /// <returns>The receipt; <see langword="null"/> if the notification is about a load, or may be.</returns>
     private Task<EmitReceipt>? TryEmit(BackplaneMessage message, FusionCacheEntryOptions options)
-        => loads.IsAboutLoad(message) || loads.TryHold(message, options, () => _ = EmitAsync(message)) ? null : EmitAsync(message);
+    {
+        if (!loads.IsAboutLoad(message))
+        {
+            return loads.TryHold(message, options, () => _ = EmitAsync(message)) ? null : EmitAsync(message);
+        }
+
+        if (_changes.Overlaps(message))
+        {
+            // With this time, FusionCache keeps an entry that has replaced the loaded one.
+            _ = _notify(BackplaneMessage.CreateForEntryExpire("chirps", message.CacheKey!, message.Timestamp + 1)).AsTask();
+        }
+
+        return null;
+    }
 
     /// <summary>Takes no token, because the change has happened.</summary>
-    private Task<EmitReceipt> EmitAsync(BackplaneMessage message) => mesh.EmitAsync(BackplaneMessage.ToByteArray(message), MessageProfile.Control, _topic).AsTask();
+    private Task<EmitReceipt> EmitAsync(BackplaneMessage message)
+    {
+        _changes.Add(message);
+        return mesh.EmitAsync(BackplaneMessage.ToByteArray(message), MessageProfile.Control, _topic).AsTask();
+    }
 }
