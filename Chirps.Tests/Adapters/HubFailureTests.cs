@@ -123,4 +123,23 @@ public sealed class HubFailureTests
 
         Assert.Contains("Services.AddChirps", error.Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    [Expects(LogEvent.RejectedByMembers)]
+    [Trait("Group", "waits")]
+    public async Task A_removal_from_a_group_reaches_an_instance_that_was_taken_for_dead()
+    {
+        await using var mesh = await WebMesh.StartAsync(detectsFailures: true);
+        await using var client = await PipeClient.ConnectAsync(mesh.Get<HubLifetimeManager<RoomHub>>(2));
+        var interest = mesh.Get<MeshNode>(2).Interest;
+        await mesh.Hub(2).Groups.AddToGroupAsync(client.Id, "room");
+        var withRoom = interest.Count;
+        mesh.Nodes.Partition(2);
+        await mesh.Nodes.SeenAsync(0, 2, MemberState.Dead);
+
+        await mesh.Hub(0).Groups.RemoveFromGroupAsync(client.Id, "room");
+        mesh.Nodes.Heal();
+
+        await Expect.Eventually(() => interest.Count < withRoom, "its instance no longer has a client in the group");
+    }
 }

@@ -10,6 +10,7 @@ internal sealed class RemoteCalls : IDisposable
     private readonly NodeId _self;
     private readonly FrameSender _sender;
     private readonly ConcurrentDictionary<string, RemoteCall> _calls = new(StringComparer.Ordinal);
+    private readonly MissedRemovals _missed = new();
     private readonly CancellationTokenSource _disposed = new();
 
     public RemoteCalls(IMesh mesh, FrameSender sender)
@@ -39,8 +40,13 @@ internal sealed class RemoteCalls : IDisposable
 
     private async Task<Frame?> CallNowAsync(Frame frame, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var location = _sender.LocationOf(frame.Target);
-        var asked = _mesh.Members.Where(member => location is null ? IsOtherLiveMember(member) : member.Id == location).ToArray();
+        if (frame.Kind == FrameKind.Join)
+        {
+            _missed.Forget(frame);
+        }
+
+        var (location, members) = (_sender.LocationOf(frame.Target), _mesh.Members);
+        var asked = members.Where(member => location is null ? IsOtherLiveMember(member) : member.Id == location).ToArray();
         var call = new RemoteCall(frame.Target, asked);
         _calls[frame.CallId] = call;
         try
@@ -49,6 +55,12 @@ internal sealed class RemoteCalls : IDisposable
             _ = SendAsync(call, frame, location);
             ObserveMembers(call); // the watcher may have passed before the call was added
             var reply = await call.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+            if (reply is null && location is null && frame.Kind == FrameKind.Leave)
+            {
+                _missed.Add(frame, members);
+                RepeatRemovals();
+            }
+
             return reply?.Kind == FrameKind.Failed ? throw new IOException(reply.Text) : reply;
         }
         finally
@@ -85,12 +97,15 @@ internal sealed class RemoteCalls : IDisposable
     {
         await foreach (var _ in _mesh.WatchMembershipAsync(_disposed.Token).ConfigureAwait(false))
         {
+            RepeatRemovals();
             foreach (var call in _calls.Values)
             {
                 ObserveMembers(call);
             }
         }
     }
+
+    private void RepeatRemovals() => _missed.TakeDue(_mesh.Members).ForEach(due => _ = _sender.SendCallAsync(due.Member, due.Removal));
 
     private void ObserveMembers(RemoteCall call)
     {
