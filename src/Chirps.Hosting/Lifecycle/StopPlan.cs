@@ -146,7 +146,7 @@ internal sealed partial class StopPlan : IDisposable
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_aborted.Token);
         using var timer = limit.CancelGuardedAfter(TimeUntil(1, TimeSpan.Zero), _log);
-        await StopDependent!(limit.Token).ConfigureAwait(false);
+        await RunStepAsync(ShutdownPhase.FinishWork, StopDependent!, limit.Token).ConfigureAwait(false);
     }
 
     private TimeSpan TimeUntil(double share, TimeSpan least)
@@ -176,22 +176,22 @@ internal sealed partial class StopPlan : IDisposable
         await after.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_aborted.Token);
         using var timer = limit.CancelGuardedAfter(TimeFor(phase));
-        await Task.WhenAll(StepsOf(phase).Select(RunStepAsync)).ConfigureAwait(false);
+        await Task.WhenAll(StepsOf(phase).Select(step => RunStepAsync(phase, step, limit.Token))).ConfigureAwait(false);
+    }
 
-        async Task RunStepAsync(Func<CancellationToken, Task> step)
+    private async Task RunStepAsync(ShutdownPhase phase, Func<CancellationToken, Task> step, CancellationToken limit)
+    {
+        try
         {
-            try
-            {
-                await step(limit.Token).ConfigureAwait(false);
-            }
-            catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
-            {
-                // The time is over, or the host is being disposed.
-            }
-            catch (Exception exception)
-            {
-                LogStepFailed(_log, phase, exception);
-            }
+            await step(limit).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
+        {
+            // The time is over, or the host is being disposed.
+        }
+        catch (Exception exception)
+        {
+            LogStepFailed(_log, phase, exception);
         }
     }
 
