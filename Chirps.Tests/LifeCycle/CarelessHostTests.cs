@@ -109,4 +109,19 @@ public sealed class CarelessHostTests : IAsyncLifetime
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
         Assert.Equal(["wait", "queued"], script.Finished);
     }
+
+    [Fact]
+    [Expects(LogEvent.ClassLeftOut, "message_drops:no_subscriber")]
+    public async Task A_class_whose_service_lacks_another_one_takes_no_work()
+    {
+        var host = await _hosts.StartHostAsync("a", static services => services.AddScoped<Script>().AddSubscriber<string, Forwarder>("news"));
+        var mesh = host.Services.GetRequiredService<IMesh>();
+
+        Assert.Equal(SendFailure.NoSubscriber, (await mesh.SendToAsync(mesh.Self.Id, "tea", MessageProfile.Control, "news")).Reason);
+    }
+
+    private sealed class Forwarder(Script script) : IMeshHandler<string>
+    {
+        public ValueTask HandleAsync(string value, MeshMessage<string> message, CancellationToken cancellationToken) => script.HandleAsync(value, message, cancellationToken);
+    }
 }

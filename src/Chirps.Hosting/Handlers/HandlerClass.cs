@@ -27,11 +27,7 @@ internal sealed class HandlerClass(Func<IServiceProvider, Mesh, IHandler> create
         var added = new HandlerClass(create)
         {
             CheckHost = checkHost,
-
-            // A factory or an instance of the application needs no constructor.
-            FindFaultAsync = provider => services.LastOrDefault(static one => one.ServiceType == typeof(TClass))?.ImplementationType == typeof(TClass)
-                ? MissingServices.FindAsync(typeof(TClass), provider)
-                : Task.FromResult<Exception?>(null),
+            FindFaultAsync = provider => new MissingServices(services, provider).FindAsync(typeof(TClass)),
         };
 
         // AddHostedService would add only the first service of a type.

@@ -1,19 +1,20 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Hosting;
 
-/// <summary>Finds a class whose constructor needs a service that was not added. A host checks that by itself only in development.</summary>
-internal static class MissingServices
+/// <summary>Finds a class that needs a service that was not added, itself or through other services. A host checks that by itself only in development.</summary>
+internal sealed class MissingServices(IServiceCollection added, IServiceProvider services)
 {
+    private readonly IServiceProviderIsService? _known = services.GetService<IServiceProviderIsService>();
+    private readonly HashSet<Type> _visited = [];
+
     /// <summary>Returns why a class cannot be created; <see langword="null"/> if no service is known to be missing.</summary>
-    public static async Task<Exception?> FindAsync([DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] Type type, IServiceProvider services)
+    public async Task<Exception?> FindAsync(Type type)
     {
         // A constructor may need services that start later, so it is not called without a suspicion.
-        var known = services.GetService<IServiceProviderIsService>();
-        var missing = type.GetConstructors().SelectMany(static one => one.GetParameters())
-            .Where(one => known?.IsService(one.ParameterType) == false && !one.HasDefaultValue && !one.IsDefined(typeof(FromKeyedServicesAttribute), inherit: false));
-        if (type.GetConstructors().Except(missing.Select(static one => one.Member)).Any())
+        if (!IsIncomplete(type))
         {
             return null;
         }
@@ -32,4 +33,17 @@ internal static class MissingServices
             }
         }
     }
+
+    /// <summary>A factory or an instance of the application needs no constructor.</summary>
+    private bool IsIncomplete(Type service)
+    {
+        var isNew = _visited.Add(service);
+        return isNew && added.LastOrDefault(one => !one.IsKeyedService && one.ServiceType == service)?.ImplementationType is { } type && LacksService(type);
+    }
+
+    private bool LacksService([DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] Type type)
+        => type.GetConstructors().All(constructor => constructor.GetParameters().Any(IsMissing));
+
+    private bool IsMissing(ParameterInfo parameter) => !parameter.IsDefined(typeof(FromKeyedServicesAttribute), inherit: false)
+        && (_known?.IsService(parameter.ParameterType) == false ? !parameter.HasDefaultValue : IsIncomplete(parameter.ParameterType));
 }
