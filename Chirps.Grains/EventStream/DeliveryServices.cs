@@ -25,6 +25,7 @@ internal sealed class DeliveryServices
         Orleans = silo.GetRequiredService<OrleansStreams>();
         Serializer = silo.GetRequiredService<Serializer>();
         Filter = silo.GetKeyedService<IStreamFilter>(provider);
+        LifeCycle = silo.GetRequiredService<HandlerLifeCycle>();
         Node = silo.GetRequiredService<INodeContext>();
         Reading = silo.GetRequiredService<IggyBackendFactory>().Reading;
         Failures = silo.GetRequiredService<Mesh>().FailuresOf(channel, DurableChannels.ProviderGroup);
@@ -61,6 +62,8 @@ internal sealed class DeliveryServices
     public Serializer Serializer { get; }
 
     public IStreamFilter? Filter { get; }
+
+    public HandlerLifeCycle LifeCycle { get; }
 
     public INodeContext Node { get; }
 

@@ -122,6 +122,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
         _consumer = _services.GetRequiredService<Mesh>().Consume(new ConsumerSettings(_name, DurableChannels.ProviderGroup, int.MaxValue, Delivery.Retry, Handle: null, GivenUp: null)
         {
             HandoverTimeout = _handoverTimeout,
+            IsStopping = Delivery.LifeCycle.AreServicesEnding,
             OpenPartition = (partition, next) => new EventReader(Delivery, partition, next),
         });
     }

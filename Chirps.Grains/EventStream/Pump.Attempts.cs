@@ -149,6 +149,12 @@ internal sealed partial class Pump
         }
 
         var pause = Services.Retry.PauseAfter(failing.Attempts, time - failing.Extension, Random.Shared.NextDouble(), choice);
+        if (pause is null && Services.LifeCycle.AreServicesEnding())
+        {
+            // The cause may be in this silo, so the next owner makes the last attempt.
+            pause = _absentPause;
+        }
+
         if (MayReturn || (IsClient && failure is OrleansMessageRejectionException or SiloUnavailableException))
         {
             // Clients come and go in every rollout.

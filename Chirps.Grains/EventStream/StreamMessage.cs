@@ -28,7 +28,7 @@ internal sealed record StreamMessage(StoredEvents Stored, ulong Offset, DateTime
             var stored = serializer.Deserialize<StoredEvents>(message.Payload) ?? throw new InvalidDataException("The payload is null.");
             return new StreamMessage(stored, message.Offset, message.StoredAt, (message.Header?.Headers).ToHeaders().GetValueOrDefault(RecipientsHeader)) { Source = message };
         }
-        catch (Exception exception) when (exception is not OutOfMemoryException)
+        catch (Exception exception) when (exception is not (OutOfMemoryException or ObjectDisposedException))
         {
             throw new UnreadableMessageException(new InvalidDataException("The message is not an event of an Orleans stream. Only the stream provider may publish to this channel.", exception));
         }

@@ -160,7 +160,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                     begun ??= _failures.Time.GetTimestamp();
                     if (message.Profile != Profile.Durable || _retries.PauseAfter(exception, attempt, begun.Value, _failures.Time) is not { } pause)
                     {
-                        isProcessed = await FailAsync(message, exception, attempt).ConfigureAwait(false);
+                        isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Threw, attempt).ConfigureAwait(false);
                         break;
                     }
 
@@ -178,18 +178,6 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
         }
 
         _leavesDurable = true;
-    }
-
-    /// <summary>During the stop, a service that the handler needs may have ended before it. A Durable message then gets another attempt after the restart.</summary>
-    private ValueTask<bool> FailAsync(InboundMessage message, Exception exception, int attempts)
-    {
-        if (message.Profile != Profile.Durable || !_services.LifeCycle.AreServicesEnding())
-        {
-            return GiveUpAsync(message, exception, HandlerFailure.Threw, attempts);
-        }
-
-        _failures.Retry(message, exception, attempts);
-        return new(false);
     }
 
     private void ReportDiscarded(int count) => _metrics.Losses.Report(LossCause.Unsubscribed, Topic, _isAbandoned ? 0 : count);

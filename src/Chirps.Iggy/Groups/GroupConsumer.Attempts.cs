@@ -131,9 +131,9 @@ internal sealed partial class GroupConsumer
 
         // Crashes are already counted as attempts.
         var pause = failure is CrashedHandlerException ? null : attempt.Partition.Fail(item, _settings.Retry, choice);
-        if (pause is null && failure is not (UnreadableMessageException or CrashedHandlerException) && _settings.IsStopping())
+        if (pause is null && failure is not CrashedHandlerException && _settings.IsStopping())
         {
-            // A service that the handler needs may have stopped before it, so the next member makes the last attempt.
+            // A service that the handler or the serializer needs may have ended, so the next member makes the last attempt.
             pause = _watchInterval;
         }
 
