@@ -112,6 +112,30 @@ public sealed class StopOrderTests : IAsyncLifetime
         Assert.Equal(MemberState.Left, host.Services.GetRequiredService<IMesh>().Self.State);
     }
 
+    [Fact]
+    [Expects(LogEvent.StopOverdue, LogEvent.MessagesAbandoned)]
+    public async Task A_delegate_gets_a_moment_when_the_web_server_has_used_up_the_time_for_work()
+    {
+        var (server, work, canceledAt) = (new Gate(), new Gate(), new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously));
+        var host = await _hosts.StartHostAsync("a", services => services.AddSingleton<IHostedService>(new App.Service(stop: _ => server.PassAsync(CancellationToken.None)))
+            .Configure<HostOptions>(static options => options.ShutdownTimeout = TimeSpan.FromSeconds(20)));
+        var mesh = host.Services.GetRequiredService<IMesh>();
+        using var subscription = mesh.Subscribe<int>("news", async (_, _, stop) =>
+        {
+            stop.Register(() => canceledAt.SetResult(Environment.TickCount64));
+            await work.PassAsync(stop);
+        });
+        await mesh.SendToAsync(mesh.Self.Id, 1, MessageProfile.Control, "news");
+        await work.ReachedAsync();
+
+        var (began, stopping) = (Environment.TickCount64, host.StopAsync());
+        var milliseconds = await canceledAt.Task.WaitAsync(MeshFixture.WaitTimeout) - began;
+        server.Open();
+        await stopping;
+
+        Assert.InRange(milliseconds, 16_300, long.MaxValue);
+    }
+
     private async Task StopsAsync(string order, bool hasOpenResponse)
     {
         var (work, server) = (new Work(), new Gate());

@@ -93,7 +93,7 @@ internal sealed class HandlerLifeCycle : IDisposable
         lock (_gate)
         {
             var classes = _classes.ToArray();
-            return _classesDrained ??= Task.Run(() => FinishOrCancelAsync(classes, limit => DrainAsync(classes, limit), cancellationToken), CancellationToken.None);
+            return _classesDrained ??= Task.Run(() => FinishOrCancelAsync(classes, limit => DrainAsync(classes, limit), _stop.WorkTimeLeft, cancellationToken), CancellationToken.None);
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class HandlerLifeCycle : IDisposable
             (classes, all) = (_classes.ToArray(), [.. _classes, .. _delegates]);
         }
 
-        return FinishOrCancelAsync(all, FinishAsync, cancellationToken);
+        return FinishOrCancelAsync(all, FinishAsync, _stop.LastWorkTime, cancellationToken);
 
         async Task FinishAsync(CancellationToken limit)
         {
@@ -208,10 +208,10 @@ internal sealed class HandlerLifeCycle : IDisposable
         _unstarted.Clear();
     }
 
-    private async Task FinishOrCancelAsync(IHandler[] handlers, Func<CancellationToken, Task> finish, CancellationToken cancellationToken)
+    private async Task FinishOrCancelAsync(IHandler[] handlers, Func<CancellationToken, Task> finish, TimeSpan time, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var timer = limit.CancelGuardedAfter(_stop.WorkTimeLeft);
+        using var timer = limit.CancelGuardedAfter(time);
         await finish(limit.Token).ConfigureAwait(false);
         if (limit.IsCancellationRequested)
         {

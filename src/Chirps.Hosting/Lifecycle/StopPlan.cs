@@ -54,6 +54,9 @@ internal sealed partial class StopPlan : IDisposable
     /// <summary>How long running work can still continue before it is canceled.</summary>
     public TimeSpan WorkTimeLeft => TimeUntil(WorkShare, TimeSpan.Zero);
 
+    /// <summary>How long the last wait for work can take. If it begins late, it gets a moment for the messages that have just arrived.</summary>
+    public TimeSpan LastWorkTime => TimeUntil(WorkShare, CancelTime / 3);
+
     /// <summary>How long to wait for the end of canceled work.</summary>
     public TimeSpan CancelTime => IsLimited ? TimeSpan.FromTicks(Math.Min(_cancelTimeMax.Ticks, (_host.ShutdownTimeout * (CanceledWorkShare - WorkShare)).Ticks)) : _cancelTimeMax;
 
