@@ -54,7 +54,7 @@ internal static partial class ExpectedLogs
         return entry switch
         {
             { Category: HostCategory } => history.Processes.Exists(process => process.Name == entry.Process && process.Ending == Ending.FailedToStart),
-            { EventId: LogEvent.VoterKeepsSeat or LogEvent.LeaseLost }
+            { EventId: LogEvent.VoterKeepsSeat or LogEvent.LeaseLost or LogEvent.SiloStatusNotStored }
                 => history.FaultsDuring(entry.At, entry.At).Any(fault => fault is { Kind: FaultKind.Stop, Node: null } && late.Any(stop => stop.At > fault.From && stop.At < fault.Until)),
             _ => false,
         };
