@@ -51,9 +51,13 @@ internal static partial class ExpectedLogs
     public static bool FollowsFromHabit(History history, Logged entry)
     {
         var late = history.Of<Logged>().Where(static one => one.EventId == LogEvent.StopOverdue);
+        var hasFailedToStart = history.Processes.Exists(process => process.Name == entry.Process && process.Ending == Ending.FailedToStart);
         return entry switch
         {
-            { Category: HostCategory } => history.Processes.Exists(process => process.Name == entry.Process && process.Ending == Ending.FailedToStart),
+            { Category: HostCategory } => hasFailedToStart,
+
+            // Such a host does not stop its workloads, so they can change the cache after the end of the node.
+            { Category: "ZiggyCreatures.Caching.Fusion.FusionCache" } => hasFailedToStart && entry.Text.Contains("Rejected (Stopping)", StringComparison.Ordinal),
             { EventId: LogEvent.VoterKeepsSeat or LogEvent.LeaseLost or LogEvent.SiloStatusNotStored }
                 => history.FaultsDuring(entry.At, entry.At).Any(fault => fault is { Kind: FaultKind.Stop, Node: null } && late.Any(stop => stop.At > fault.From && stop.At < fault.Until)),
             _ => false,
