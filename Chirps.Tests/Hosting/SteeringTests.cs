@@ -147,7 +147,7 @@ public abstract class SteeringTests : IAsyncLifetime
     {
         await RunAsync(0, 0);
         await using var older = GroupMember.StartHolding(Reading, new LocalMember("jobs", "workers", "old/5be1c09a77d2") { Partitions = 2 }, static claim => claim.Revoked);
-        await MeshFixture.Eventually("it has joined", () => older.HasClaims);
+        await MeshFixture.Eventually("it owns the first partition", async () => older.HasClaims && await Channels.LagAsync("jobs") is [{ Partitions: [{ Owner: "old" }, _] }]);
 
         await RefusedAsync("older version on old", Channels.PauseGroupAsync("jobs", "workers"));
         await RefusedAsync("older version on old", Channels.MoveGroupAsync("jobs", "workers", ReplayStart.Now));
