@@ -1,6 +1,7 @@
 using System.Text;
 using Chirps.Silo.Commands;
 using Chirps.Silo.Commands.Client;
+using Chirps.Tests.Iggy.Disks;
 using Chirps.Tests.Node;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -377,5 +378,25 @@ public sealed class NodeClientTests : IAsyncLifetime
         var kept = await File.ReadAllTextAsync(file);
         File.Delete(file);
         Assert.Equal((ExitCode.Failed, "the last backup"), (typed.Code, kept));
+    }
+
+    [Fact]
+    public async Task Backups_of_a_damaged_store_do_not_destroy_the_last_intact_one()
+    {
+        var folder = Directory.CreateTempSubdirectory("chirps-backup-").FullName;
+        var file = Path.Combine(folder, "store.tar");
+        var intact = await StoreKit.FillAsync(Path.Combine(folder, "store"), "first", "second");
+        byte[] damaged = [.. intact];
+        damaged[damaged.AsSpan().IndexOf("first"u8)] ^= 1;
+
+        foreach (var archive in new[] { intact, damaged, damaged })
+        {
+            _answer = context => context.Response.Body.WriteAsync(archive).AsTask();
+            await RunningSilo.TypeAsync(CancellationToken.None, "iggy", "backup", file, "--node", _address);
+        }
+
+        var saved = Directory.GetFiles(folder).Order().Select(File.ReadAllBytes).ToArray();
+        Directory.Delete(folder, recursive: true);
+        Assert.Equal([damaged, intact], saved);
     }
 }

@@ -10,6 +10,7 @@ namespace Chirps.Silo.Commands.Iggy;
 internal static class BackupCommands
 {
     private const string StandardStream = "-";
+    private const string IntactSuffix = ".intact";
 
     public static Command MakeBackup(NodeAccess access)
     {
@@ -27,7 +28,7 @@ internal static class BackupCommands
                 return ExitCode.Ok;
             }
 
-            var bytes = await SaveAsync(DownloadAsync, OutputPath.Resolve(path));
+            var (bytes, problem) = await SaveAsync(DownloadAsync, OutputPath.Resolve(path), cancellationToken);
             if (call.Json)
             {
                 call.WriteJson(new { file = path, bytes });
@@ -37,7 +38,7 @@ internal static class BackupCommands
                 call.WriteLine($"Saved {DisplayFormat.Bytes(bytes)} to {DisplayFormat.Line(path)}.");
             }
 
-            if (await FindProblemAsync(path, cancellationToken) is { } problem)
+            if (problem is not null)
             {
                 call.Error.Warn(problem);
             }
@@ -95,13 +96,14 @@ internal static class BackupCommands
         });
     }
 
-    /// <returns>The size of the file.</returns>
-    private static async Task<long> SaveAsync(Func<Stream, Task> download, string path)
+    /// <returns>The size of the file, and what is wrong with it.</returns>
+    private static async Task<(long Bytes, string? Problem)> SaveAsync(Func<Stream, Task> download, string path, CancellationToken cancellationToken)
     {
+        string? problem = null;
         try
         {
-            await BackupFile.SaveAsync(download, path);
-            return new FileInfo(path).Length;
+            await BackupFile.SaveAsync(download, path, async archive => problem = await InspectAsync(archive, path, cancellationToken));
+            return (new FileInfo(path).Length, problem);
         }
         catch (InvalidDataException exception)
         {
@@ -113,13 +115,26 @@ internal static class BackupCommands
         }
     }
 
+    /// <summary>Returns the problem of a new archive. If it has one, the former backup is kept, because it may have the only intact copy of some messages.</summary>
+    private static async Task<string?> InspectAsync(string archive, string path, CancellationToken cancellationToken)
+    {
+        var problem = await FindProblemAsync(archive, cancellationToken);
+        if (problem is null || !File.Exists(path) || await FindProblemAsync(path, cancellationToken) is not null)
+        {
+            return problem;
+        }
+
+        File.Move(path, path + IntactSuffix, overwrite: true);
+        return $"{problem}. The former backup is kept as {path}{IntactSuffix}";
+    }
+
     private static async Task<string?> FindProblemAsync(string path, CancellationToken cancellationToken)
     {
         try
         {
             await using var archive = File.OpenRead(path);
             return await ArchiveScan.HasDamageAsync(archive, cancellationToken)
-                ? $"the backup has damaged messages, so a restore needs --accept-damage. 'chirps data check {path}' lists them"
+                ? "the backup has damaged messages, so a restore needs --accept-damage. 'chirps data check' lists them"
                 : null;
         }
         catch (Exception exception) when (FileErrors.Is(exception) || exception is InvalidDataException)

@@ -8,8 +8,9 @@ internal static class BackupFile
     /// <summary>Replaces a file atomically. If its name ends with <c>.gz</c> or <c>.tgz</c>, the archive is compressed.</summary>
     /// <param name="download">Writes the archive.</param>
     /// <param name="path">The file.</param>
+    /// <param name="inspect">Gets the path of the complete archive, before that replaces the file.</param>
     /// <exception cref="InvalidDataException">The archive is incomplete. The file was not changed.</exception>
-    public static async Task SaveAsync(Func<Stream, Task> download, string path)
+    public static async Task SaveAsync(Func<Stream, Task> download, string path, Func<string, Task>? inspect = null)
     {
         var temporary = $"{path}.{Guid.NewGuid():N}.partial";
         try
@@ -25,6 +26,7 @@ internal static class BackupFile
                 file.File.Sync();
             }
 
+            await (inspect?.Invoke(temporary) ?? Task.CompletedTask).ConfigureAwait(false);
             FileSystem.Move(temporary, path, overwrite: true);
             DiskSync.Name(path);
         }
