@@ -72,10 +72,12 @@ internal static class StreamExample
     public static async Task SendFileAsync(IMesh mesh, Stream file, CancellationToken stop)
     {
         // <sample>
-        await using var stream = await mesh.OpenStreamAsync(new NodeId("node-2"), "backup", stop);
-        await file.CopyToAsync(stream, stop);
-        stream.CompleteWrites();                                     // the other node reads to the end, and can still answer
-        await stream.ReadExactlyAsync(new byte[1], stop);            // waits for the confirmation
+        await mesh.UseStreamAsync(new NodeId("node-2"), "backup", async stream =>
+        {
+            await file.CopyToAsync(stream, stop);
+            stream.CompleteWrites();                                 // the other node reads to the end, and can still answer
+            await stream.ReadExactlyAsync(new byte[1], stop);        // waits for the confirmation
+        }, stop);
         // </sample>
     }
 

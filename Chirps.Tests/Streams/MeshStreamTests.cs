@@ -321,6 +321,26 @@ public sealed class MeshStreamTests : IAsyncLifetime
         Assert.Equal(1, ((Chirps.Hosting.Mesh)a).Node.Link(MemberId.Parse("b"))!.Streams);
     }
 
+    [Theory]
+    [InlineData(false, null)]
+    [InlineData(true, MeshStreamFailure.Closed)]
+    public async Task An_upload_has_a_normal_end_only_if_it_has_succeeded(bool fails, MeshStreamFailure? expected)
+    {
+        var (a, b) = await StartPairAsync(TransportProvider.Auto);
+        var ended = new TaskCompletionSource<Exception?>();
+        using var accepting = b.AcceptStreams("s", async (stream, _) => ended.SetResult(await Record.ExceptionAsync(() => stream.CopyToAsync(Stream.Null, CancellationToken.None))));
+
+        var thrown = await Record.ExceptionAsync(() => a.UseStreamAsync(b.Self.Id, "s", async stream =>
+        {
+            await using var writer = new StreamWriter(stream);
+            await writer.WriteAsync("the first half");
+            await writer.WriteAsync(fails ? throw new FormatException() : "the second half");
+        }));
+
+        Assert.Equal(fails, thrown is FormatException);
+        Assert.Equal(expected, ((MeshStreamException?)await ended.Task.WaitAsync(MeshFixture.WaitTimeout))?.Failure);
+    }
+
     private static Chirps.Node.Streams.NodeStreams Streams(IMesh mesh) => ((Chirps.Hosting.Mesh)mesh).Node.Streams;
 
     private static async Task<bool> IsCancelled(CancellationToken token)

@@ -29,13 +29,15 @@ async Task SendAsync(string path, NodeId node)
 {
     var watch = Stopwatch.StartNew();
     await using var file = File.OpenRead(path);
-    await using var stream = await mesh.OpenStreamAsync(node, "files", stop);
     var name = Encoding.UTF8.GetBytes(Path.GetFileName(path));
-    await stream.WriteAsync(new[] { (byte)name.Length }, stop);      // a file name has at most 255 bytes
-    await stream.WriteAsync(name, stop);
-    await file.CopyToAsync(stream, BufferBytes, stop);
-    stream.CompleteWrites();
-    await stream.ReadExactlyAsync(new byte[1], stop);                // the other node has the whole file
+    await mesh.UseStreamAsync(node, "files", async stream =>
+    {
+        await stream.WriteAsync(new[] { (byte)name.Length }, stop);  // a file name has at most 255 bytes
+        await stream.WriteAsync(name, stop);
+        await file.CopyToAsync(stream, BufferBytes, stop);           // if this throws, the other node gets an error too
+        stream.CompleteWrites();
+        await stream.ReadExactlyAsync(new byte[1], stop);            // the other node has the whole file
+    }, stop);
     Console.WriteLine($"{node} has {path}: {file.Length / 1e6 / watch.Elapsed.TotalSeconds:F0} MB/s");
 }
 

@@ -203,6 +203,17 @@ public interface IMesh
     /// <exception cref="MeshStreamException">The stream could not be opened. The exception has the reason.</exception>
     Task<MeshStream> OpenStreamAsync(NodeId target, string service, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
+    /// <summary>
+    /// Opens a byte stream as <see cref="OpenStreamAsync"/> does, passes it to a function, and disposes of it.
+    /// If the function throws, the member gets an error instead of a normal end, so it does not take a part for the whole.
+    /// </summary>
+    /// <param name="target">The member.</param>
+    /// <param name="service">The name of the service.</param>
+    /// <param name="use">Reads and writes. Its exception is passed on.</param>
+    /// <param name="cancellationToken">Stops waiting for the member to accept.</param>
+    /// <exception cref="MeshStreamException">The stream could not be opened. The exception has the reason.</exception>
+    Task UseStreamAsync(NodeId target, string service, Func<MeshStream, Task> use, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
     /// <summary>Calls a handler for each stream that a member opens for a service. Handlers run concurrently.</summary>
     /// <param name="service">The name of the service: 1 to 255 bytes of UTF-8.</param>
     /// <param name="handler">

@@ -16,6 +16,13 @@ internal sealed partial class Mesh
         return new MeshNodeStream(stream, stream.Dispose);
     }
 
+    public async Task UseStreamAsync(NodeId target, string service, Func<MeshStream, Task> use, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(use);
+        var stream = await _node.Streams.OpenAsync(target.ToMemberId(), service, cancellationToken).ConfigureAwait(false);
+        await UseAsync(stream, use).ConfigureAwait(false);
+    }
+
     public IDisposable AcceptStreams(string service, Func<MeshStream, CancellationToken, Task> handler)
     {
         ThrowIfStopped();
@@ -29,19 +36,34 @@ internal sealed partial class Mesh
 
     private async Task HandleAsync(NodeStream stream, Func<MeshStream, CancellationToken, Task> handler)
     {
+        await UseAsync(stream, RunAndLogAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        async Task RunAndLogAsync(MeshStream used)
+        {
+            try
+            {
+                await handler(used, stream.Lost).ConfigureAwait(false);
+            }
+            catch (Exception exception) when (!stream.Lost.IsCancellationRequested)
+            {
+                LogStreamFailed(_logger, stream.Service, stream.Peer.ToString(), exception);
+                throw;
+            }
+        }
+    }
+
+    private async Task UseAsync(NodeStream stream, Func<MeshStream, Task> use)
+    {
         using var ending = new GuardedTimer(stream.Dispose, _logger);
         try
         {
-            await handler(new MeshNodeStream(stream, EndSoon), stream.Lost).ConfigureAwait(false);
+            await use(new MeshNodeStream(stream, EndSoon)).ConfigureAwait(false);
         }
-        catch (Exception exception)
+        catch
         {
             // Close with an error, so that the other node does not take the end of the stream for success.
             stream.Close(StreamFailure.Closed);
-            if (!stream.Lost.IsCancellationRequested)
-            {
-                LogStreamFailed(_logger, stream.Service, stream.Peer.ToString(), exception);
-            }
+            throw;
         }
         finally
         {
