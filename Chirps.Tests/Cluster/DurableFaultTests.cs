@@ -357,6 +357,25 @@ public sealed class DurableFaultTests
         }
     }
 
+    [EmbeddedFact]
+    [Expects("Orleans.Streams")]
+    public async Task A_reader_that_has_never_had_a_message_gets_a_gap_for_those_that_expired_while_it_was_away()
+    {
+        await using var cluster = await DurableCluster.StartAsync(server: options => options with { SegmentBytes = Small });
+        await PublishSegmentsAsync(cluster, 0, 60);
+        var client = cluster.Kit.Connect();
+        await client.DeleteSegmentsAsync("s", DurableCluster.Channel, 0, 1);
+        await ServerSource.ServicesOf(cluster.Server).Source.Required().TryRegisterAsync(DurableCluster.Channel, ReaderKind.Named, "known", CancellationToken.None);
+
+        var known = await cluster.SubscribeAsync(DurableToken.Resume("known"));
+        var added = await cluster.SubscribeAsync(DurableToken.Resume("new"));
+
+        await known.Until(numbers => numbers.Contains(59));
+        await added.Until(numbers => numbers.Contains(59));
+        Assert.Equal(0UL, Assert.IsType<DurableGapException>(Assert.Single(known.Errors)).Wanted);
+        Assert.Empty(added.Errors);
+    }
+
     private static async Task PublishSegmentsAsync(DurableCluster cluster, int first, int count)
     {
         // One at a time, because a request is never split between segments.

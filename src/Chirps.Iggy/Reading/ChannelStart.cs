@@ -81,7 +81,26 @@ public sealed record ChannelStart
                 : await SinceAsync(store, channel, known[index], from, cancellationToken).ConfigureAwait(false);
         }
 
-        return starts;
+        // A reader stores where it began, unless that is offset 0. So whatever is missing has expired since then, and must be reported.
+        var hasMissed = Array.Exists(starts, static start => start > 0) && await HasRunBeforeAsync(store, channel, cancellationToken).ConfigureAwait(false);
+        return hasMissed ? new ulong[partitions] : starts;
+    }
+
+    private async ValueTask<bool> HasRunBeforeAsync(IChannelStore store, string channel, CancellationToken cancellationToken)
+    {
+        if (this is not { Reader: not null, Instant: null, Message: null } || Name != Reader)
+        {
+            return false;
+        }
+
+        try
+        {
+            return (await store.ListReadersAsync(channel, cancellationToken).ConfigureAwait(false)).Any(reader => reader.Kind == ReaderKind.Named && reader.Name == Name);
+        }
+        catch (StoreException exception) when (exception.IsRefusal)
+        {
+            return false; // some accounts may only read and write messages
+        }
     }
 
     /// <returns>The offsets; <see langword="null"/> if the reader has stored no progress in any partition.</returns>

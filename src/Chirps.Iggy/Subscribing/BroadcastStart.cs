@@ -4,7 +4,7 @@ using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
 
-/// <summary>Where a node without progress begins to read the broadcasts, if it skips the earlier ones. Thread-safe.</summary>
+/// <summary>Where a node without progress begins to read the broadcasts. Thread-safe.</summary>
 /// <remarks>
 /// Its first start counts, which the age of its inbox shows on the store's clock. Progress could not record it: an empty partition has none, so a restart would skip what was sent meanwhile.
 /// </remarks>
@@ -15,7 +15,7 @@ internal sealed class BroadcastStart(INodeContext node, TimeProvider time, long 
 {
     private readonly Lock _gate = new();
     private TimeSpan? _untilInbox;
-    private Task<ulong[]>? _starts;
+    private Task<ulong?[]>? _starts;
 
     /// <summary>Records that the inbox exists. The node was running for some time before, and gets the broadcasts of that time too.</summary>
     public TimeSpan InboxExists()
@@ -26,16 +26,11 @@ internal sealed class BroadcastStart(INodeContext node, TimeProvider time, long 
         }
     }
 
-    /// <returns><see langword="null"/> to read everything.</returns>
+    /// <returns><see langword="null"/> to read everything, without a gap for what has expired.</returns>
     /// <exception cref="StoreException">The store failed, or the inbox does not exist yet.</exception>
     public async Task<ulong?> FindAsync(IChannelStore store, int partition, CancellationToken cancellationToken)
     {
-        if (!node.Options.Backends.Iggy.SkipEarlierBroadcasts)
-        {
-            return null;
-        }
-
-        Task<ulong[]> starts;
+        Task<ulong?[]> starts;
         lock (_gate)
         {
             // Resolved once for all partitions, before any of them has progress.
@@ -47,20 +42,36 @@ internal sealed class BroadcastStart(INodeContext node, TimeProvider time, long 
             starts = _starts;
         }
 
-        var start = (await starts.WaitAsync(cancellationToken).ConfigureAwait(false)).ElementAtOrDefault(partition);
-        return start > 0 ? start : null;
+        return (await starts.WaitAsync(cancellationToken).ConfigureAwait(false)).ElementAtOrDefault(partition);
     }
 
-    private async Task<ulong[]> ResolveAsync(IChannelStore store)
+    private async Task<ulong?[]> ResolveAsync(IChannelStore store)
     {
+        var skips = node.Options.Backends.Iggy.SkipEarlierBroadcasts;
         var inbox = await store.DescribeAsync(DurableChannels.Inbox(node.Self), ExactEnds.None, CancellationToken.None).ConfigureAwait(false);
-        var broadcast = await store.DescribeAsync(DurableChannels.Broadcast, ExactEnds.All, CancellationToken.None).ConfigureAwait(false);
+        var broadcast = await store.DescribeAsync(DurableChannels.Broadcast, skips ? ExactEnds.All : ExactEnds.None, CancellationToken.None).ConfigureAwait(false);
         if (inbox is null || broadcast is null)
         {
-            throw new StoreException(StoreFault.NoChannel, "The channels of this node do not exist yet.");
+            return skips ? throw new StoreException(StoreFault.NoChannel, "The channels of this node do not exist yet.") : [];
         }
 
-        var start = new ChannelStart { Reader = DurableChannels.ReaderOf(node.Self), Instant = IggyTime.ToInstant(inbox.Summary.CreatedAt) - InboxExists() };
-        return await start.ResolveAsync(store, DurableChannels.Broadcast, broadcast.Partitions, CancellationToken.None).ConfigureAwait(false);
+        var firstStart = IggyTime.ToInstant(inbox.Summary.CreatedAt);
+        var skipped = new ulong[broadcast.Partitions.Count];
+        if (skips)
+        {
+            var start = new ChannelStart { Reader = DurableChannels.ReaderOf(node.Self), Instant = firstStart - InboxExists() };
+            skipped = await start.ResolveAsync(store, DurableChannels.Broadcast, broadcast.Partitions, CancellationToken.None).ConfigureAwait(false);
+        }
+
+        // Only a node that is older than the retention can have missed what has expired.
+        var mayHaveMissed = time.GetUtcNow() - firstStart > broadcast.Summary.Limit;
+        return [.. skipped.Zip(broadcast.Partitions, StartOf)];
+
+        ulong? StartOf(ulong first, PartitionSummary partition) => first switch
+        {
+            _ when mayHaveMissed && first <= partition.CountedFirst => 0,
+            0 => null,
+            _ => first,
+        };
     }
 }

@@ -188,8 +188,13 @@ internal sealed partial class PartitionReader : IAsyncDisposable
         }
 
         var stored = await store.LoadProgressAsync(Channel, (uint)_partition, _self, _stopping.Token).ConfigureAwait(false);
-        var isNew = stored is null && _identity is null && Channel == DurableChannels.Broadcast;
-        var start = isNew ? await _context.Broadcasts.FindAsync(store, _partition, _stopping.Token).ConfigureAwait(false) : stored;
+        var start = stored;
+        if (stored is null && _identity is null)
+        {
+            // Every message in an inbox was meant for this node, so those that have expired are a gap.
+            start = Channel == DurableChannels.Broadcast ? await _context.Broadcasts.FindAsync(store, _partition, _stopping.Token).ConfigureAwait(false) : 0;
+        }
+
         _cursor.Begin();
         _positions.Begin(start);
         (_subscribersChanged, _storedMark) = (true, stored ?? 0);
