@@ -136,6 +136,66 @@ public sealed class CacheTests(WebMesh mesh) : IClassFixture<WebMesh>
         await reader.HasAsync("tea", null);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Expects("ZiggyCreatures")]
+    public async Task A_value_that_a_factory_in_the_background_stores_after_a_change_is_evicted(bool isEager)
+    {
+        using TestCache writer = Create(0), reader = Create(1);
+        var (started, read, stored) = (new TaskCompletionSource(), new TaskCompletionSource<string>(), new TaskCompletionSource());
+        var options = new FusionCacheEntryOptions(TimeSpan.FromHours(1)) { FactoryHardTimeout = TimeSpan.FromMilliseconds(1) };
+        reader.Cache.Events.BackgroundFactorySuccess += (_, _) => stored.TrySetResult();
+        await reader.LoadAsync("last", "old");
+        if (isEager)
+        {
+            await reader.Cache.GetOrSetAsync("tea", static _ => Task.FromResult("old"), static first => first.EagerRefreshThreshold = 1e-9f);
+        }
+
+        await Expect.Eventually("the factory runs", async () =>
+        {
+            await Record.ExceptionAsync(() => reader.Cache.GetOrSetAsync<string>("tea", ReadAsync, options).AsTask());
+            return started.Task.IsCompleted;
+        });
+        await RemoveTeaAsync(writer, reader);
+        read.SetResult("old");
+
+        await Expect.Eventually(() => stored.Task.IsCompleted, "the value is stored");
+        await reader.HasAsync("tea", null);
+
+        Task<string> ReadAsync(CancellationToken stop)
+        {
+            started.TrySetResult();
+            return read.Task;
+        }
+    }
+
+    [Fact]
+    public async Task A_value_that_reaches_the_second_level_after_its_removal_is_evicted_there()
+    {
+        var secondLevel = TestCache.SharedSecondLevel();
+        using TestCache writer = Create(0, secondLevel), reader = Create(1, secondLevel);
+        await reader.LoadAsync("last", "old");
+
+        await reader.Cache.GetOrSetAsync("tea", async _ =>
+        {
+            await RemoveTeaAsync(writer, reader);
+            return "old";
+        });
+
+        await reader.HasAsync("tea", null);
+        await writer.HasAsync("tea", null);
+    }
+
+    /// <summary>Returns when the reader has got the removal, which the one of its entry <c>last</c> proves.</summary>
+    private static async Task RemoveTeaAsync(TestCache writer, TestCache reader)
+    {
+        await writer.Cache.RemoveAsync("tea");
+        await writer.PublishedAsync(1);
+        await writer.Cache.RemoveAsync("last");
+        await reader.HasAsync("last", null);
+    }
+
     private TestCache Create(int node, Action<IFusionCacheBuilder>? configure = null)
         => new(mesh, node, configure + (builder => builder.WithOptions(options => options.BackplaneChannelPrefix = _channel)));
 }

@@ -23,7 +23,7 @@ internal sealed class CacheSubscription : IDisposable
         };
 
         // Unlike a topic, a pattern keeps no position at the durable server.
-        _subscription = mesh.SubscribeMatching<byte[]>(topic, (bytes, _, _) => notify(BackplaneMessage.FromByteArray(bytes)), options);
+        _subscription = mesh.SubscribeMatching<byte[]>(topic, (bytes, _, _) => PassOnAsync(bytes, notify), options);
         _ = MemberLosses.WatchAsync(mesh, topic, ReportGap, _ended.Token);
         _ = ClearAfterGapsAsync(firstLevel, notify);
         Announced = mesh.Joined.IsCompleted ? _subscription.Announced : Task.FromResult(false);
@@ -33,10 +33,24 @@ internal sealed class CacheSubscription : IDisposable
     /// <summary>Completes when the other instances notify this one. A node that cannot reach them works alone, and clears what it has cached once it can.</summary>
     public Task<bool> Announced { get; }
 
+    public bool HasEnded => _ended.IsCancellationRequested;
+
     public void Dispose()
     {
         _subscription.Dispose();
         _ended.Cancel();
+    }
+
+    private async ValueTask PassOnAsync(byte[] bytes, Func<BackplaneMessage, ValueTask> notify)
+    {
+        try
+        {
+            await notify(BackplaneMessage.FromByteArray(bytes)).ConfigureAwait(false);
+        }
+        catch (Exception) when (HasEnded)
+        {
+            // The cache was disposed of meanwhile.
+        }
     }
 
     private void ReportGap(string reason) => _gaps.Writer.TryWrite(reason);

@@ -18,6 +18,7 @@ internal sealed class FactoryLoads
     private static Held? _held;
 
     private readonly AsyncLocal<Load?> _last = new();
+    private readonly AsyncLocal<(long At, bool IsTimeout)> _movedToBackground = new();
     private readonly IFusionCache _cache;
 
     public FactoryLoads(IFusionCache cache)
@@ -26,6 +27,8 @@ internal sealed class FactoryLoads
         if (!cache.HasDistributedCache)
         {
             cache.Events.FactorySuccess += (_, entry) => _last.Value = new Load(entry.Key, DateTimeOffset.UtcNow.UtcTicks);
+            cache.Events.EagerRefresh += (_, _) => _movedToBackground.Value = (DateTimeOffset.UtcNow.UtcTicks, false);
+            cache.Events.FactorySyntheticTimeout += (_, _) => _movedToBackground.Value = (DateTimeOffset.UtcNow.UtcTicks, true);
             cache.Events.BackgroundFactorySuccess += static (_, entry) => _held?.Decide(entry.Key, isChange: false);
             cache.Events.Set += static (_, entry) => _held?.Decide(entry.Key, isChange: true);
         }
@@ -37,28 +40,37 @@ internal sealed class FactoryLoads
     /// <param name="message">The notification.</param>
     /// <param name="options">The options of its entry.</param>
     /// <param name="publish">Called if it is about a change.</param>
-    public bool TryHold(BackplaneMessage message, FusionCacheEntryOptions options, Action publish)
+    /// <param name="loaded">Called otherwise, with the time at which the factory began.</param>
+    public bool TryHold(BackplaneMessage message, FusionCacheEntryOptions options, Action publish, Action<long> loaded)
     {
         var mayBeLoad = message.Action == BackplaneMessageAction.EntrySet && !_cache.HasDistributedCache
             && options is { AllowBackgroundBackplaneOperations: false, ReThrowBackplaneExceptions: false, ReThrowSerializationExceptions: false };
         if (mayBeLoad)
         {
-            var held = _held = new Held(message.CacheKey!, publish);
+            var held = _held = new Held(message.CacheKey!, publish, () => loaded(StartOfFactory(options) ?? message.Timestamp));
             _ = Task.Delay(_holdTime).ContinueWith(_ => held.Decide(message.CacheKey!, isChange: true), TaskScheduler.Default);
         }
 
         return mayBeLoad;
     }
 
-    private sealed class Held(string key, Action publish)
+    /// <summary>The notification of a factory in the background has the time of its end. A timeout counts twice, because timers can be late.</summary>
+    private long? StartOfFactory(FusionCacheEntryOptions options) => _movedToBackground.Value switch
     {
-        private Action? _publish = publish;
+        (0, _) => null,
+        (var at, IsTimeout: true) => at - (2 * Math.Max(options.FactorySoftTimeout.Ticks, options.FactoryHardTimeout.Ticks)),
+        var (at, _) => at,
+    };
+
+    private sealed class Held(string key, Action publish, Action loaded)
+    {
+        private bool _isDecided;
 
         public void Decide(string eventKey, bool isChange)
         {
-            if (eventKey == key && Interlocked.Exchange(ref _publish, null) is { } undecided && isChange)
+            if (eventKey == key && !Interlocked.Exchange(ref _isDecided, true))
             {
-                undecided();
+                (isChange ? publish : loaded)();
             }
         }
     }

@@ -9,6 +9,19 @@ namespace Chirps.FusionCache.Backplane;
 internal sealed partial class FirstLevel(IFusionCache cache, MemoryCache memory, FusionCacheOptions options, ILogger logger)
 {
     private static readonly FusionCacheEntryOptions _onlyHere = new FusionCacheEntryOptions().SetSkipDistributedCache(true, skipBackplaneNotifications: true);
+    private static readonly FusionCacheEntryOptions _unannounced = new() { SkipBackplaneNotifications = true };
+
+    public bool HasSecond => cache.HasDistributedCache;
+
+    /// <summary>Removes a key from the second level, without a notification, unless this level has a valid entry for it.</summary>
+    public async Task ExpireSecondAsync(string prefixedKey)
+    {
+        var key = prefixedKey[(options.CacheKeyPrefix?.Length ?? 0)..];
+        if (!(await cache.TryGetAsync<object>(key, _onlyHere).ConfigureAwait(false)).HasValue)
+        {
+            await cache.ExpireAsync(key, _unannounced).ConfigureAwait(false);
+        }
+    }
 
     /// <param name="reason">For the log.</param>
     /// <param name="notify">Passes a notification to the cache.</param>

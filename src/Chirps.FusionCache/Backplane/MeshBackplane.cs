@@ -10,7 +10,7 @@ internal sealed class MeshBackplane(IMesh mesh, FirstLevel firstLevel, FactoryLo
 {
     private const int TopicHashBytes = 12;
 
-    private readonly RecentChanges _changes = new();
+    private readonly RecentChanges _changes = new(firstLevel);
     private Func<BackplaneMessage, ValueTask> _notify = static _ => default;
     private CacheSubscription? _subscription;
     private string _topic = "";
@@ -83,18 +83,46 @@ internal sealed class MeshBackplane(IMesh mesh, FirstLevel firstLevel, FactoryLo
     /// <returns>The receipt; <see langword="null"/> if the notification is about a load, or may be.</returns>
     private Task<EmitReceipt>? TryEmit(BackplaneMessage message, FusionCacheEntryOptions options)
     {
-        if (!loads.IsAboutLoad(message))
+        if (firstLevel.HasSecond)
         {
-            return loads.TryHold(message, options, () => _ = EmitAsync(message)) ? null : EmitAsync(message);
+            return message.Action == BackplaneMessageAction.EntrySet && _changes.IsOutdated(message) ? WithdrawAsync(message) : EmitAsync(message);
         }
 
-        if (_changes.Overlaps(message))
+        if (loads.IsAboutLoad(message))
         {
-            // With this time, FusionCache keeps an entry that has replaced the loaded one.
-            _ = _notify(BackplaneMessage.CreateForEntryExpire("chirps", message.CacheKey!, message.Timestamp + 1)).AsTask();
+            ExpireIfChanged(message, message.Timestamp);
+            return null;
         }
 
-        return null;
+        return loads.TryHold(message, options, () => _ = EmitAsync(message), startedAt => ExpireIfChanged(message, startedAt)) ? null : EmitAsync(message);
+    }
+
+    /// <summary>With this time, FusionCache keeps an entry that has replaced the stored one.</summary>
+    private static BackplaneMessage ExpiryOf(BackplaneMessage stored) => BackplaneMessage.CreateForEntryExpire("chirps", stored.CacheKey!, stored.Timestamp + 1);
+
+    private void ExpireIfChanged(BackplaneMessage load, long startedAt)
+    {
+        if (_changes.MayHaveChanged(load, startedAt))
+        {
+            _ = _notify(ExpiryOf(load)).AsTask();
+        }
+    }
+
+    /// <summary>Takes back a value that has reached the second level after its removal. Other instances may have read it there.</summary>
+    private async Task<EmitReceipt> WithdrawAsync(BackplaneMessage stored)
+    {
+        try
+        {
+            // An entry that outlasts this expiry is newer, and has replaced the value in both levels.
+            await _notify(ExpiryOf(stored)).ConfigureAwait(false);
+            await firstLevel.ExpireSecondAsync(stored.CacheKey!).ConfigureAwait(false);
+        }
+        catch (Exception) when (_subscription!.HasEnded)
+        {
+            // The cache was disposed of meanwhile.
+        }
+
+        return await EmitAsync(ExpiryOf(stored)).ConfigureAwait(false);
     }
 
     /// <summary>Takes no token, because the change has happened.</summary>

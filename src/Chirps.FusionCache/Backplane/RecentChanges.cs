@@ -4,23 +4,37 @@ namespace Chirps.FusionCache.Backplane;
 
 /// <summary>Remembers when keys were changed, because a factory that began earlier can store the old value after the eviction. Thread-safe.</summary>
 /// <remarks>Keys share slots, so that the memory is fixed. A shared slot costs only a needless load.</remarks>
-internal sealed class RecentChanges
+/// <param name="firstLevel">Tells whether there is a second level. Loads are then published like sets, so only removals count.</param>
+internal sealed class RecentChanges(FirstLevel firstLevel)
 {
-    private readonly long[] _changedAt = new long[16 * 1024];
+    private const int Slots = 16 * 1024;
+
+    private readonly long[] _changedAt = new long[Slots];
+    private readonly int[] _lastHash = new int[Slots];
 
     public void Add(BackplaneMessage change)
     {
+        if (firstLevel.HasSecond && change.Action == BackplaneMessageAction.EntrySet)
+        {
+            return;
+        }
+
+        Volatile.Write(ref _lastHash[SlotOf(change)], string.GetHashCode(change.CacheKey));
+
         // A sender's clock that is ahead must not expire every load until then.
         var changedAt = Math.Min(change.Timestamp, DateTimeOffset.UtcNow.UtcTicks);
-        ref var slot = ref SlotOf(change);
+        ref var slot = ref _changedAt[SlotOf(change)];
         for (var known = Volatile.Read(ref slot); known < changedAt;)
         {
             known = Interlocked.CompareExchange(ref slot, changedAt, known);
         }
     }
 
-    /// <summary>Returns whether a key may have changed since the start of its factory, which is the time in the notification about a load.</summary>
-    public bool Overlaps(BackplaneMessage load) => Volatile.Read(ref SlotOf(load)) > load.Timestamp;
+    /// <summary>Returns whether the key of a notification may have changed since a time.</summary>
+    public bool MayHaveChanged(BackplaneMessage message, long since) => Volatile.Read(ref _changedAt[SlotOf(message)]) > since;
 
-    private ref long SlotOf(BackplaneMessage message) => ref _changedAt[(uint)string.GetHashCode(message.CacheKey) % _changedAt.Length];
+    /// <summary>Returns whether the key of a notification has changed since its time, and not only another one of its slot.</summary>
+    public bool IsOutdated(BackplaneMessage message) => MayHaveChanged(message, message.Timestamp) && Volatile.Read(ref _lastHash[SlotOf(message)]) == string.GetHashCode(message.CacheKey);
+
+    private static uint SlotOf(BackplaneMessage message) => (uint)string.GetHashCode(message.CacheKey) % Slots;
 }
