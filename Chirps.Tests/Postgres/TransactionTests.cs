@@ -383,15 +383,19 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
+    [InlineData("no commit")]
+    [InlineData("caught error")]
+    [InlineData("caught outage")]
+    [InlineData("only prepared")]
     [Expects(LogEvent.ConsumerFailed)]
-    public async Task A_handler_that_returns_after_a_rollback_of_its_mark_gets_the_message_again(bool commitsAfterError)
+    public async Task A_handler_that_returns_after_a_rollback_of_its_mark_gets_the_message_again(string cause)
     {
+        _hosts.Postgres += static options => options.ConnectionString += ";Application Name=cut-off";
         var mesh = (await _hosts.StartAsync("a"))[0];
         await using var consumer = mesh.Consume<int>("orders", "billing", async (number, message, stop) =>
         {
             await using var connection = await _server.OpenAsync();
+            await (cause == "only prepared" && _handled.Count == 1 ? connection.ExecuteAsync("rollback prepared 'billing'", stop) : Task.CompletedTask);
             await using var transaction = await connection.BeginTransactionAsync(stop);
             await message.TryMarkHandledAsync(transaction, stop);
             _handled.Enqueue(number);
@@ -399,7 +403,15 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
             {
                 await transaction.CommitAsync(stop);
             }
-            else if (commitsAfterError)
+            else if (cause == "caught outage")
+            {
+                await connection.ExecuteAsync("select pg_terminate_backend(pid, 5000) from pg_stat_activity where application_name = 'cut-off'", stop);
+            }
+            else if (cause == "only prepared")
+            {
+                await connection.ExecuteAsync("prepare transaction 'billing'; begin", stop);
+            }
+            else if (cause == "caught error")
             {
                 await Assert.ThrowsAsync<PostgresException>(() => connection.ExecuteAsync("select 1 / 0", stop));
                 await transaction.CommitAsync(stop);

@@ -78,16 +78,9 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     /// <remarks>After a failed statement, PostgreSQL turns a commit into a rollback, and Npgsql reports success.</remarks>
     public override async ValueTask VerifyHandledAsync(object message, CancellationToken cancellationToken)
     {
-        try
+        if (ConsumedIn.Of(message) is { MarkedBy: not 0 and var transaction } && await IsUncommittedAsync(transaction, cancellationToken).ConfigureAwait(false))
         {
-            if (ConsumedIn.Of(message) is { MarkedBy: not 0 and var transaction } && await _store!.IsRolledBackAsync(transaction, cancellationToken).ConfigureAwait(false))
-            {
-                throw new InvalidOperationException("The handler has returned, but the transaction with its mark was rolled back. It did not commit, or caught a database error before it did.");
-            }
-        }
-        catch (StoreException)
-        {
-            // An outage must not turn handled messages into dead letters.
+            throw new InvalidOperationException("The handler has returned, but the transaction with its mark was rolled back or only prepared. It did not commit, or caught a database error.");
         }
     }
 
@@ -124,6 +117,26 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
             database,
         ];
         Changed.Raise();
+    }
+
+    /// <summary>Waits out an outage, which is a likely cause of a rollback, but no failure of the handler. A long one ends the claim, which cancels this call and repeats the message.</summary>
+    private async Task<bool> IsUncommittedAsync(long transaction, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                return await _store!.IsUncommittedAsync(transaction, cancellationToken).ConfigureAwait(false);
+            }
+            catch (StoreException failure) when (failure.IsRefusal)
+            {
+                return false;
+            }
+            catch (StoreException)
+            {
+                await Task.Delay(_pollInterval, cancellationToken).ConfigureAwait(false);
+            }
+        }
     }
 
     private void OnConnectionChanged()

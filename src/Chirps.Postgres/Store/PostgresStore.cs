@@ -148,9 +148,15 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
         Rows.ValueAsync<long[]>,
         cancellationToken);
 
-    /// <summary>Returns whether a transaction has ended without a commit. After a failover, the server may not know it.</summary>
-    public Task<bool> IsRolledBackAsync(long transaction, CancellationToken cancellationToken) => RunAsync(
-        new Statement("select (pg_xact_status(id) = 'aborted') is true from cast($1::text as xid8) id where pg_visible_in_snapshot(id, pg_current_snapshot())", transaction),
+    /// <summary>Returns whether a transaction has ended without a commit, or is only prepared. After a failover, the server may not know it.</summary>
+    public Task<bool> IsUncommittedAsync(long transaction, CancellationToken cancellationToken) => RunAsync(
+        new Statement(
+            """
+            select case when pg_visible_in_snapshot(id, pg_current_snapshot()) then (pg_xact_status(id) = 'aborted') is true
+                else exists (select from pg_prepared_xacts where transaction = xid(id)) end
+            from cast($1::text as xid8) id
+            """,
+            transaction),
         Rows.ValueAsync<bool>,
         cancellationToken);
 

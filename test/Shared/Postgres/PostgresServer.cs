@@ -124,7 +124,7 @@ internal sealed class PostgresServer : IAsyncDisposable
     public async Task RunAsync()
     {
         File.Delete(Path.Combine(Data, "postmaster.pid"));
-        _process = Place.Start(LogFile, Path.Combine(Programs!, "postgres"), "-D", Data, "-h", Place.Address, "-p", $"{Place.Port}", "-k", _root);
+        _process = Place.Start(LogFile, Path.Combine(Programs!, "postgres"), "-D", Data, "-h", Place.Address, "-p", $"{Place.Port}", "-c", "max_prepared_transactions=1", "-k", _root);
         await UntilAsync("select true");
     }
 
