@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Streams;
@@ -35,8 +36,8 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
 
     public IStreamQueueMapper GetStreamQueueMapper() => _mapper;
 
-    public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) => Task.FromResult<IStreamFailureHandler>(
-        new DurableFailureHandler(() => _caches.GetValueOrDefault(queueId), new SilentClients(services, Name), options, metrics, loggers.CreateLogger<DurableFailureHandler>()));
+    public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) => Task.FromResult<IStreamFailureHandler>(new DurableFailureHandler(
+        () => _caches.GetValueOrDefault(queueId), new SilentClients(services, Name), services.GetService<HandlerLifeCycle>(), options, metrics, loggers.CreateLogger<DurableFailureHandler>()));
 
     public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => new DurableReceiver(_caches[queueId], _watch, _implicit, _mapper, queueId, loggers.CreateLogger<DurableReceiver>());
 

@@ -8,8 +8,8 @@ using Orleans.Streams;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>Copies a message that could not be delivered to one subscription into the dead letters, and lets the subscription continue. Other subscriptions get the message.</summary>
-internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, SilentClients silentClients, DurableStreamOptions options, DurableStreamMetrics metrics, ILogger log)
-    : IStreamFailureHandler
+internal sealed partial class DurableFailureHandler(
+    Func<DurableCache?> cache, SilentClients silentClients, HandlerLifeCycle? lifeCycle, DurableStreamOptions options, DurableStreamMetrics metrics, ILogger log) : IStreamFailureHandler
 {
     public bool ShouldFaultSubsriptionOnError => false;
 
@@ -27,7 +27,7 @@ internal sealed partial class DurableFailureHandler(Func<DurableCache?> cache, S
             return;
         }
 
-        if (call.IsWithdrawn || await silentClients.ExplainsAsync(call, subscriptionId))
+        if (call.IsWithdrawn || lifeCycle?.AreServicesEnding() == true || await silentClients.ExplainsAsync(call, subscriptionId))
         {
             call.IsRepeated = true;
             return;

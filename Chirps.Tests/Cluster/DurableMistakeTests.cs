@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Durable;
+using Chirps.Tests.Hosting;
 using Chirps.Tests.Node;
 using Chirps.Tests.StreamProvider;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Metadata;
 using Orleans.Streams;
 using Orleans.Streams.Core;
@@ -86,6 +89,32 @@ public sealed class DurableMistakeTests
         Assert.Contains("AddChirpsStreams(name)", refusal.Message, StringComparison.Ordinal);
         await MeshFixture.Eventually("the subscriber is told", () => !inbox.Errors.IsEmpty);
         await (await cluster.SubscribeAsync(DurableToken.Beginning, channel: "orders.dead")).Until(1);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    [Trait("Group", "waits")]
+    public async Task A_subscriber_that_fails_while_its_host_stops_makes_no_dead_letter()
+    {
+        await using var hosts = new MeshHosts();
+        var host = hosts.Build("a", HostKind.Silo, configure: static options => options.Backends.Iggy.StreamRetry.AttemptsMax = 1);
+        await host.StartAsync();
+        var channels = host.Services.GetRequiredService<IDurableChannels>();
+        var orders = host.Services.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
+        var attempts = 0;
+        await orders.SubscribeAsync(HandleAsync, DurableToken.Resume("billing"));
+
+        await orders.OnNextAsync(DurableCluster.Entry(1));
+
+        await MeshFixture.Eventually("it is tried again or given up", async () => attempts > 1 || await channels.FindAsync("orders.dead") is not null);
+        Assert.Null(await channels.FindAsync("orders.dead"));
+        await host.StopAsync();
+
+        Task HandleAsync(DurableEntry order, StreamSequenceToken? token)
+        {
+            host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+            return Interlocked.Increment(ref attempts) == 1 ? throw new ObjectDisposedException("database") : Task.CompletedTask;
+        }
     }
 
     private static IAsyncStream<T> Durable<T>(StreamCluster cluster, StreamId id)
