@@ -32,6 +32,12 @@ public sealed class MountTableTests
     [InlineData("/twice", DiskKind.Lasting)]
     public void The_innermost_mount_of_a_path_decides(string path, DiskKind expected) => Assert.Equal(expected, MountTable.DiskOf(Mount.Of(path, _pod)));
 
+    [Theory]
+    [InlineData("/data", "AWS_ECS_FARGATE", DiskKind.Temporary)]
+    [InlineData("/twice", "AWS_ECS_FARGATE", DiskKind.Lasting)]
+    [InlineData("/data", "AWS_ECS_EC2", DiskKind.Lasting)]
+    public void On_Fargate_only_a_network_file_system_lasts(string path, string platform, DiskKind expected) => Assert.Equal(expected, MountTable.DiskOf(Mount.Of(path, _pod), platform));
+
     [Fact]
     public void A_path_without_a_mount_lasts() => Assert.Equal(DiskKind.Lasting, MountTable.DiskOf(Mount.Of("/run", [])));
 

@@ -7,10 +7,13 @@ internal static class MountTable
     private static readonly string[] _temporaryVolumes = ["/kubernetes.io~empty-dir/", "/io.containerd.grpc.v1.cri/containers/", "/userdata/mounts/"];
 
     /// <summary>Returns the kind of disk that a directory is on, or would be created on. Lasting if that cannot be determined.</summary>
-    public static DiskKind DiskOf(string directory) => DiskOf(Mount.Of(directory));
+    public static DiskKind DiskOf(string directory) => DiskOf(Mount.Of(directory), Environment.GetEnvironmentVariable("AWS_EXECUTION_ENV"));
 
     /// <inheritdoc cref="DiskOf(string)" />
-    public static DiskKind DiskOf(Mount? mount) => mount is not null && IsTemporary(mount) ? DiskKind.Temporary : DiskKind.Lasting;
+    public static DiskKind DiskOf(Mount? mount, string? platform = null) => mount is not null && (IsTemporary(mount) || EndsWithTask(mount, platform)) ? DiskKind.Temporary : DiskKind.Lasting;
+
+    /// <summary>The disks of a task on AWS Fargate look ordinary, but only a network file system reaches the next task.</summary>
+    private static bool EndsWithTask(Mount mount, string? platform) => platform == "AWS_ECS_FARGATE" && !mount.Type.StartsWith("nfs", StringComparison.Ordinal);
 
     private static bool IsTemporary(Mount mount)
         => mount.Type is "overlay" or "fuse.fuse-overlayfs" or "tmpfs" or "ramfs" || Array.Exists(_temporaryVolumes, part => mount.Root.Contains(part, StringComparison.Ordinal));
