@@ -321,6 +321,20 @@ tests:
       - eval_time: 20m
         alertname: ChirpsMessagesLost
         exp_alerts: []
+  - name: a gap in emitted messages
+    interval: 1m
+    input_series:
+      - series: 'chirps_emit_gaps_total{instance="a"}'
+        values: "0 0 1x30"
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ChirpsEmitsMissed
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "Subscribers on a may have missed emitted messages"}
+      - eval_time: 20m
+        alertname: ChirpsEmitsMissed
+        exp_alerts: []
   - name: a slow node
     interval: 30s
     input_series:

@@ -80,6 +80,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has discarded accepted messages or events: {{ $labels.cause }}"
+      - alert: ChirpsEmitsMissed
+        expr: sum by (instance) (increase(chirps_emit_gaps_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Subscribers on {{ $labels.instance }} may have missed emitted messages"
       - alert: ChirpsControlSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(chirps_control_duration_seconds_bucket[5m]))) > 0.5
         for: 5m
