@@ -1,4 +1,6 @@
+using System.Text.RegularExpressions;
 using Chirps.Benchmarks.Network;
+using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Network;
 
@@ -23,5 +25,25 @@ public sealed class HealingTests
             // The others have learned the new address.
             Assert.Equal($"{NetworkLab.Address(Host.One, 3)}:{TalkingNode.Port}", reports[moved].Second.PeerAddress);
         }
+    }
+
+    [NetworkTheory]
+    [InlineData(40)]
+    public async Task A_member_of_a_large_mesh_whose_UDP_becomes_blocked_is_not_declared_dead(int members)
+    {
+        using var lab = new NetworkLab();
+        await using var files = new MeshFixture();
+        using var others = await TalkingNode.StartAsync(lab, Host.Three, files.Directory, bystanders: members - 2);
+        using var blocked = await TalkingNode.StartAsync(lab, Host.One, files.Directory);
+        await MeshFixture.Eventually("it sees all members", async () => (await blocked.ReportAsync()).Alive == members);
+        await MeshFixture.Eventually("all members see it", () => CountLines(Host.Three, "node_status_change node-1 .* -> alive") >= members - 1);
+
+        lab.Block(Host.One, Host.Three, "udp");
+        lab.Block(Host.Three, Host.One, "udp");
+
+        await MeshFixture.Eventually("it reaches all members over TCP", () => CountLines(Host.Three, "peer_connected node-1 .* Tcp") >= members - 1);
+        Assert.Equal(0, CountLines(Host.Three, "node_status_change node-1 .* -> dead"));
+
+        int CountLines(Host host, string pattern) => File.ReadLines(Path.Combine(files.Directory, $"{host}.log")).Count(new Regex(pattern).IsMatch);
     }
 }

@@ -44,7 +44,7 @@ return args switch
     ["leases", "quick", .. var sections] => await LeaseBench.RunAsync(quick: true, sections),
     ["leases", .. var sections] => await LeaseBench.RunAsync(quick: false, sections),
     ["cluster-silo", var directory, var number, .. var ports] => await SilosBench.RunSiloAsync(directory, int.Parse(number, null), [.. ports.Select(static port => int.Parse(port, null))]),
-    ["network-node", var directory, var host, var carrier] => await TalkingNode.RunAsync(directory, host, carrier),
+    ["network-node", var directory, var host, var carrier, var bystanders] => await TalkingNode.RunAsync(directory, host, carrier, bystanders),
     ["crowd-node", var directory, var name, .. var seeds] => await CrowdedStart.RunNodeAsync(directory, name, seeds),
     ["links", .. var sections] => await LinkBench.RunAsync(sections),
     ["halves-silo", var directory, var number, var kind, var table] => await HalvesSilo.RunAsync(directory, int.Parse(number, null), Enum.Parse<HalvesKind>(kind), Enum.Parse<HalvesTable>(table)),

@@ -32,26 +32,27 @@ public sealed class TalkingNode : IDisposable
     /// <param name="host">The host to run on.</param>
     /// <param name="directory">The folder with the certificates and the logs of the nodes.</param>
     /// <param name="carrier">The carrier of membership messages.</param>
-    public static async Task<TalkingNode> StartAsync(NetworkLab lab, Host host, string directory, MembershipCarrier carrier = MembershipCarrier.Quic)
+    /// <param name="bystanders">The number of further members in the same process, which send no messages.</param>
+    public static async Task<TalkingNode> StartAsync(NetworkLab lab, Host host, string directory, MembershipCarrier carrier = MembershipCarrier.Quic, int bystanders = 0)
     {
         ArgumentNullException.ThrowIfNull(lab);
-        return new TalkingNode(await ChildProcess.StartAsync(lab.On(host), "network-node", directory, host.ToString(), carrier.ToString()));
+        return new TalkingNode(await ChildProcess.StartAsync(lab.On(host), "network-node", directory, host.ToString(), carrier.ToString(), $"{bystanders}"));
     }
 
     /// <summary>Runs the process until its input ends: <c>mark</c> starts a new measurement, any other line only requests the figures.</summary>
-    internal static async Task<int> RunAsync(string directory, string name, string carrier)
+    internal static async Task<int> RunAsync(string directory, string name, string carrier, string bystanders)
     {
         var host = Enum.Parse<Host>(name);
         var other = host == Host.One ? Host.Two : Host.One;
-        var options = BenchSilo.Options(directory, NameOf(host), $"{NetworkLab.Address(Host.Three)}:{Port}");
-        options.Mesh.ListenAddress = $"0.0.0.0:{Port}";
-        options.Swim.Carrier = Enum.Parse<MembershipCarrier>(carrier);
-        options.Mesh.AdvertiseAddress = $"{NetworkLab.Address(host)}:{Port}";
         await using var services = new ServiceCollection().AddMetrics()
             .AddLogging(logging => logging.AddProvider(new FileLogs(Path.Combine(directory, $"{host}.log"))).SetMinimumLevel(LogLevel.Debug))
             .BuildServiceProvider();
-        await using var node = await MeshNode.StartAsync(
-            options, services.GetRequiredService<IMeterFactory>(), services.GetRequiredService<ILoggerFactory>(), TimeProvider.System, CancellationToken.None);
+        await using var node = await StartNodeAsync(NameOf(host), Port);
+        for (var number = int.Parse(bystanders, CultureInfo.InvariantCulture); number > 0; number--)
+        {
+            await StartNodeAsync($"bystander-{number}", Port + number); // ends with the process
+        }
+
         var peer = MemberId.Parse(NameOf(other));
         var (sent, received) = (new Gaps(Topics), new Gaps(Topics));
         using var subscription = node.Subscribe(MeshSubscription.AllTopics);
@@ -74,6 +75,15 @@ public sealed class TalkingNode : IDisposable
                 await Task.Delay(_pause);
             }
         });
+
+        Task<MeshNode> StartNodeAsync(string id, int port)
+        {
+            var options = BenchSilo.Options(directory, id, $"{NetworkLab.Address(Host.Three)}:{Port}");
+            options.Mesh.ListenAddress = $"0.0.0.0:{port}";
+            options.Mesh.AdvertiseAddress = $"{NetworkLab.Address(host)}:{port}";
+            options.Swim.Carrier = Enum.Parse<MembershipCarrier>(carrier);
+            return MeshNode.StartAsync(options, services.GetRequiredService<IMeterFactory>(), services.GetRequiredService<ILoggerFactory>(), TimeProvider.System, CancellationToken.None);
+        }
 
         async Task SendAsync(ReadOnlyMemory<byte> payload, int topic)
         {
