@@ -20,4 +20,7 @@ internal sealed partial class BackplaneLog(ILogger logger)
 
     [LoggerMessage(7005, LogLevel.Warning, "Closed the {Count} connections of {Hub} on this instance, because they may have missed messages of {Sender}")]
     public partial void LogClosedAfterGap(int count, string hub, NodeId sender);
+
+    [LoggerMessage(7006, LogLevel.Warning, "{Member} was taken for dead, and gets only the first {Count} removals from SignalR groups of that time. Its clients may still be in those groups")]
+    public partial void LogRemovalsLost(NodeId member, int count);
 }

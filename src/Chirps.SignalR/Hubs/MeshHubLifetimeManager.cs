@@ -43,7 +43,7 @@ internal sealed class MeshHubLifetimeManager<THub> : HubLifetimeManager<THub>, I
         _subscription = new HubSubscription(mesh, topics);
         _clients = new LocalClients(_subscription, options.Value, log);
         _sender = new FrameSender(mesh, topics, unconfirmed);
-        _calls = new RemoteCalls(mesh, _sender);
+        _calls = new RemoteCalls(mesh, _sender, log);
         _stopping = lifetime?.ApplicationStopping ?? default;
         _subscription.Start(new FrameReceiver(mesh.Self.Id, _clients, _results, _sender, _calls, log).Receive, sender => _clients.ReportGap(typeof(THub).Name, sender));
     }

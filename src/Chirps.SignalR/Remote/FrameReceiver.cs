@@ -40,7 +40,7 @@ internal sealed class FrameReceiver(NodeId self, LocalClients clients, ClientRes
                 calls.TakeReply(from, frame);
                 break;
             case FrameKind.ToConnection when wentToAll && clients.Find(frame.Target) is not null:
-                _ = sender.ReplyAsync(from, frame.With(FrameKind.Done));
+                _ = sender.DeliverAsync(from, frame.With(FrameKind.Done));
                 clients.Deliver(frame);
                 break;
             default:
@@ -61,7 +61,7 @@ internal sealed class FrameReceiver(NodeId self, LocalClients clients, ClientRes
             reply = call.With(FrameKind.Failed) with { Text = exception.Message };
         }
 
-        await sender.ReplyAsync(caller, reply).ConfigureAwait(false);
+        await sender.DeliverAsync(caller, reply).ConfigureAwait(false);
     }
 
     private async Task<Frame> PerformAsync(Frame call)

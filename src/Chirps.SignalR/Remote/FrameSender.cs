@@ -10,10 +10,10 @@ namespace Chirps.SignalR.Remote;
 internal sealed class FrameSender(IMesh mesh, HubTopics topics, UnconfirmedFrames unconfirmed)
 {
     private const int LocationsMax = 100_000;
-    private const int ReplyAttemptsMax = 30;
+    private const int AttemptsMax = 30;
 
     private static readonly TimeSpan _joinWait = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan _replyPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _retryPause = TimeSpan.FromSeconds(1);
 
     /// <summary>Otherwise each topic would choose its lane, and lanes overtake each other.</summary>
     private static readonly SendOptions _oneLane = new(Lane: MessageLane.FirstData);
@@ -73,24 +73,24 @@ internal sealed class FrameSender(IMesh mesh, HubTopics topics, UnconfirmedFrame
         return (await mesh.BroadcastAsync(bytes, MessageProfile.Control, topics.Hub, _oneLane).ConfigureAwait(false)).Members;
     }
 
-    /// <summary>Sends a reply, and repeats it if a call waits for it. The caller cannot notice that its queue was full, or that this node considered it dead for a moment.</summary>
-    public async Task ReplyAsync(NodeId caller, Frame reply)
+    /// <summary>Sends a frame, and repeats it if it belongs to a call. The other node cannot notice that its queue was full, or that this node considered it dead for a moment.</summary>
+    public async Task DeliverAsync(NodeId node, Frame frame)
     {
-        for (var attempt = 0; attempt < ReplyAttemptsMax; attempt++)
+        for (var attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            var receipt = await SendToAsync(caller, FrameCodec.Write(reply)).ConfigureAwait(false);
-            if (receipt.IsAccepted || reply.CallId.Length == 0 || receipt.Reason is SendFailure.NoSubscriber or SendFailure.Stopping or SendFailure.PeerRestarted)
+            var receipt = await SendToAsync(node, FrameCodec.Write(frame)).ConfigureAwait(false);
+            if (receipt.IsAccepted || frame.CallId.Length == 0 || receipt.Reason is SendFailure.NoSubscriber or SendFailure.Stopping or SendFailure.PeerRestarted)
             {
                 return;
             }
 
             if (receipt.Reason == SendFailure.TooLarge)
             {
-                reply = reply.With(FrameKind.Failed) with { Text = $"The result of connection '{reply.Target}' is larger than Limits:ControlBytes." };
+                frame = frame.With(FrameKind.Failed) with { Text = $"The result of connection '{frame.Target}' is larger than Limits:ControlBytes." };
                 continue;
             }
 
-            await Task.Delay(_replyPause).ConfigureAwait(false);
+            await Task.Delay(_retryPause).ConfigureAwait(false);
         }
     }
 

@@ -4,7 +4,7 @@ namespace Chirps.SignalR.Remote;
 
 /// <summary>The removals from groups that found no connection while a member was dead. That member may only be cut off, and have the connection. Thread-safe.</summary>
 /// <remarks>Such a call cannot fail instead: a crashed member stays dead for hours, and applications often remove connections that have closed.</remarks>
-internal sealed class MissedRemovals
+internal sealed class MissedRemovals(BackplaneLog log)
 {
     private const int OfMemberMax = 1000;
 
@@ -46,6 +46,11 @@ internal sealed class MissedRemovals
             _missed.TryRemove(process, out var ofMember);
             if (ofMember is not null && state != MemberState.Left)
             {
+                if (ofMember.Count >= OfMemberMax)
+                {
+                    log.LogRemovalsLost(process.Id, OfMemberMax);
+                }
+
                 due.AddRange(ofMember.Values.Select(removal => (process.Id, removal)));
             }
         }

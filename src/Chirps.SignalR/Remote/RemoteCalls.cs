@@ -10,12 +10,12 @@ internal sealed class RemoteCalls : IDisposable
     private readonly NodeId _self;
     private readonly FrameSender _sender;
     private readonly ConcurrentDictionary<string, RemoteCall> _calls = new(StringComparer.Ordinal);
-    private readonly MissedRemovals _missed = new();
+    private readonly MissedRemovals _missed;
     private readonly CancellationTokenSource _disposed = new();
 
-    public RemoteCalls(IMesh mesh, FrameSender sender)
+    public RemoteCalls(IMesh mesh, FrameSender sender, BackplaneLog log)
     {
-        (_mesh, _self, _sender) = (mesh, mesh.Self.Id, sender);
+        (_mesh, _self, _sender, _missed) = (mesh, mesh.Self.Id, sender, new MissedRemovals(log));
         _ = WatchMembersAsync();
     }
 
@@ -105,7 +105,7 @@ internal sealed class RemoteCalls : IDisposable
         }
     }
 
-    private void RepeatRemovals() => _missed.TakeDue(_mesh.Members).ForEach(due => _ = _sender.SendCallAsync(due.Member, due.Removal));
+    private void RepeatRemovals() => _missed.TakeDue(_mesh.Members).ForEach(due => _ = _sender.DeliverAsync(due.Member, due.Removal));
 
     private void ObserveMembers(RemoteCall call)
     {
