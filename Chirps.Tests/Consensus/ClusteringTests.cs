@@ -1,4 +1,7 @@
+using Chirps.Clustering;
 using Chirps.Tests.Node;
+using Chirps.Tests.OrleansInternals;
+using Orleans.GrainDirectory;
 
 namespace Chirps.Tests.Consensus;
 
@@ -80,6 +83,35 @@ public sealed class ClusteringTests : IAsyncLifetime
 
         Assert.True(((FatalErrorRecorder)_mesh.Get<IFatalErrorHandler>('d')).Requested.IsCompleted);
         Assert.Equal(3, await RowsAsync('a', SiloStatus.Active));
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    [Trait("Group", "waits")]
+    public async Task A_grain_whose_registration_was_lost_does_not_stay_active_twice()
+    {
+        await _mesh.StartAsync("ab");
+        await MeshFixture.Eventually("both are active", async () => await ActiveAsync('a') == 2 && await ActiveAsync('b') == 2);
+        var grain = _mesh.Get<IGrainFactory>('a').GetGrain<ISpreadGrain>(1).GetGrainId();
+        await MeshFixture.Eventually("it is active twice", async () =>
+        {
+            foreach (var name in "ab")
+            {
+                var locator = DirectoryOf(name).LocatorOf(grain);
+                await Task.WhenAll(Activations().Select(lost => locator.Unregister(lost.Address, UnregistrationCause.Force)));
+                locator.InvalidateCache(grain);
+                await _mesh.Get<IGrainFactory>(name).GetGrain<ISpreadGrain>(grain).CountCalls();
+            }
+
+            return Activations().Length == 2;
+        });
+
+        await _mesh.StartAsync("c");
+
+        await MeshFixture.Eventually("one activation has ended", () => Activations().Length == 1);
+
+        OrleansDirectory DirectoryOf(char name) => OrleansDirectory.Find(_mesh.Get<IServiceProvider>(name))!;
+        IGrainContext[] Activations() => [.. "ab".SelectMany(name => DirectoryOf(name).Registered).Where(one => one.GrainId == grain)];
     }
 
     private async Task<int> ActiveAsync(char name) => (await _mesh.Get<IGrainFactory>(name).GetGrain<IManagementGrain>(0).GetHosts(onlyActive: true)).Count;
