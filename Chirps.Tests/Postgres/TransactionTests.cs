@@ -385,12 +385,13 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
     [Theory]
     [InlineData("no commit")]
     [InlineData("caught error")]
-    [InlineData("caught outage")]
+    [InlineData("outage")]
     [InlineData("only prepared")]
     [Expects(LogEvent.ConsumerFailed)]
     public async Task A_handler_that_returns_after_a_rollback_of_its_mark_gets_the_message_again(string cause)
     {
-        _hosts.Postgres += static options => options.ConnectionString += ";Application Name=cut-off";
+        var hiding = SharedServer.NewName();
+        _hosts.Postgres += options => options.ConnectionString += $";Search Path={hiding},pg_catalog";
         var mesh = (await _hosts.StartAsync("a"))[0];
         await using var consumer = mesh.Consume<int>("orders", "billing", async (number, message, stop) =>
         {
@@ -403,9 +404,17 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
             {
                 await transaction.CommitAsync(stop);
             }
-            else if (cause == "caught outage")
+            else if (cause == "outage")
             {
-                await connection.ExecuteAsync("select pg_terminate_backend(pid, 5000) from pg_stat_activity where application_name = 'cut-off'", stop);
+                // The node finds this function first, so its first three checks lose their connection.
+                await transaction.RollbackAsync(stop);
+                await connection.ExecuteAsync($"""
+                    create schema {hiding};
+                    create sequence {hiding}.checks;
+                    create function {hiding}.pg_xact_status(xid8) returns text language sql as $$
+                        select pg_terminate_backend(pg_backend_pid()), pg_sleep(60) where nextval('{hiding}.checks') <= 3;
+                        select pg_catalog.pg_xact_status($1) $$
+                    """, stop);
             }
             else if (cause == "only prepared")
             {
