@@ -34,6 +34,7 @@ internal static class PublicCalls
             new("IMesh.RequestAnyAsync", token => mesh.RequestAnyAsync<int, int>(Name, 1, cancellationToken: token), OwnStop),
             new("IMesh.RequestAllAsync", token => ReadAsync(mesh.RequestAllAsync<int, int>(Name, 1, cancellationToken: token)), Done),
             new("IMesh.OpenStreamAsync", token => mesh.OpenStreamAsync(other, Name, token), OwnStop),
+            new("IMesh.UseStreamAsync", token => mesh.UseStreamAsync(other, Name, static _ => Task.CompletedTask, token), OwnStop),
             new("IMesh.SetStateAsync", token => mesh.SetStateAsync("new", 1, null, token), Disposed) { AfterLeave = Done },
             new("IMesh.DeleteStateAsync", token => mesh.DeleteStateAsync(Name, token), Disposed) { AfterLeave = Done },
             new("IMesh.WatchStateAsync", token => ReadAsync(mesh.WatchStateAsync("", withCurrent: true, token)), Done),
