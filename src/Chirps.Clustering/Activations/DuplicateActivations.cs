@@ -5,15 +5,13 @@ namespace Chirps.Clustering;
 
 /// <summary>Ends the second activation of a grain. Orleans' default directory can lose a registration while silos join or stop, and never notices that.</summary>
 /// <remarks>When the cluster has settled, each silo registers its activations again. That restores a lost registration, or names the activation that has taken its place.</remarks>
-internal sealed partial class DuplicateActivations(IServiceProvider services, IClusterMembershipService membership, StopPlan stop, ILogger<DuplicateActivations> logger)
-    : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed partial class DuplicateActivations(IServiceProvider services, IClusterMembershipService membership, HandlerLifeCycle handlers, ILogger<DuplicateActivations> logger)
+    : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>In this time, all silos learn of a change, and hand over their parts of the directory.</summary>
     private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(2);
 
-    private volatile bool _isDisposed; // a failed start has no stop
-
-    private bool IsRunning => !_isDisposed && !stop.HasBegun;
+    private bool IsRunning => !handlers.AreServicesEnding();
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe<DuplicateActivations>(ServiceLifecycleStage.Active, starting =>
     {
@@ -24,8 +22,6 @@ internal sealed partial class DuplicateActivations(IServiceProvider services, IC
 
         return Task.CompletedTask;
     });
-
-    public void Dispose() => _isDisposed = true;
 
     private async Task WatchAsync(OrleansDirectory directory)
     {

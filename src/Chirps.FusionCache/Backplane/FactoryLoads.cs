@@ -19,11 +19,9 @@ internal sealed class FactoryLoads
 
     private readonly AsyncLocal<Load?> _last = new();
     private readonly AsyncLocal<(long At, bool IsTimeout)> _movedToBackground = new();
-    private readonly IFusionCache _cache;
 
     public FactoryLoads(IFusionCache cache)
     {
-        _cache = cache;
         if (!cache.HasDistributedCache)
         {
             cache.Events.FactorySuccess += (_, entry) => _last.Value = new Load(entry.Key, DateTimeOffset.UtcNow.UtcTicks);
@@ -34,7 +32,7 @@ internal sealed class FactoryLoads
         }
     }
 
-    public bool IsAboutLoad(BackplaneMessage message) => message.Action == BackplaneMessageAction.EntrySet && !_cache.HasDistributedCache && _last.Value?.TryMatch(message) == true;
+    public bool IsAboutLoad(BackplaneMessage message) => message.Action == BackplaneMessageAction.EntrySet && _last.Value?.TryMatch(message) == true;
 
     /// <summary>Holds back a notification that has the options of a factory in the background, until the next event tells whether it is about a load.</summary>
     /// <param name="message">The notification.</param>
@@ -43,7 +41,7 @@ internal sealed class FactoryLoads
     /// <param name="loaded">Called otherwise, with the time at which the factory began.</param>
     public bool TryHold(BackplaneMessage message, FusionCacheEntryOptions options, Action publish, Action<long> loaded)
     {
-        var mayBeLoad = message.Action == BackplaneMessageAction.EntrySet && !_cache.HasDistributedCache
+        var mayBeLoad = message.Action == BackplaneMessageAction.EntrySet
             && options is { AllowBackgroundBackplaneOperations: false, ReThrowBackplaneExceptions: false, ReThrowSerializationExceptions: false };
         if (mayBeLoad)
         {

@@ -10,7 +10,7 @@ internal sealed class RecentChanges(FirstLevel firstLevel)
     private const int Slots = 16 * 1024;
 
     private readonly long[] _changedAt = new long[Slots];
-    private readonly int[] _lastHash = new int[Slots];
+    private readonly uint[] _lastHash = new uint[Slots];
 
     public void Add(BackplaneMessage change)
     {
@@ -19,11 +19,12 @@ internal sealed class RecentChanges(FirstLevel firstLevel)
             return;
         }
 
-        Volatile.Write(ref _lastHash[SlotOf(change)], string.GetHashCode(change.CacheKey));
+        var hash = HashOf(change);
+        Volatile.Write(ref _lastHash[hash % Slots], hash);
 
         // A sender's clock that is ahead must not expire every load until then.
         var changedAt = Math.Min(change.Timestamp, DateTimeOffset.UtcNow.UtcTicks);
-        ref var slot = ref _changedAt[SlotOf(change)];
+        ref var slot = ref _changedAt[hash % Slots];
         for (var known = Volatile.Read(ref slot); known < changedAt;)
         {
             known = Interlocked.CompareExchange(ref slot, changedAt, known);
@@ -31,10 +32,10 @@ internal sealed class RecentChanges(FirstLevel firstLevel)
     }
 
     /// <summary>Returns whether the key of a notification may have changed since a time.</summary>
-    public bool MayHaveChanged(BackplaneMessage message, long since) => Volatile.Read(ref _changedAt[SlotOf(message)]) > since;
+    public bool MayHaveChanged(BackplaneMessage message, long since) => Volatile.Read(ref _changedAt[HashOf(message) % Slots]) > since;
 
     /// <summary>Returns whether the key of a notification has changed since its time, and not only another one of its slot.</summary>
-    public bool IsOutdated(BackplaneMessage message) => MayHaveChanged(message, message.Timestamp) && Volatile.Read(ref _lastHash[SlotOf(message)]) == string.GetHashCode(message.CacheKey);
+    public bool IsOutdated(BackplaneMessage message) => MayHaveChanged(message, message.Timestamp) && Volatile.Read(ref _lastHash[HashOf(message) % Slots]) == HashOf(message);
 
-    private static uint SlotOf(BackplaneMessage message) => (uint)string.GetHashCode(message.CacheKey) % Slots;
+    private static uint HashOf(BackplaneMessage message) => (uint)string.GetHashCode(message.CacheKey);
 }
