@@ -44,6 +44,9 @@ internal sealed record RaftFaults
     /// <summary>Whether syncs of one disk are slow for a while.</summary>
     public bool SlowDisks { get; init; }
 
+    /// <summary>What every sync takes in addition, for the first nodes. Unlike the faults, it never ends.</summary>
+    public IReadOnlyList<TimeSpan> SyncTimes { get; init; } = [];
+
     /// <summary>Whether messages to one node are slow for a while.</summary>
     public bool SlowLinks { get; init; }
 

@@ -1,3 +1,4 @@
+using Chirps.Simulation;
 using Chirps.Tests.Simulation;
 using RaftKv.Checking;
 using Xunit.Abstractions;
@@ -32,5 +33,22 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
         });
 
         output.WriteLine($"{leaders} leaders, {applied} entries decided, {operations} operations of clients");
+    }
+
+    [Theory]
+    [InlineData(1000)]
+    [InlineData(400, 400)]
+    [InlineData(0, 1000)]
+    [InlineData(400, 400, 400)]
+    [InlineData(0, 2000, 2000)]
+    [InlineData(2000, 2000, 2000)]
+    [InlineData(0, 300, 1000, 1000, 2000)]
+    public void Voters_elect_a_leader_even_if_their_disks_are_slower_than_the_election_timeout(params int[] syncMilliseconds)
+    {
+        TimeSpan[] times = [.. syncMilliseconds.Select(static time => TimeSpan.FromMilliseconds(time))];
+        var faults = new RaftFaults { Link = SimLink.Healthy, Nodes = times.Length, Voters = times.Length, SyncTimes = times };
+
+        // An election takes three syncs in a row, each of which can wait for one of the other group. Votes can split.
+        Simulate.EachSeed(Simulate.Times(100), seed => Assert.True(new RaftWorld(seed, faults).Elects(within: 3 * ((2 * faults.Settings.Election) + (6 * times.Max())))));
     }
 }

@@ -31,7 +31,8 @@ internal sealed partial class RaftWorld
     }
 
     /// <summary>Returns the duration of a disk sync.</summary>
-    public TimeSpan SyncTime(SimulatedNode node) => TimeSpan.FromMicroseconds(200 + _chance.Next(IsFaulty && node == _slowDisk ? 150_000 : 2_000));
+    public TimeSpan SyncTime(SimulatedNode node)
+        => Faults.SyncTimes.ElementAtOrDefault(node.Number) + TimeSpan.FromMicroseconds(200 + _chance.Next(IsFaulty && node == _slowDisk ? 150_000 : 2_000));
 
     private TimeSpan ExtraDelay(SimulatedNode target)
     {

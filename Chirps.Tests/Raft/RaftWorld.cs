@@ -99,6 +99,14 @@ internal sealed partial class RaftWorld
         }
     }
 
+    /// <summary>Runs without faults, and returns whether each group has got a leader that can serve.</summary>
+    public bool Elects(TimeSpan within)
+    {
+        IsFaulty = false;
+        HealAll();
+        return RunUntil(() => Groups.All(group => Nodes.Any(node => node.Replicas[group].Core.IsReady)), within);
+    }
+
     private void HealAll()
     {
         foreach (var group in Groups)

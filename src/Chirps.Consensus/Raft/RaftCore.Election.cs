@@ -5,7 +5,15 @@ namespace Chirps.Consensus.Raft;
 /// <content>Elections.</content>
 internal sealed partial class RaftCore
 {
+    /// <summary>By how many election timeouts a slow disk can delay the next election, so that one long stall is not followed by a longer wait.</summary>
+    private const int DiskWaitMax = 10;
+
+    private readonly HashSet<VoterId> _preVotes = [];
+
+    /// <summary>The votes for this replica in this term; empty unless it can still be elected. They outlast its timeout, because a slow disk delays every vote by as much.</summary>
     private readonly HashSet<VoterId> _votes = [];
+
+    private MeshInstant _votedAt;
 
     /// <summary>Starts an election now. Safe to call on a mere suspicion that the leader has failed: the pre-vote fails while a majority still hears it.</summary>
     public void Campaign(MeshInstant now)
@@ -23,9 +31,9 @@ internal sealed partial class RaftCore
         }
 
         Role = RaftRole.PreCandidate;
-        _votes.Clear();
-        _votes.Add(Self);
-        if (HasQuorum(_votes))
+        _preVotes.Clear();
+        _preVotes.Add(Self);
+        if (HasQuorum(_preVotes))
         {
             BecomeCandidate(now);
             return;
@@ -61,9 +69,23 @@ internal sealed partial class RaftCore
 
     private void RearmElection(MeshInstant now) => _electionAt = now + ElectionTime + _random.NextDuration(ElectionTime);
 
+    /// <summary>Starts an election, unless the present one still waits for this replica's disk.</summary>
+    private void TimeOut(MeshInstant now)
+    {
+        if (IsStoringVote)
+        {
+            RearmElection(now);
+        }
+        else
+        {
+            Campaign(now);
+        }
+    }
+
     private void ReceivePreVote(MeshInstant now, VoterId from, RaftMessage message)
     {
-        var granted = message.Term > _term && !HasLeader(now) && _log.IsUpToDate(message.LogTerm, message.Index);
+        // The reply would arrive together with the vote that is being stored, and start another election just as this one is won.
+        var granted = message.Term > _term && !IsStoringVote && !HasLeader(now) && _log.IsUpToDate(message.LogTerm, message.Index);
         Answer(from, granted
             ? new RaftMessage(MessageKind.PreVoteReply, message.Term)
             : new RaftMessage(MessageKind.PreVoteReply, _term) { Refused = true });
@@ -71,7 +93,7 @@ internal sealed partial class RaftCore
 
     private void ReceivePreVoteReply(MeshInstant now, VoterId from, RaftMessage message)
     {
-        if (Role == RaftRole.PreCandidate && message.Term == _term + 1 && _votes.Add(from) && HasQuorum(_votes))
+        if (Role == RaftRole.PreCandidate && message.Term == _term + 1 && _preVotes.Add(from) && HasQuorum(_preVotes))
         {
             BecomeCandidate(now);
         }
@@ -83,7 +105,7 @@ internal sealed partial class RaftCore
     {
         Role = RaftRole.Candidate;
         _term++;
-        _vote = Self;
+        (_vote, _votedAt) = (Self, now);
         EarlierLeaderUntil = _heardAt;
         _hardChanged = true;
         _votes.Clear();
@@ -105,14 +127,14 @@ internal sealed partial class RaftCore
         }
 
         _hardChanged |= _vote != from;
-        _vote = from;
+        (_vote, _votedAt) = (from, now);
         RearmElection(now);
         SendAfterPersist(from, new RaftMessage(MessageKind.VoteReply, _term) { Hint = (ulong)(now - _heardAt).Ticks });
     }
 
     private void ReceiveVoteReply(MeshInstant now, VoterId from, RaftMessage message)
     {
-        if (Role == RaftRole.Candidate && !message.Refused && _votes.Add(from))
+        if (_votes.Contains(Self) && !message.Refused && _votes.Add(from))
         {
             // The reply took some time to arrive, so this instant is too late rather than too early, which is safe.
             EarlierLeaderUntil = MeshInstant.Max(EarlierLeaderUntil, now - TimeSpan.FromTicks((long)Math.Min(message.Hint, (ulong)TimeSpan.TicksPerDay)));
@@ -120,9 +142,17 @@ internal sealed partial class RaftCore
         }
     }
 
+    /// <summary>The others learn of the vote only now. If their disks are as slow, they need up to two such syncs for their own: a running one, and the next.</summary>
+    private void VoteStored(MeshInstant now)
+    {
+        var (wait, longest) = ((now - _votedAt) * 2, _settings.Election * DiskWaitMax);
+        RearmElection(now + (wait < longest ? wait : longest));
+        LeadIfElected(now); // a single voter gets no replies: it is elected when its own vote is stored
+    }
+
     private void LeadIfElected(MeshInstant now)
     {
-        if (Role == RaftRole.Candidate && HasQuorum(_votes))
+        if (HasQuorum(_votes))
         {
             BecomeLeader(now);
         }
@@ -131,6 +161,7 @@ internal sealed partial class RaftCore
     private void BecomeLeader(MeshInstant now)
     {
         Role = RaftRole.Leader;
+        _votes.Clear();
         (_leader, _isQuiet, _leaderIsQuiet, _resignsUntil) = (Self, false, false, null);
         _progress.Clear();
         foreach (var peer in Peers())
@@ -163,6 +194,7 @@ internal sealed partial class RaftCore
         }
 
         Role = RaftRole.Follower;
+        _votes.Clear();
         _leader = leader;
     }
 

@@ -139,6 +139,9 @@ internal sealed partial class RaftCore
     /// <summary>When <see cref="Advance"/> is due.</summary>
     public MeshInstant NextDeadline => Role == RaftRole.Leader ? MeshInstant.Min(_heartbeatAt, _quorumAt) : _electionAt;
 
+    /// <summary>Whether the term or the vote has changed, and is not on disk yet.</summary>
+    private bool IsStoringVote => _hardChanged || _hardPending > 0;
+
     /// <summary>Handles the timeouts that are due.</summary>
     public void Advance(MeshInstant now)
     {
@@ -146,7 +149,7 @@ internal sealed partial class RaftCore
         {
             if (now >= _electionAt)
             {
-                Campaign(now);
+                TimeOut(now);
             }
 
             return;
@@ -244,9 +247,9 @@ internal sealed partial class RaftCore
     public void Persisted(MeshInstant now, PersistRequest request)
     {
         _hardPending -= request.Hard is null ? 0 : 1;
-        if (request.Hard == new HardState(_term, Self))
+        if (!_vote.IsDefault && request.Hard == new HardState(_term, _vote))
         {
-            LeadIfElected(now); // a single voter gets no replies: it is elected when its own vote is stored
+            VoteStored(now);
         }
 
         if (request.Entries.Count > 0)
@@ -338,7 +341,7 @@ internal sealed partial class RaftCore
     /// <summary>Sends a message that does not depend on unsaved entries. It waits for the disk only if the term or the vote has changed.</summary>
     private void Answer(VoterId to, RaftMessage message)
     {
-        if (_hardChanged || _hardPending > 0)
+        if (IsStoringVote)
         {
             _afterPersist.Add(new Outbound(to, message));
         }
