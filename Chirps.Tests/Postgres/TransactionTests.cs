@@ -386,6 +386,7 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
     [InlineData("no commit")]
     [InlineData("caught error")]
     [InlineData("outage")]
+    [InlineData("canceled check")]
     [InlineData("only prepared")]
     [Expects(LogEvent.ConsumerFailed)]
     public async Task A_handler_that_returns_after_a_rollback_of_its_mark_gets_the_message_again(string cause)
@@ -404,15 +405,16 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
             {
                 await transaction.CommitAsync(stop);
             }
-            else if (cause == "outage")
+            else if (cause is "outage" or "canceled check")
             {
-                // The node finds this function first, so its first three checks lose their connection.
+                // The node finds this function first, so its first three checks are interrupted.
+                var interrupt = cause == "outage" ? "pg_terminate_backend" : "pg_cancel_backend";
                 await transaction.RollbackAsync(stop);
                 await connection.ExecuteAsync($"""
                     create schema {hiding};
                     create sequence {hiding}.checks;
                     create function {hiding}.pg_xact_status(xid8) returns text language sql as $$
-                        select pg_terminate_backend(pg_backend_pid()), pg_sleep(60) where nextval('{hiding}.checks') <= 3;
+                        select {interrupt}(pg_backend_pid()), pg_sleep(60) where nextval('{hiding}.checks') <= 3;
                         select pg_catalog.pg_xact_status($1) $$
                     """, stop);
             }

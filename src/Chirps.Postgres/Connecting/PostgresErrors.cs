@@ -11,6 +11,10 @@ internal static class PostgresErrors
         is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.UndefinedFunction or PostgresErrorCodes.InvalidSchemaName
         or PostgresErrorCodes.SerializationFailure;
 
+    /// <summary>Whether the server would refuse the statement again. It may accept one that was canceled, or lacked memory.</summary>
+    public static bool IsLastingRefusal(StoreException failure)
+        => failure is { IsRefusal: true, InnerException: not (PostgresException { IsTransient: true } or PostgresException { SqlState: PostgresErrorCodes.QueryCanceled }) };
+
     /// <summary>Converts the failure of a statement.</summary>
     public static StoreException Translate(Exception failure, bool isWrite) => failure switch
     {

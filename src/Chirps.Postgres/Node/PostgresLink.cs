@@ -128,9 +128,9 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
             {
                 return await _store!.IsUncommittedAsync(transaction, cancellationToken).ConfigureAwait(false);
             }
-            catch (StoreException failure) when (failure.IsRefusal)
+            catch (StoreException failure) when (PostgresErrors.IsLastingRefusal(failure))
             {
-                return false;
+                return false; // if the role may not ask, every message would become a dead letter
             }
             catch (StoreException)
             {
