@@ -125,9 +125,9 @@ public sealed class HubFailureTests
     }
 
     [Fact]
-    [Expects(LogEvent.RejectedByMembers)]
+    [Expects(LogEvent.RejectedByMembers, LogEvent.HubAdditionsLost)]
     [Trait("Group", "waits")]
-    public async Task A_removal_from_a_group_reaches_an_instance_that_was_taken_for_dead()
+    public async Task A_removal_from_a_group_reaches_an_instance_that_was_taken_for_dead_and_an_addition_is_reported()
     {
         await using var mesh = await WebMesh.StartAsync(detectsFailures: true);
         await using var client = await PipeClient.ConnectAsync(mesh.Get<HubLifetimeManager<RoomHub>>(2));
@@ -137,9 +137,11 @@ public sealed class HubFailureTests
         mesh.Nodes.Partition(2);
         await mesh.Nodes.SeenAsync(0, 2, MemberState.Dead);
 
+        await mesh.Hub(0).Groups.AddToGroupAsync(client.Id, "hall");
         await mesh.Hub(0).Groups.RemoveFromGroupAsync(client.Id, "room");
         mesh.Nodes.Heal();
 
         await Expect.Eventually(() => interest.Count < withRoom, "its instance no longer has a client in the group");
+        Assert.Equal(1, mesh.CountLogged(0, "may be missing from those groups"));
     }
 }

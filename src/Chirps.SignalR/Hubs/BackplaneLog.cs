@@ -23,4 +23,7 @@ internal sealed partial class BackplaneLog(ILogger logger)
 
     [LoggerMessage(7006, LogLevel.Warning, "{Member} was taken for dead, and gets only the first {Count} removals from SignalR groups of that time. Its clients may still be in those groups")]
     public partial void LogRemovalsLost(NodeId member, int count);
+
+    [LoggerMessage(7007, LogLevel.Warning, "{Member} was taken for dead while additions to SignalR groups found no connection. Its clients may be missing from those groups")]
+    public partial void LogAdditionsLost(NodeId member);
 }

@@ -74,9 +74,9 @@ internal sealed class FrameSender(IMesh mesh, HubTopics topics, UnconfirmedFrame
     }
 
     /// <summary>Sends a frame, and repeats it if it belongs to a call. The other node cannot notice that its queue was full, or that this node considered it dead for a moment.</summary>
-    public async Task DeliverAsync(NodeId node, Frame frame)
+    public async Task DeliverAsync(NodeId node, Frame frame, Func<bool>? isWanted = null)
     {
-        for (var attempt = 0; attempt < AttemptsMax; attempt++)
+        for (var attempt = 0; attempt < AttemptsMax && isWanted?.Invoke() != false; attempt++)
         {
             var receipt = await SendToAsync(node, FrameCodec.Write(frame)).ConfigureAwait(false);
             if (receipt.IsAccepted || frame.CallId.Length == 0 || receipt.Reason is SendFailure.NoSubscriber or SendFailure.Stopping or SendFailure.PeerRestarted)

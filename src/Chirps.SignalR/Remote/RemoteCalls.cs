@@ -10,12 +10,12 @@ internal sealed class RemoteCalls : IDisposable
     private readonly NodeId _self;
     private readonly FrameSender _sender;
     private readonly ConcurrentDictionary<string, RemoteCall> _calls = new(StringComparer.Ordinal);
-    private readonly MissedRemovals _missed;
+    private readonly MissedGroupChanges _missed;
     private readonly CancellationTokenSource _disposed = new();
 
     public RemoteCalls(IMesh mesh, FrameSender sender, BackplaneLog log)
     {
-        (_mesh, _self, _sender, _missed) = (mesh, mesh.Self.Id, sender, new MissedRemovals(log));
+        (_mesh, _self, _sender, _missed) = (mesh, mesh.Self.Id, sender, new MissedGroupChanges(log));
         _ = WatchMembersAsync();
     }
 
@@ -55,7 +55,7 @@ internal sealed class RemoteCalls : IDisposable
             _ = SendAsync(call, frame, location);
             ObserveMembers(call); // the watcher may have passed before the call was added
             var reply = await call.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
-            if (reply is null && location is null && frame.Kind == FrameKind.Leave)
+            if (reply is null && location is null && frame.Kind is FrameKind.Join or FrameKind.Leave)
             {
                 _missed.Add(frame, members);
                 RepeatRemovals();
@@ -105,7 +105,7 @@ internal sealed class RemoteCalls : IDisposable
         }
     }
 
-    private void RepeatRemovals() => _missed.TakeDue(_mesh.Members).ForEach(due => _ = _sender.DeliverAsync(due.Member, due.Removal));
+    private void RepeatRemovals() => _missed.SendDue(_mesh.Members, _sender.DeliverAsync);
 
     private void ObserveMembers(RemoteCall call)
     {

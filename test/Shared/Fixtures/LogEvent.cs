@@ -140,6 +140,7 @@ internal static class LogEvent
     public const int ProgressNotStored = 4111;
     public const int ImplicitClassDoesNotFit = 4115;
     public const int DurableProviderUnsupported = 4114;
+    public const int RewindInterrupted = 4116;
     public const int SiloWithoutNode = 4127;
     public const int SilosInOtherMesh = 4129;
     public const int ClusterNameInUse = 4133;
@@ -193,4 +194,5 @@ internal static class LogEvent
     public const int HubFrameUnreadable = 7003;
     public const int HubGap = 7004;
     public const int HubClosedAfterGap = 7005;
+    public const int HubAdditionsLost = 7007;
 }
