@@ -31,6 +31,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     private int _most = 1; // messages that the next call may carry
     private volatile ulong[]? _done;
     private volatile bool _isDisposed;
+    private volatile bool _isRewinding = name is null && start.Positions is null;
 
     public StreamId Stream { get; } = stream;
 
@@ -46,6 +47,9 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     /// <summary>Messages that are stored and not delivered yet.</summary>
     public long Lag => (_feed?.Lag ?? 0) + Taken;
 
+    /// <summary>Whether it began in the past, has not caught up since, and has no name under which another cursor could continue.</summary>
+    public bool IsInUnnamedRewind => _isRewinding && Lag > (_current is { FailingSince: null } call ? call.End - _next : 0); // a running call still ends
+
     private int Taken => Math.Max(0, _messages.Length - _next);
 
     public bool MoveNext()
@@ -57,6 +61,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
             return false;
         }
 
+        _isRewinding = _isRewinding && (_done is null || Lag > 0);
         DropRevoked();
         if (cache.IsStopped || (_next == _messages.Length && !Take(feed)) || _messages[_next].Item.Share is { Claim.IsActive: false })
         {

@@ -11,6 +11,9 @@ namespace Chirps.Grains.DurableStream;
 internal sealed partial class DurableFailureHandler(
     Func<DurableCache?> cache, SilentClients silentClients, HandlerLifeCycle? lifeCycle, DurableStreamOptions options, DurableStreamMetrics metrics, ILogger log) : IStreamFailureHandler
 {
+    /// <summary>Orleans repeats a message at once after it has given up, which would keep a core busy for all of a stop.</summary>
+    private static readonly TimeSpan _pauseInStop = TimeSpan.FromMilliseconds(200);
+
     public bool ShouldFaultSubsriptionOnError => false;
 
     public async Task OnDeliveryFailure(GuidId subscriptionId, string streamProviderName, StreamId streamIdentity, StreamSequenceToken? sequenceToken)
@@ -27,7 +30,13 @@ internal sealed partial class DurableFailureHandler(
             return;
         }
 
-        if (call.IsWithdrawn || lifeCycle?.AreServicesEnding() == true || await silentClients.ExplainsAsync(call, subscriptionId))
+        if (!call.IsWithdrawn && lifeCycle?.AreServicesEnding() == true)
+        {
+            call.IsRepeated = true;
+            await Task.Delay(_pauseInStop);
+        }
+
+        if (call.IsWithdrawn || await silentClients.ExplainsAsync(call, subscriptionId))
         {
             call.IsRepeated = true;
             return;

@@ -1,11 +1,14 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Node;
 using Chirps.Tests.StreamProvider;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Metadata;
 using Orleans.Streams;
 using Orleans.Streams.Core;
@@ -94,28 +97,57 @@ public sealed class DurableMistakeTests
     [Fact]
     [Expects("Orleans")]
     [Trait("Group", "waits")]
-    public async Task A_subscriber_that_fails_while_its_host_stops_makes_no_dead_letter()
+    public async Task A_subscriber_that_fails_while_its_host_stops_is_retried_with_pauses_and_makes_no_dead_letter()
     {
         await using var hosts = new MeshHosts();
         var host = hosts.Build("a", HostKind.Silo, configure: static options => options.Backends.Iggy.StreamRetry.AttemptsMax = 1);
         await host.StartAsync();
         var channels = host.Services.GetRequiredService<IDurableChannels>();
-        var orders = host.Services.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
-        var attempts = 0;
+        var orders = OrdersOf(host);
+        var attempts = new ConcurrentQueue<long>();
         await orders.SubscribeAsync(HandleAsync, DurableToken.Resume("billing"));
 
         await orders.OnNextAsync(DurableCluster.Entry(1));
 
-        await MeshFixture.Eventually("it is tried again or given up", async () => attempts > 1 || await channels.FindAsync("orders.dead") is not null);
+        await MeshFixture.Eventually("it is tried again or given up", async () => attempts.Count == 4 || await channels.FindAsync("orders.dead") is not null);
         Assert.Null(await channels.FindAsync("orders.dead"));
+        Assert.All(attempts.Zip(attempts.Skip(1), Stopwatch.GetElapsedTime), static pause => Assert.True(pause.TotalMilliseconds > 100, $"repeated after {pause}"));
         await host.StopAsync();
 
         Task HandleAsync(DurableEntry order, StreamSequenceToken? token)
         {
             host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-            return Interlocked.Increment(ref attempts) == 1 ? throw new ObjectDisposedException("database") : Task.CompletedTask;
+            attempts.Enqueue(Stopwatch.GetTimestamp());
+            return attempts.Count < 4 ? throw new ObjectDisposedException("database") : Task.CompletedTask;
         }
     }
+
+    [Theory]
+    [InlineData(false, 0, 1)]
+    [InlineData(false, 3, 0)]
+    [InlineData(true, 0, 0)]
+    [Expects("Orleans", LogEvent.RewindInterrupted)]
+    [Trait("Group", "waits")]
+    public async Task A_stop_warns_of_a_rewind_that_has_no_name_and_has_not_ended(bool isNamed, int handled, int warnings)
+    {
+        var (log, calls) = (new RecordingLogger(), 0);
+        await using var hosts = new MeshHosts();
+        var host = hosts.Build("a", HostKind.Silo, services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log)));
+        await host.StartAsync();
+        var orders = OrdersOf(host);
+        await orders.OnNextBatchAsync(Enumerable.Range(0, 3).Select(static number => DurableCluster.Entry(number)));
+        await orders.SubscribeAsync(HandleAsync, isNamed ? DurableToken.Resume("billing") : DurableToken.Beginning);
+        await MeshFixture.Eventually("it fails or has all", () => calls >= Math.Max(1, handled));
+
+        await host.StopAsync();
+
+        Assert.Equal(warnings, log.At(LogLevel.Warning).Count(static line => line.Contains("of its rewind left", StringComparison.Ordinal)));
+
+        Task HandleAsync(DurableEntry order, StreamSequenceToken? token) => Interlocked.Increment(ref calls) > handled ? throw new IOException("database") : Task.CompletedTask;
+    }
+
+    private static IAsyncStream<DurableEntry> OrdersOf(IHost host)
+        => host.Services.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
 
     private static IAsyncStream<T> Durable<T>(StreamCluster cluster, StreamId id)
         => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<T>(id);
