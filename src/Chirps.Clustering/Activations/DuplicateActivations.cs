@@ -8,8 +8,13 @@ namespace Chirps.Clustering;
 internal sealed partial class DuplicateActivations(IServiceProvider services, IClusterMembershipService membership, HandlerLifeCycle handlers, ILogger<DuplicateActivations> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
+    /// <summary>Checks fail from the crash of a silo until Orleans has declared it dead. This many take longer than that.</summary>
+    private const int QuietFailures = 60;
+
     /// <summary>In this time, all silos learn of a change, and hand over their parts of the directory.</summary>
     private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(2);
+
+    private int _failures;
 
     private bool IsRunning => !handlers.AreServicesEnding();
 
@@ -18,6 +23,10 @@ internal sealed partial class DuplicateActivations(IServiceProvider services, IC
         if (OrleansDirectory.Find(services) is { } directory)
         {
             _ = WatchAsync(directory);
+        }
+        else
+        {
+            LogNotChecked("this version of Orleans has other internal types");
         }
 
         return Task.CompletedTask;
@@ -51,14 +60,24 @@ internal sealed partial class DuplicateActivations(IServiceProvider services, IC
                 }
             }
 
+            _failures = 0;
             return true;
         }
-        catch (Exception)
+        catch (Exception exception)
         {
-            return false; // a silo has just failed, so the check is repeated
+            _failures++;
+            if (_failures == QuietFailures)
+            {
+                LogNotChecked(exception.Message);
+            }
+
+            return false;
         }
     }
 
     [LoggerMessage(4164, LogLevel.Information, "Deactivated grain {Grain} on this silo, because Orleans has also activated it on {Other}")]
     private partial void LogDuplicate(GrainId grain, SiloAddress other);
+
+    [LoggerMessage(4165, LogLevel.Warning, "This silo cannot check whether its grains are also active on another one: {Reason}")]
+    private partial void LogNotChecked(string reason);
 }
