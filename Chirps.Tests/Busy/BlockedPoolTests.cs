@@ -46,6 +46,20 @@ public sealed class BlockedPoolTests : IDisposable
         Assert.Contains("They continue with a claim timeout of 16 s", printed, StringComparison.Ordinal);
     }
 
+    [Fact]
+    [NeedsLinux]
+    public async Task A_restarted_consumer_does_not_wait_for_the_longer_claim_of_its_former_process()
+    {
+        var crashed = Start(_directory, [nameof(BusyProgram.StuckConsumer), "--Chirps:Backends:Iggy:ClaimTimeout=120s"]);
+        await AllPrintAsync([crashed], "handling");
+        crashed.Kill();
+        await crashed.ExitCodeAsync(_runTimeout);
+
+        var restarted = Start(_directory, [nameof(BusyProgram.StuckConsumer)]);
+
+        await AllPrintAsync([restarted], "handling");
+    }
+
     private static bool Has(ProgramProcess program, string text) => program.Printed.Contains(text, StringComparison.Ordinal);
 
     private static async Task AllPrintAsync(ProgramProcess[] programs, string text)

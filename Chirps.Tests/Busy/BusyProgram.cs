@@ -33,6 +33,7 @@ internal static class BusyProgram
             nameof(Locks) => Locks,
             nameof(Cache) => Cache,
             nameof(ByteStream) => ByteStream,
+            nameof(StuckConsumer) => StuckConsumer,
             _ => Consumer,
         };
         Console.WriteLine(run(arguments[1..]));
@@ -140,6 +141,20 @@ internal static class BusyProgram
         });
         mesh.PublishAsync("jobs", 1).AsTask().Wait();
         return $"handled={handled.Task.Wait(2 * _timeout)}";
+    }
+
+    /// <summary>Consumes a message, and never finishes it.</summary>
+    public static string StuckConsumer(string[] settings)
+    {
+        var mesh = Start(settings, static _ => { }).GetRequiredService<IMesh>();
+        mesh.Consume<int>("jobs", "workers", static (_, _, canceled) =>
+        {
+            Console.WriteLine("handling");
+            return new ValueTask(Task.Delay(Timeout.Infinite, canceled));
+        });
+        mesh.PublishAsync("jobs", 1, new SendOptions(OrderingKey: "one")).AsTask().Wait();
+        Thread.Sleep(4 * _timeout);
+        return "not killed";
     }
 
     private static IServiceProvider Start(string[] settings, Action<IServiceCollection> add)

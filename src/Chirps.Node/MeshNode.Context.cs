@@ -28,6 +28,8 @@ public sealed partial class MeshNode : INodeContext
 
     MemberId INodeContext.Self => _claim.Self;
 
+    string? INodeContext.Place => _claim.Place;
+
     MeshOptions INodeContext.Options => _options;
 
     TlsMaterial INodeContext.Material => Certificates.Material;

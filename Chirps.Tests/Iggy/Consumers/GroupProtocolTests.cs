@@ -214,6 +214,14 @@ public sealed class GroupProtocolTests
         Assert.Equal(ofSession, timeouts.Current);
     }
 
+    [Theory]
+    [InlineData("here", "here", "2", true)]
+    [InlineData("here", "here", "1", false)]
+    [InlineData("here", "on a copy", "2", false)]
+    [InlineData(null, null, "2", false)]
+    public void Only_another_process_with_the_same_lock_knows_that_a_session_has_ended(string? place, string? laterPlace, string laterProcess, bool knows)
+        => Assert.Equal(knows, new GroupSessionIds(laterPlace, laterProcess).IsOfFormerProcess(new GroupSessionIds(place, "1").Next()));
+
     [Fact]
     public void An_entry_that_arrives_after_the_last_member_has_left_does_not_renew_the_session()
     {

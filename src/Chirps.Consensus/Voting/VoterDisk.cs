@@ -119,7 +119,7 @@ internal sealed class VoterDisk
     {
         lock (_moving)
         {
-            var (place, stored) = (DirectoryPlace.Of(_directory), VoterFiles.Read(_directory, VoterFiles.SessionFile).Text);
+            var (place, stored) = (FilePlace.Of(_directory), VoterFiles.Read(_directory, VoterFiles.SessionFile).Text);
             Write(VoterFiles.SessionFile, $"{session:N} {place}");
             return stored.Split(' ') is [var id, var writtenAt] && writtenAt == place && Guid.TryParse(id, out var former) ? former : Guid.Empty;
         }

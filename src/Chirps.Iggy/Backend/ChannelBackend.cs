@@ -204,6 +204,9 @@ internal sealed class ChannelBackend(
     /// <inheritdoc cref="PoolProbe.Delay"/>
     internal TimeSpan PoolDelay => node.Pool.Delay;
 
+    /// <inheritdoc cref="INodeContext.Place"/>
+    internal string? Place => node.Place;
+
     /// <summary>Tells the members that this node stops. A store on its temporary disk then begins to move, while the application finishes its work.</summary>
     internal void BeginStop() => _candidacy?.SetStopping();
 

@@ -32,7 +32,8 @@ internal sealed partial class GroupSession
     {
         _services = services;
         _timeouts = new ClaimTimeouts((long)services.ClaimTimeout.TotalMilliseconds);
-        _participant = new GroupParticipant(_timeouts.Current, static () => Guid.NewGuid().ToString("N")[16..]);
+        var ids = new GroupSessionIds(services.Backend()?.Place, GroupSessionIds.ThisProcess);
+        _participant = new GroupParticipant(_timeouts.Current, ids.Next) { IsOfFormerProcess = ids.IsOfFormerProcess };
     }
 
     /// <summary>Raised when members, grants, <see cref="IsFresh"/> or <see cref="HasLapsed"/> change.</summary>

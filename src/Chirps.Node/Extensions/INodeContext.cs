@@ -20,6 +20,9 @@ internal interface INodeContext : IMeshNode
     /// <summary>The name of this node.</summary>
     MemberId Self { get; }
 
+    /// <summary>Names the lock of this node, so any other node with the same place has ended. It is <see langword="null"/> where the system cannot prove that.</summary>
+    string? Place { get; }
+
     /// <summary>The configuration. A reload changes it in place.</summary>
     MeshOptions Options { get; }
 

@@ -24,10 +24,14 @@ internal sealed class NodeClaim : IDisposable
         Self = self;
         _lock = held;
         Identity = new FileIdentity(held.Name);
+        Place = held.Error == 0 && FilePlace.Of(held.Name) is { } file ? $"{self}/{file}" : null;
     }
 
     /// <summary>The claimed name.</summary>
     public MemberId Self { get; }
+
+    /// <inheritdoc cref="INodeContext.Place" />
+    public string? Place { get; }
 
     /// <summary>The locked file.</summary>
     public FileIdentity Identity { get; }

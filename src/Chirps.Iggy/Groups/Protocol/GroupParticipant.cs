@@ -56,6 +56,9 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     /// <summary>The timeout of the next session. Others keep that of a session's first entry, so if it differs, all partitions are released and a new session begins.</summary>
     public long NextTimeout { get; set; } = timeout;
 
+    /// <summary>Returns whether a session is that of a process which this one has replaced. A longer timeout of such a session does not apply.</summary>
+    public Func<string, bool> IsOfFormerProcess { get; init; } = static _ => false;
+
     public IReadOnlyList<LocalMember> Members => _members;
 
     /// <summary>When <see cref="TakeEntry"/> must be called at the latest.</summary>
@@ -406,7 +409,8 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         var changes = new List<GroupChange>();
         foreach (var session in state.Sessions.Values.Where(session => session.Id != _session && IsListening(now)))
         {
-            var due = Math.Max(_heardAt.GetValueOrDefault(session.Id), _listeningSince) + session.Timeout;
+            var silence = session.Timeout > Timeout && IsOfFormerProcess(session.Id) ? Timeout : session.Timeout;
+            var due = Math.Max(_heardAt.GetValueOrDefault(session.Id), _listeningSince) + silence;
             if (now >= due)
             {
                 changes.Add(new GroupChange(GroupChange.Expire) { Session = session.Id, Sequence = session.Sequence });
