@@ -34,6 +34,7 @@ internal sealed partial class DurableFailureHandler(
         {
             call.IsRepeated = true;
             await Task.Delay(_pauseInStop);
+            return;
         }
 
         if (call.IsWithdrawn || await silentClients.ExplainsAsync(call, subscriptionId))

@@ -153,7 +153,7 @@ internal static class BusyProgram
             return new ValueTask(Task.Delay(Timeout.Infinite, canceled));
         });
         mesh.PublishAsync("jobs", 1, new SendOptions(OrderingKey: "one")).AsTask().Wait();
-        Thread.Sleep(4 * _timeout);
+        Thread.Sleep(4 * _timeout); // the test kills this process; the limit only ends one that is left behind
         return "not killed";
     }
 

@@ -40,7 +40,8 @@ internal sealed class MissedGroupChanges(BackplaneLog log)
     /// <summary>Forgets the removal that an addition replaces.</summary>
     public void Forget(Frame addition)
     {
-        foreach (var changes in _missed.Values.Concat(_sending.Keys))
+        // Values and Keys would take all locks of their dictionaries, for every addition.
+        foreach (var changes in _missed.Select(static one => one.Value).Concat(_sending.Select(static one => one.Key)))
         {
             changes.Removals.TryRemove((addition.Target, addition.Text), out _);
         }
