@@ -39,7 +39,8 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
     public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) => Task.FromResult<IStreamFailureHandler>(new DurableFailureHandler(
         () => _caches.GetValueOrDefault(queueId), new SilentClients(services, Name), services.GetService<HandlerLifeCycle>(), options, metrics, loggers.CreateLogger<DurableFailureHandler>()));
 
-    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => new DurableReceiver(_caches[queueId], _watch, _implicit, _mapper, queueId, loggers.CreateLogger<DurableReceiver>());
+    public IQueueAdapterReceiver CreateReceiver(QueueId queueId)
+        => new DurableReceiver(_caches[queueId], _watch, _implicit, services.GetRequiredService<SubscriptionReaders>(), _mapper, queueId, loggers.CreateLogger<DurableReceiver>());
 
     /// <summary>Publishes events. Completes when the server has stored all of them.</summary>
     /// <exception cref="DurablePublishException">Not all events were stored, or that is unknown.</exception>

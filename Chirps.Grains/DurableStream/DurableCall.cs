@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Chirps.Grains.Delivery;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Consumers;
 using Orleans.Streams;
 
@@ -13,6 +14,9 @@ namespace Chirps.Grains.DurableStream;
 [Immutable]
 internal sealed class DurableCall : StreamCall, IDurableDelivery
 {
+    /// <summary>The position among the arguments of Orleans' delivery call.</summary>
+    private const int BatchArgument = 2;
+
     private readonly DurableMessage[] _messages;
     private readonly Func<bool> _hasCursorEnded;
     private long _attemptStart;
@@ -34,6 +38,14 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
     public DurableToken Token { get; private set; }
 
     public override StreamSequenceToken SequenceToken => Token;
+
+    public DurableCursor? Cursor { get; init; }
+
+    /// <summary>Its first unfinished message.</summary>
+    public ChannelItem Item => _messages[First].Item;
+
+    /// <summary>Set after the first failure.</summary>
+    public SiloCrashes? SiloCrashes { get; set; }
 
     /// <summary>The duration of the last attempt, once Orleans has given up the call.</summary>
     public TimeSpan FailedAfter { get; private set; }
@@ -57,14 +69,31 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
     public bool IsWithdrawn => IsRepeated || _hasCursorEnded() || _messages[Current].Item.Share is { Claim.IsActive: false };
 
     /// <summary>Whether its message has ended so many processes that it becomes a dead letter without another attempt. Such a message is alone in its call.</summary>
-    public bool HasCrashedTooOften => _messages[First].Item is { Share: { } share } item && share.CrashesOf(item) >= OwnedPartition.CrashesMax;
+    public bool HasCrashedTooOften { get => field || Item.Share?.CrashesOf(Item) >= OwnedPartition.CrashesMax; set; }
 
     object IDurableDelivery.Identity => this;
 
     bool IDurableDelivery.StaysUnread(bool isSilo) => !WasRead && (!isSilo || Token.IsNamed);
 
-    /// <summary>Records that an attempt has failed, and this process has survived it.</summary>
-    public void Survive() => _messages[Current].Item.Share?.Fail(_messages[Current].Item);
+    /// <returns><see langword="null"/> for any other call to a subscriber.</returns>
+    public static DurableCall? Of(IGrainCallContext context) => context.Request.GetArgumentCount() > BatchArgument ? context.Request.GetArgument(BatchArgument) as DurableCall : null;
+
+    /// <summary>Records that an attempt has failed. That ends a series of crashes, unless it has ended another silo.</summary>
+    public void Survive()
+    {
+        if (SiloCrashes is not { Count: > 0 })
+        {
+            _messages[Current].Item.Share?.Fail(_messages[Current].Item);
+        }
+    }
+
+    public void ThrowIfCrashedTooOften()
+    {
+        if (HasCrashedTooOften)
+        {
+            throw new CrashedHandlerException(OwnedPartition.CrashesMax);
+        }
+    }
 
     /// <summary>Ends Orleans' attempts if the call is withdrawn.</summary>
     public void ThrowIfWithdrawn()
@@ -83,11 +112,7 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
             ThrowIfWithdrawn();
         }
 
-        if (HasCrashedTooOften)
-        {
-            throw new CrashedHandlerException(OwnedPartition.CrashesMax);
-        }
-
+        ThrowIfCrashedTooOften();
         _wasRead = false;
         _attemptStart = Stopwatch.GetTimestamp();
         return base.ImportRequestContext();

@@ -31,12 +31,15 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     private int _most = 1; // messages that the next call may carry
     private volatile ulong[]? _done;
     private volatile bool _isDisposed;
-    private volatile bool _isRewinding = name is null && start.Positions is null;
+    private volatile bool _isRewinding = name is null && start is { Positions: null, Reader: null };
 
     public StreamId Stream { get; } = stream;
 
     /// <summary>The name under which the cache stores progress; null when it does not. The feed stores that of a group.</summary>
-    public string? Name { get; } = DurableToken.GroupOf(name) is null ? name : null;
+    public string? Name { get; private set; } = DurableToken.GroupOf(name) is null ? name : null;
+
+    /// <summary>Whether the name is from <see cref="SubscriptionReaders"/>.</summary>
+    public bool HasOwnReader { get; private set; }
 
     /// <summary>The offset behind the delivered messages, per partition. At first, where reading started; null before that is known.</summary>
     public ulong[]? Done => (cache.IsStopped ? DoneOfCurrent() : null) ?? _done ?? _feed?.Begin;
@@ -68,10 +71,15 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
             return false;
         }
 
-        (_current, _begun) = (new DurableCall(Stream, _messages, _next, Math.Min(_messages.Length, _next + _most), HasEnded), Stopwatch.GetTimestamp());
+        (_current, _begun) = (new DurableCall(Stream, _messages, _next, Math.Min(_messages.Length, _next + _most), HasEnded) { Cursor = this }, Stopwatch.GetTimestamp());
         DurableBackoff.CurrentCall = _current;
         return true;
     }
+
+    public void UseOwnReader(string reader) => (Name, HasOwnReader, _isRewinding) = (reader, true, false);
+
+    /// <summary>Returns the guard of a message that was stored before this silo began to read. A group counts its crashes itself.</summary>
+    public BacklogGuard? BacklogOf(ChannelItem item) => item.Share is null && cache.Backlogs.TryGetValue(Stream, out var backlog) && backlog.Contains(item.Partition, item.Offset) ? backlog : null;
 
     public IBatchContainer GetCurrent(out Exception exception)
     {

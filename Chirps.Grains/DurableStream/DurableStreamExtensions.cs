@@ -22,6 +22,7 @@ public static class DurableStreamExtensions
         StreamStop.AddTo(silo.Services);
         DurableDeliveryFilter.AddTo(silo.Services, isSilo: true);
         silo.Services.TryAddSingleton<LateClients>();
+        silo.Services.TryAddSingleton<SubscriptionReaders>();
         AddOutgoingFilters(silo.Services);
         silo.Services.TryAddSingleton<OrleansStreams>();
         silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, SubscriptionFilter>());
@@ -65,8 +66,11 @@ public static class DurableStreamExtensions
     /// <summary>Filters only the calls of streams, so that other calls stay as fast as they are.</summary>
     private static void AddOutgoingFilters(IServiceCollection services)
     {
-        FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Consumer), static built
-            => [new GrainFailureFilter(), built.GetRequiredService<LateClients>(), .. built.GetServices<IOutgoingGrainCallFilter>()]);
+        FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Consumer), static built =>
+        [
+            built.GetRequiredService<SubscriptionReaders>(), new CrashFilter(built), new GrainFailureFilter(), built.GetRequiredService<LateClients>(),
+            .. built.GetServices<IOutgoingGrainCallFilter>(),
+        ]);
         FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Rendezvous), static built
             => [built.GetRequiredService<UnfitKeys>(), built.GetRequiredService<LateClients>(), .. built.GetServices<IOutgoingGrainCallFilter>(), new EventStream.SubscriptionStart(built)]);
     }

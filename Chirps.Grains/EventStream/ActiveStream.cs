@@ -14,6 +14,7 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
 
     private readonly Lock _gate = new();
     private Pump[] _pumps = [];
+    private ILookup<Guid, Subscription>? _predecessors; // by the id of their successor
     private HeadMessage? _head;
     private string? _key; // set while the reader wakes this stream
 
@@ -47,6 +48,8 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
         await passed.WaitAsync(_deferTime, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return TryEnd(head);
     }
+
+    public bool HasOfferedTo(Guid subscription) => Array.Exists(_pumps, pump => pump.HasOffered && pump.Subscription.Id == subscription);
 
     /// <summary>Starts the pumps that have work, without running them on this thread.</summary>
     public void Wake()
@@ -206,8 +209,11 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
             return false;
         }
 
-        return pump.Owed == head.Message.Offset || (head.IsStalled && pump.Owed > head.Message.Offset && pump.Owed < History.Keys.End && pump.Owed != pump.GapAt);
+        return pump.Owed == head.Message.Offset || (head.IsStalled && pump.Owed > head.Message.Offset && pump.Owed < History.Keys.End && pump.Owed != pump.GapAt && !AwaitsPredecessor(pump, head));
     }
+
+    /// <summary>A grain gets the backlog of its subscription in a stopped cluster first.</summary>
+    private bool AwaitsPredecessor(Pump pump, HeadMessage head) => _predecessors?[pump.Subscription.Id].Any(one => one.IsBeforeSuccessor(head.Message)) == true;
 
     private void Set(Pump pump, PumpState state)
     {

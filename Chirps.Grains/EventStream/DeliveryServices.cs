@@ -23,6 +23,7 @@ internal sealed class DeliveryServices
         Cluster = silo.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId;
         Messaging = silo.GetRequiredService<IOptions<SiloMessagingOptions>>().Value;
         Orleans = silo.GetRequiredService<OrleansStreams>();
+        Silos = silo.GetRequiredService<IClusterMembershipService>();
         Serializer = silo.GetRequiredService<Serializer>();
         Filter = silo.GetKeyedService<IStreamFilter>(provider);
         LifeCycle = silo.GetRequiredService<HandlerLifeCycle>();
@@ -58,6 +59,8 @@ internal sealed class DeliveryServices
     public CancellationToken Stopping { get; }
 
     public OrleansStreams Orleans { get; }
+
+    public IClusterMembershipService Silos { get; }
 
     public Serializer Serializer { get; }
 

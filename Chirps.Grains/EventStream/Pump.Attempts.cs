@@ -1,3 +1,4 @@
+using Chirps.Grains.Delivery;
 using Chirps.Grains.DurableStream;
 using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Consumers;
@@ -37,9 +38,10 @@ internal sealed partial class Pump
             return 1;
         }
 
-        if (Subscription is { Successor: not null, Record.Cluster: var cluster })
+        // The activation of an inherited successor can subscribe again, which ends both subscriptions.
+        if (Subscription is { Successor: { } successor, Record.Cluster: var cluster } && (Subscription.IsInherited || _subscriber.IsOvertaken || stream.HasOfferedTo(successor.Id)))
         {
-            var cause = new StreamEventDeliveryFailureException($"Cluster '{cluster}' has stopped before it handled the event, and the grain has subscribed again after the event.");
+            var cause = new StreamEventDeliveryFailureException($"Cluster '{cluster}' has stopped before it handled the event, and the grain may have handled later ones in another cluster.");
             await GiveUpAsync(messages[0], cause, attempts: 0, isRewind, cancellationToken);
             return 1;
         }
@@ -53,6 +55,7 @@ internal sealed partial class Pump
             }
 
             _unansweredSince ??= Services.Time.GetTimestamp();
+            HasOffered |= messages[0].Stored.Count > 0;
             var done = await _subscriber.OfferAsync(messages, cancellationToken);
             _unansweredSince = null;
             if (done > 0)
@@ -110,7 +113,12 @@ internal sealed partial class Pump
             FailureOf(isRewind) = failing = new Failing();
         }
 
-        if (PauseAfter(message, failure, failing, isRewind) is { } pause)
+        failing.SiloCrashes.Add(failure, Services.Silos.CurrentSnapshot);
+        if (failing.SiloCrashes.AreTooMany && !IsClient)
+        {
+            failure = new CrashedHandlerException(failing.SiloCrashes.Count);
+        }
+        else if (PauseAfter(message, failure, failing, isRewind) is { } pause)
         {
             await Services.Reading.PauseAsync(pause, [], cancellationToken);
             return false;
@@ -121,7 +129,7 @@ internal sealed partial class Pump
             await GiveUpAsync(message, failure, Math.Max(1, failing.Attempts), isRewind, cancellationToken);
         }
 
-        (failing.Attempts, failing.Until) = (0, stream.History.Keys.End);
+        (failing.Attempts, failing.Until, failing.SiloCrashes) = (0, stream.History.Keys.End, new());
         return true;
     }
 
@@ -211,6 +219,8 @@ internal sealed partial class Pump
         public int Attempts { get; set; }
 
         public int Rejections { get; set; }
+
+        public SiloCrashes SiloCrashes { get; set; } = new();
 
         /// <summary>The messages before this offset have waited behind one that was given up, and share its retry duration.</summary>
         public ulong Until { get; set; } = ulong.MaxValue;

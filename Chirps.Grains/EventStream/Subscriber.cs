@@ -36,7 +36,7 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
         get;
         set
         {
-            if (value.Id != field.Id)
+            if (value.State.SubscriptionId != field.State.SubscriptionId)
             {
                 _handshake = null;
             }
@@ -49,6 +49,9 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
 
     /// <summary>Whether there may be messages between <see cref="Next"/> and those that it is owed.</summary>
     public bool IsBehind { get; set; }
+
+    /// <summary>Whether it has a position behind the start of its <see cref="Subscription.Successor"/>, so that earlier events would arrive out of order.</summary>
+    public bool IsOvertaken { get; private set; }
 
     /// <summary>Counts how often it has asked for another position.</summary>
     public int Moves { get; private set; }
@@ -164,7 +167,7 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
     private bool HasEventsFor(StreamMessage message)
     {
         var isSkipped = message.Offset >= _skipped?.First && message.Offset <= _skipped?.Last;
-        return Next.FirstIndexIn(message) < message.Stored.Count && !isSkipped && message.IsFor(Subscription.Grain) && PassesFilter(message);
+        return Next.FirstIndexIn(message) < message.Stored.Count && !isSkipped && !Subscription.HasEndedAt(message) && message.IsFor(Subscription.Grain) && PassesFilter(message);
     }
 
     private int CountBatch(ArraySegment<StreamMessage> messages)
@@ -196,6 +199,11 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
     private void Follow(object handshake)
     {
         var token = services.Orleans.TokenOf.Call(handshake);
+        if (token?.SequenceNumber > Subscription.Successor?.After.Sequence)
+        {
+            IsOvertaken = true;
+            return;
+        }
 
         // As in Orleans, an implicit subscription continues after its token, and an explicit one with it. But not twice in a row, or a grain that deactivates after each event would never advance.
         var isLastAccepted = token is not (null or DeliveryMark) && (token.SequenceNumber, token.EventIndex) == _accepted;

@@ -32,6 +32,9 @@ internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeRes
     /// <summary>Returns the handshake that a subscriber expects after it has accepted a batch with this token.</summary>
     public OrleansMethod<Func<StreamSequenceToken, object>> HandshakeAfter { get; } = new(_handshake, "CreateDeliveyToken");
 
+    /// <summary>Returns the handshake of a subscriber that begins with this token.</summary>
+    public OrleansMethod<Func<StreamSequenceToken, object>> HandshakeAt { get; } = new(_handshake, "CreateStartToken");
+
     public OrleansMethod<Func<object, StreamSequenceToken?>> TokenOf { get; init; } = new(_handshake, "get_Token");
 
     public OrleansMethod<Action<object, StreamSequenceToken>> SetToken { get; } = new(_handshake, "set_Token");
@@ -47,7 +50,7 @@ internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeRes
             ?? new OrleansMethod<Func<object, QualifiedStreamId, GrainId, Task<List<StreamSubscription>>>>(_rendezvous, "GetAllSubscriptions").Missing;
 
     /// <summary>The same for <c>chirps-durable</c>.</summary>
-    public string? MissingForDurable => TokenOf.Missing ?? SetToken.Missing ?? IsImplicit.Missing ?? _ask.Missing ?? _addSubscriber.Missing;
+    public string? MissingForDurable => TokenOf.Missing ?? SetToken.Missing ?? IsImplicit.Missing ?? _ask.Missing ?? _addSubscriber.Missing ?? HandshakeAt.Missing;
 
     /// <summary>Whether a handshake asks for the earliest available event, which is possible since Orleans 10.4.</summary>
     public static bool WantsEarliest(object handshake) => handshake.GetType().GetProperty("StartPosition")?.GetValue(handshake)?.ToString() == "EarliestAvailable";

@@ -35,8 +35,7 @@ public sealed class BlueGreenTests
     }
 
     [Fact]
-    [Expects(LogEvent.ConsumerGaveUp)]
-    public async Task The_backlog_of_a_stopped_cluster_is_not_lost_and_a_later_one_with_its_id_inherits_nothing()
+    public async Task The_backlog_of_a_stopped_cluster_arrives_in_order_and_a_later_one_with_its_id_inherits_nothing()
     {
         await using var staying = new StreamCluster { Silos = 1 };
         await using var leaving = new StreamCluster { Silos = 1, Beside = staying, ClusterId = "blue" };
@@ -54,7 +53,29 @@ public sealed class BlueGreenTests
         await staying.PublishAsync(prices, 2);
         await staying.DrainAsync();
 
-        Assert.Equal([[1, 2], [2], []], new[] { staying.Ledger.Of("moving").Items, staying.Ledger.Of("both").Items, leaving.Ledger.Of("both").Items });
+        Assert.Equal([[1, 2], [1, 2], []], new[] { staying.Ledger.Of("moving").Items, staying.Ledger.Of("both").Items, leaving.Ledger.Of("both").Items });
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerGaveUp, LogEvent.ConsumerFailed)]
+    public async Task An_event_that_a_later_one_has_overtaken_in_the_other_cluster_becomes_a_dead_letter()
+    {
+        await using var staying = new StreamCluster { Silos = 1 };
+        await using var leaving = new StreamCluster { Silos = 1, Beside = staying };
+        var prices = StreamId.Create("prices", "tea");
+        await staying.InitializeAsync();
+        await leaving.InitializeAsync();
+        leaving.Ledger.Of("both").Handler = static _ => throw new IOException("database");
+        await leaving.Auditor("both").Subscribe(prices);
+        await staying.PublishAsync(prices, 1);
+        await staying.Auditor("both").Subscribe(prices);
+        await staying.PublishAsync(prices, 2);
+        await staying.Ledger.Of("both").AssertGetsAsync(2);
+
+        await leaving.StopAsync();
+        await staying.DrainAsync();
+
+        Assert.Equal([2], staying.Ledger.Of("both").Items);
         Assert.Equal(1, await staying.Channels.ResendAsync($"{staying.Channel}.dead"));
         await staying.Ledger.Of("both").AssertGetsAsync(2, 1);
     }

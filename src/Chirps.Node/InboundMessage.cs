@@ -61,6 +61,9 @@ public sealed class InboundMessage : IDisposable
     /// <summary>The id under which a resent dead letter is stored; <see langword="null"/> for other messages.</summary>
     internal Guid? ResentId => Body?.ResentId;
 
+    /// <summary>Where a Durable message is stored. Other messages have no source.</summary>
+    internal (IStoredSource? Source, ulong Offset) Origin => Body?.Origin ?? default;
+
     /// <summary>The size that counts toward the limit of a queue: the payload and the headers.</summary>
     internal int Bytes => Payload.Length + (Headers?.Length ?? 0);
 

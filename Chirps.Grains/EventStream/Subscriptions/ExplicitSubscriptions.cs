@@ -57,7 +57,8 @@ internal sealed class ExplicitSubscriptions(DeliveryServices services)
         var applying = runs.Applying(stored);
         var superseded = ClusterRuns.Superseded(stored, applying).Where(one => LogDecides(one.Record));
         return applying.Where(LogDecides).Select(one => new Subscription(one.ToState(services.Provider)) { Record = one, IsInherited = runs.IsInherited(one) })
-            .Concat(superseded.Select(one => new Subscription(one.Record.ToState(services.Provider)) { Record = one.Record, Successor = one.Successor }));
+            .Concat(superseded.Select(one
+                => new Subscription(one.Successor.ToState(services.Provider)) { Record = one.Record, Successor = one.Successor, IsInherited = runs.IsInherited(one.Successor) }));
     }
 
     private async Task<IEnumerable<Subscription>> FindInOwnStoreAsync(QualifiedStreamId stream)

@@ -82,7 +82,7 @@ internal sealed partial class SubscriberClasses
     public string ClusterOf(Subscription subscription)
     {
         // A later cluster with the same id is not the maker.
-        var maker = subscription.Record is { } record && !_services.Explicit.Runs.IsInherited(record) ? record.Cluster : null;
+        var maker = (subscription.Successor ?? subscription.Record) is { } record && !_services.Explicit.Runs.IsInherited(record) ? record.Cluster : null;
         var need = new ClassNeed(subscription.Grain.Type, subscription.Bindings, maker);
         return Current.Map.ClusterOf(need) ?? throw Absent(need);
     }

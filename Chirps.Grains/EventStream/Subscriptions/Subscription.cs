@@ -8,7 +8,7 @@ internal sealed class Subscription(PubSubSubscriptionState state)
 {
     public PubSubSubscriptionState State => state;
 
-    public Guid Id => state.SubscriptionId.Guid;
+    public Guid Id => Record?.Id ?? state.SubscriptionId.Guid;
 
     public GrainId Grain => state.Consumer;
 
@@ -23,7 +23,7 @@ internal sealed class Subscription(PubSubSubscriptionState state)
     /// <inheritdoc cref="ClusterRuns.IsInherited"/>
     public bool IsInherited { get; init; }
 
-    /// <summary>Set if its cluster has stopped, and its grain has a later subscription. That one is past the events in between, so they become dead letters.</summary>
+    /// <summary>Set if its cluster has stopped, and its grain has a later subscription. That one gets the events in between, so <see cref="State"/> is its state.</summary>
     public ExplicitRecord? Successor { get; init; }
 
     /// <summary>Equal for the subscriptions that continue each other.</summary>
@@ -33,7 +33,9 @@ internal sealed class Subscription(PubSubSubscriptionState state)
     public IAddressable? Reference { get; set; }
 
     /// <summary>Returns whether a message is the concern of its <see cref="Successor"/>.</summary>
-    public bool HasEndedAt(StreamMessage message) => Successor is not null && (message.Stored.Count == 0 || StartOf(Successor).FirstIndexIn(message) != EventPosition.End);
+    public bool HasEndedAt(StreamMessage message) => Successor is not null && (message.Stored.Count == 0 || !IsBeforeSuccessor(message));
+
+    public bool IsBeforeSuccessor(StreamMessage message) => StartOf(Successor).FirstIndexIn(message) == EventPosition.End;
 
     private static EventPosition StartOf(ExplicitRecord? record) => record is { After: ( > 0 and var sequence, var ticks) } ? new EventPosition(sequence, EventPosition.End, ticks) : default;
 }

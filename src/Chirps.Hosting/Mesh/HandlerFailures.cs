@@ -1,6 +1,7 @@
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
+using Chirps.Iggy.Consumers;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
@@ -104,7 +105,8 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<ChannelBackend
 
         // The message has no position in a channel, so a resend goes to the node whose handler failed.
         var self = node.Membership.Self.Id.ToString();
-        var dead = new DeadLetterHeaders(failure == HandlerFailure.Unreadable ? DeadLetterHeaders.Unreadable : DeadLetterHeaders.Refused, message.Topic, DeadLetterHeaders.NoPartition, 0, self)
+        var reason = failure == HandlerFailure.Unreadable ? DeadLetterHeaders.Unreadable : FailureReports.ReasonOf(exception);
+        var dead = new DeadLetterHeaders(reason, message.Topic, DeadLetterHeaders.NoPartition, 0, self)
         {
             Error = $"{exception.GetType()}: {exception.Readable().Message}",
             Consumer = self,

@@ -1,3 +1,5 @@
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Consumers;
 using Chirps.Node;
 using Chirps.Node.Metrics;
@@ -57,6 +59,9 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
     public Task Ended => _pump.Ended;
 
     public long LocalMessages => _subscription.IsLocalOnly ? _subscription.Received : 0;
+
+    /// <summary>The same after a restart, if the program subscribes to this topic in the same order.</summary>
+    private string Name => field ??= $"{_services.Node.Subscribers.Readers.Where(one => one.Topic == Topic).TakeWhile(one => one != _subscription).Count()} {Topic}";
 
     public IDisposable AddTopic(string topic) => _services.Node.Subscribers.AddTopic(_subscription, topic);
 
@@ -130,7 +135,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                     _ending.Token.ThrowIfCancellationRequested();
                     using (_metrics.TimeHandler(HandlerCall.Message))
                     {
-                        await HandlerTimeout.CallAsync(_handler, attempt == 1 ? read : read with { Attempt = attempt }, _options.Timeout, _failures.Log, _ending.Token).ConfigureAwait(false);
+                        await CallAsync(message, attempt == 1 ? read : read with { Attempt = attempt }).ConfigureAwait(false);
                     }
 
                     _retries.Succeed();
@@ -158,7 +163,7 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                 catch (Exception exception)
                 {
                     begun ??= _failures.Time.GetTimestamp();
-                    if (message.Profile != Profile.Durable || _retries.PauseAfter(exception, attempt, begun.Value, _failures.Time) is not { } pause)
+                    if (message.Profile != Profile.Durable || exception is CrashedHandlerException || _retries.PauseAfter(exception, attempt, begun.Value, _failures.Time) is not { } pause)
                     {
                         isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Threw, attempt).ConfigureAwait(false);
                         break;
@@ -178,6 +183,25 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
         }
 
         _leavesDurable = true;
+    }
+
+    private ValueTask CallAsync(InboundMessage message, MeshMessage<T> read)
+        => message.Origin is (SubscriptionPosition { Backlog: { } backlog, Partition: var partition }, var offset) && backlog.Contains(partition, offset)
+            ? CallGuardedAsync(read, backlog, partition, offset)
+            : HandlerTimeout.CallAsync(_handler, read, _options.Timeout, _failures.Log, _ending.Token);
+
+    private async ValueTask CallGuardedAsync(MeshMessage<T> read, BacklogGuard backlog, int partition, ulong offset)
+    {
+        var attempt = await backlog.BeginAsync(Name, partition, offset, _ending.Token).ConfigureAwait(false);
+        try
+        {
+            _ending.Token.ThrowIfCancellationRequested();
+            await HandlerTimeout.CallAsync(_handler, read, _options.Timeout, _failures.Log, _ending.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            await backlog.EndAsync(attempt, AttemptEnd.Survived).ConfigureAwait(false);
+        }
     }
 
     private void ReportDiscarded(int count) => _metrics.Losses.Report(LossCause.Unsubscribed, Topic, _isAbandoned ? 0 : count);

@@ -57,7 +57,7 @@ internal sealed class ChannelProgress
         foreach (var reader in readers.Where(IsReader))
         {
             var stored = await Task.WhenAll(Enumerable.Range(0, partitions).Select(partition => LoadAsync(source, channel, reader, (uint)partition, cancellationToken))).ConfigureAwait(false);
-            if (stored.Any(static done => done > 0))
+            if (stored.Any(static done => done > 0) || DurableChannels.SubscriptionOfReader(reader) is not null)
             {
                 progress._done[reader] = stored;
             }
@@ -125,7 +125,11 @@ internal sealed class ChannelProgress
                 }
             }
 
-            if (reader.StartsWith(DurableChannels.SiloPrefix, StringComparison.Ordinal) || !ReadsAll(reader))
+            if (DurableChannels.SubscriptionOfReader(reader) is not null)
+            {
+                await target.TryRegisterAsync(channel, ReaderKind.Unlisted, reader, cancellationToken).ConfigureAwait(false);
+            }
+            else if (reader.StartsWith(DurableChannels.SiloPrefix, StringComparison.Ordinal) || !ReadsAll(reader))
             {
                 await target.RegisterIfNeededAsync(channel, reader, cancellationToken).ConfigureAwait(false);
             }
@@ -164,7 +168,7 @@ internal sealed class ChannelProgress
     private static ulong DoneOf(ulong[] done, uint partition, ulong end) => partition < done.Length && done[partition] <= end ? done[partition] : 0;
 
     private static bool IsReader(string reader)
-        => !IsCopyMark(reader) && !reader.StartsWith(HandoverPrefix, StringComparison.Ordinal) && !reader.StartsWith(DurableChannels.MovedPrefix, StringComparison.Ordinal);
+        => !IsCopyMark(reader) && !Array.Exists([HandoverPrefix, DurableChannels.MovedPrefix, DurableChannels.AttemptPrefix], prefix => reader.StartsWith(prefix, StringComparison.Ordinal));
 
     /// <summary>Returns the names under which a recorded reader may have progress.</summary>
     private static IEnumerable<string> ReadersOf(ReaderRecord record)

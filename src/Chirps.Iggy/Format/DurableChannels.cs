@@ -49,6 +49,9 @@ public static class DurableChannels
     /// <summary>The prefix of the consumer of a silo's subscriptions without a token, followed by the name of the node.</summary>
     internal const string SiloPrefix = "chirps.stream.";
 
+    /// <summary>The prefix of the names with which readers without a group count crashes.</summary>
+    internal const string AttemptPrefix = "chirps.attempt/";
+
     /// <summary>The consumer whose offset records which dead letters were resent.</summary>
     internal const string Resender = "chirps.resent";
 
@@ -84,6 +87,10 @@ public static class DurableChannels
 
     /// <summary>Whether a channel has such subscriptions. They are never processed, and never unread.</summary>
     internal static bool IsOfSubscriptions(string channel) => channel.StartsWith(SubscriptionsPrefix, StringComparison.Ordinal);
+
+    /// <summary>Returns the subscription of a grain whose progress a reader stores, if any. Silos find such a reader only by its record.</summary>
+    internal static Guid? SubscriptionOfReader(string name)
+        => name.StartsWith(SiloPrefix, StringComparison.Ordinal) && Guid.TryParseExact(name.AsSpan(name.LastIndexOf('/') + 1), "N", out var id) ? id : null;
 
     /// <summary>Returns a unique ordering key for a message that needs no order.</summary>
     internal static string SingleKey(Guid id) => id.ToString("N");

@@ -9,6 +9,13 @@ internal sealed partial class FailureReports(ChannelBackend backend, string chan
 {
     public static Exception CauseOf(Exception failure) => failure is UnreadableMessageException ? failure.InnerException! : failure;
 
+    public static string ReasonOf(Exception failure) => failure switch
+    {
+        UnreadableMessageException => DeadLetterHeaders.Unreadable,
+        CrashedHandlerException => DeadLetterHeaders.Unanswered,
+        _ => DeadLetterHeaders.Refused,
+    };
+
     public void Retry(ConsumedMessage message, int attempts, TimeSpan pause, Exception failure)
         => LogRetry(log, channel, group, message.Partition, message.Offset, message.Header?.OrderingKey, attempts, pause, failure);
 
@@ -17,13 +24,7 @@ internal sealed partial class FailureReports(ChannelBackend backend, string chan
     public async Task<bool> GiveUpAsync(ConsumedMessage message, int attempts, Exception failure, Func<bool> isAbandoned)
     {
         var cause = CauseOf(failure);
-        var reason = failure switch
-        {
-            UnreadableMessageException => DeadLetterHeaders.Unreadable,
-            CrashedHandlerException => DeadLetterHeaders.Unanswered,
-            _ => DeadLetterHeaders.Refused,
-        };
-        var dead = new DeadLetterHeaders(reason, channel, message.Partition, message.Offset, group)
+        var dead = new DeadLetterHeaders(ReasonOf(failure), channel, message.Partition, message.Offset, group)
         {
             Error = $"{cause.GetType()}: {cause.Readable().Message}",
             Consumer = backend.Self.ToString(),

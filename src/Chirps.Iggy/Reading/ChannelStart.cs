@@ -93,14 +93,7 @@ public sealed record ChannelStart
             return false;
         }
 
-        try
-        {
-            return (await store.ListReadersAsync(channel, cancellationToken).ConfigureAwait(false)).Any(reader => reader.Kind == ReaderKind.Named && reader.Name == Name);
-        }
-        catch (StoreException exception) when (exception.IsRefusal)
-        {
-            return false; // some accounts may only read and write messages
-        }
+        return (await store.TryListReadersAsync(channel, cancellationToken).ConfigureAwait(false)).Any(reader => reader.Kind == ReaderKind.Named && reader.Name == Name);
     }
 
     /// <returns>The offsets; <see langword="null"/> if the reader has stored no progress in any partition.</returns>

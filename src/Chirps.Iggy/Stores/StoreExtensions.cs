@@ -101,4 +101,37 @@ internal static class StoreExtensions
     /// <summary>Records a name that other nodes cannot derive, where its progress would hold up retention.</summary>
     public static Task RegisterIfNeededAsync(this IChannelStore store, string channel, string reader, CancellationToken cancellationToken)
         => store.Traits.NeedsRegistration ? store.TryRegisterAsync(channel, ReaderKind.Unlisted, reader, cancellationToken) : Task.CompletedTask;
+
+    /// <summary>Returns the recorded readers; none if the store refuses that, because some accounts may only read and write messages.</summary>
+    public static async Task<IReadOnlyList<ReaderRecord>> TryListReadersAsync(this IChannelStore store, string channel, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await store.ListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
+        }
+        catch (StoreException exception) when (exception.IsRefusal)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Makes requests for a caller that can continue without them. Does not wait for a store that is away.</summary>
+    /// <returns>Whether they have succeeded.</returns>
+    public static async Task<bool> TryAsync(this IStoreSource source, Func<IChannelStore, Task> requests, TimeSpan timeout)
+    {
+        try
+        {
+            if (source.Store is not { IsConnected: true } store)
+            {
+                return false;
+            }
+
+            await requests(store.WithTimeout(timeout)).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception exception) when (exception is StoreException or ObjectDisposedException or OperationCanceledException or OutOfMemoryException)
+        {
+            return false;
+        }
+    }
 }

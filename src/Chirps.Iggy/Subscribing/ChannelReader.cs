@@ -1,3 +1,5 @@
+using Chirps.Iggy.Channels;
+
 namespace Chirps.Iggy.Backend;
 
 /// <summary>Reads this node's inbox and the broadcast channel for its subscribers, with one <see cref="PartitionReader"/> for each partition.</summary>
@@ -8,6 +10,7 @@ internal sealed partial class ChannelReader : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly ReaderContext _context;
     private readonly Task _running;
+    private readonly List<BacklogGuard> _backlogs = [];
     private volatile PartitionReader[] _readers = []; // replaced only by RunAsync and never modified, so it can be read without a lock
 
     public ChannelReader(ReaderContext context)
@@ -33,6 +36,7 @@ internal sealed partial class ChannelReader : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
         await Task.WhenAll(_readers.Select(static reader => reader.DisposeAsync().AsTask())).ConfigureAwait(false);
+        await Task.WhenAll(_backlogs.Select(static backlog => backlog.RemoveAsync())).ConfigureAwait(false);
         _stopping.Dispose();
     }
 
@@ -67,7 +71,13 @@ internal sealed partial class ChannelReader : IAsyncDisposable
             }
 
             var known = _readers.Count(reader => reader.Channel == channel);
-            _readers = [.. _readers, .. Enumerable.Range(known, Math.Max(0, partitions - known)).Select(partition => new PartitionReader(_context, channel, partition))];
+            var backlog = known == 0 ? await BacklogGuard.LoadAsync(_context.Reading, channel, DurableChannels.ReaderOf(_context.Node.Self), _stopping.Token).ConfigureAwait(false) : null;
+            if (backlog is not null)
+            {
+                _backlogs.Add(backlog);
+            }
+
+            _readers = [.. _readers, .. Enumerable.Range(known, Math.Max(0, partitions - known)).Select(partition => new PartitionReader(_context, channel, partition, backlog))];
             problem.Clear();
             return true;
         }

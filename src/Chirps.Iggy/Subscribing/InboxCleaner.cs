@@ -118,6 +118,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     private static async Task RetireOffsetsAsync(IChannelStore store, BroadcastOffsets offsets, MemberId owner, CancellationToken cancellationToken)
     {
         await offsets.DeleteAsync(owner, cancellationToken).ConfigureAwait(false);
+        await BacklogGuard.ForgetAsync(store, DurableChannels.Broadcast, DurableChannels.ReaderOf(owner), cancellationToken).ConfigureAwait(false);
         var silo = DurableChannels.SiloPrefix + owner;
         var channels = store.Traits.NeedsRegistration ? await store.ListAsync(cancellationToken).ConfigureAwait(false) : [];
         foreach (var channel in channels.Where(static channel => !DurableChannels.IsInbox(channel.Name)))

@@ -106,7 +106,7 @@ internal sealed partial class PartitionPositions
                 if (!hadEnded)
                 {
                     position.Subscription.Tell(new MessageGap(channel, partition, wanted, first));
-                    _positions.Add(new SubscriptionPosition(position.Subscription, first, memory, progress, room) { LastEnd = position.LastEnd });
+                    _positions.Add(new SubscriptionPosition(position.Subscription, first, memory, progress, room) { LastEnd = position.LastEnd, Partition = partition, Backlog = Backlog });
 
                     // The messages that it received before the loss and has not processed still count.
                     _ = position.Open == 0 && _positions.Remove(position);

@@ -1,3 +1,4 @@
+using Chirps.Iggy.Channels;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
@@ -39,6 +40,9 @@ internal sealed partial class PartitionPositions(string channel, int partition, 
     private (ulong From, ulong To)? _seen;
 
     private bool _isNew;
+
+    /// <summary>Passed on to the handlers of subscriptions.</summary>
+    public BacklogGuard? Backlog { get; init; }
 
     /// <summary>Returns the number of unprocessed messages of subscribed topics. Exact for messages that were read; for the rest, messages of all topics are counted.</summary>
     /// <param name="end">The offset after the newest message.</param>
@@ -135,7 +139,7 @@ internal sealed partial class PartitionPositions(string channel, int partition, 
 
                 // A new subscriber of the topic takes over the messages that the previous one has not processed.
                 _positions.RemoveAll(position => position.HasEnded && position.Topic == topic.Key);
-                _positions.AddRange(topic.Select(one => new SubscriptionPosition(one, next, memory, progress, room) { Missed = missed, LastEnd = lastEnd }));
+                _positions.AddRange(topic.Select(one => new SubscriptionPosition(one, next, memory, progress, room) { Missed = missed, LastEnd = lastEnd, Partition = partition, Backlog = Backlog }));
             }
 
             Index();

@@ -43,12 +43,16 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     private bool _hasJustRead; // whether the last round has moved a position
     private volatile bool _subscribersChanged = true;
 
-    public PartitionReader(ReaderContext context, string channel, int partition)
+    public PartitionReader(ReaderContext context, string channel, int partition, BacklogGuard? backlog)
     {
         (_context, _node, _link, _time, Channel, _partition) = (context, context.Node, context.Link, context.Time, channel, partition);
         _self = DurableChannels.ReaderOf(_node.Membership.Self.Id);
         _cursor = new PartitionCursor(context.Reading, channel, (uint)partition);
-        _positions = new PartitionPositions(channel, partition, _node.Subscribers, context.Memory, _progress, _wake) { HasRetention = _node.Options.Backends.Iggy.Retention > TimeSpan.Zero };
+        _positions = new PartitionPositions(channel, partition, _node.Subscribers, context.Memory, _progress, _wake)
+        {
+            HasRetention = _node.Options.Backends.Iggy.Retention > TimeSpan.Zero,
+            Backlog = backlog,
+        };
         _node.Subscribers.Changed += OnSubscribersChanged;
         _reading = Task.Run(() => context.Reading.GuardAsync("Reading a partition", ReadAsync, _stopping.Token));
         _storing = Task.Run(StoreProgressAsync);

@@ -1,3 +1,4 @@
+using Chirps.Iggy.Channels;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
@@ -51,6 +52,10 @@ internal sealed class SubscriptionPosition(MeshSubscription subscription, ulong 
     private bool _hasFinished;
 
     public MeshSubscription Subscription => subscription;
+
+    public int Partition { get; init; }
+
+    public BacklogGuard? Backlog { get; init; }
 
     /// <summary>The name of the topic; see <see cref="NameOf"/>.</summary>
     public string Topic => NameOf(subscription);

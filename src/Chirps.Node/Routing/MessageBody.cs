@@ -35,6 +35,9 @@ internal sealed class MessageBody
 
     public Activity? Activity => _activity;
 
+    /// <inheritdoc cref="InboundMessage.Origin" />
+    public (IStoredSource? Source, ulong Offset) Origin => (_source, _offset);
+
     public ReadOnlyMemory<byte> Bytes => _buffer.AsMemory(_start, _length);
 
     /// <summary>The headers, as a <see cref="HeaderBlock"/> that is never reused; <see langword="null"/> for none.</summary>

@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using Chirps.Grains.OrleansInternals;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.Grains.DurableStream;
+
+/// <summary>
+/// Gives a grain's explicit subscription its own reader if its token has no name. Orleans keeps a token only in the activation and the pulling agent, so the subscription would
+/// skip messages when both have ended. Thread-safe.
+/// </summary>
+/// <remarks>The name has the node that created it, because only its cluster knows whether the subscription still exists.</remarks>
+internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoingGrainCallFilter
+{
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
+
+    private readonly ConcurrentDictionary<Guid, (StreamId Stream, string Name)> _readers = new();
+
+    private OrleansStreams Orleans => field ??= services.GetRequiredService<OrleansStreams>();
+
+    private DurableStreamOptions Options => field ??= services.GetRequiredService<DurableStreamOptions>();
+
+    /// <summary>Takes the readers of a channel that this silo begins to read.</summary>
+    public void Load(StreamId stream, IReadOnlyList<ReaderRecord> records)
+    {
+        Forget(stream);
+        string[] names = [.. records.Select(static record => record.Name).Where(static name => DurableChannels.SubscriptionOfReader(name) is not null).Order(StringComparer.Ordinal)];
+        foreach (var name in names)
+        {
+            _readers[DurableChannels.SubscriptionOfReader(name)!.Value] = (stream, name);
+        }
+
+        RemoveEnded(stream, names.Where(name => Options.Others().Append(Options.Node()).Any(node => name.StartsWith(PrefixOf(node), StringComparison.Ordinal))));
+    }
+
+    /// <summary>Forgets the readers of a channel that was deleted.</summary>
+    public void Forget(StreamId stream)
+    {
+        foreach (var reader in _readers.Where(one => one.Value.Stream == stream))
+        {
+            _readers.TryRemove(reader);
+        }
+    }
+
+    /// <summary>Starts to remove those of some readers whose subscriptions have ended. After a failure, the next <see cref="Load"/> finds them again.</summary>
+    public void RemoveEnded(StreamId stream, IEnumerable<string> names)
+    {
+        if (names.Where(static name => DurableChannels.SubscriptionOfReader(name) is not null).ToArray() is [_, ..] candidates)
+        {
+            RemoveEndedAsync(stream, candidates).Ignore();
+        }
+    }
+
+    public Task Invoke(IOutgoingGrainCallContext context)
+    {
+        if (DurableCall.Of(context) is { Token.IsNamed: false, Cursor: { HasOwnReader: false } cursor } && !context.TargetId.IsClient() && Orleans.MissingForDurable is null)
+        {
+            return DeliverAsync(context, cursor, context.Argument<GuidId>()!.Guid);
+        }
+
+        return context.MethodName == "GetSequenceToken" && _readers.TryGetValue(context.Argument<GuidId>()!.Guid, out var reader) ? ResumeAsync(context, reader.Name) : context.Invoke();
+    }
+
+    private static string PrefixOf(Engine.Membership.MemberId node) => $"{DurableToken.NodeReaderPrefix}{node}/";
+
+    /// <summary>A subscriber without a position accepts deliveries from any.</summary>
+    private async Task ResumeAsync(IOutgoingGrainCallContext context, string name)
+    {
+        await context.Invoke();
+        context.Result ??= Orleans.HandshakeAt.Call(DurableToken.Resume(name));
+    }
+
+    private async Task DeliverAsync(IOutgoingGrainCallContext context, DurableCursor cursor, Guid subscription)
+    {
+        if (cursor.Name is null && !Orleans.IsImplicit.Call(subscription) && !_readers.ContainsKey(subscription))
+        {
+            // After a failure, the next delivery tries again.
+            await Options.Source.TryAsync(store => CreateAsync(store, cursor, subscription), _timeout);
+        }
+
+        if (_readers.TryGetValue(subscription, out var reader))
+        {
+            cursor.UseOwnReader(reader.Name);
+        }
+
+        await context.Invoke();
+    }
+
+    private async Task CreateAsync(IChannelStore store, DurableCursor cursor, Guid subscription)
+    {
+        var (channel, name) = (cursor.Stream.GetKeyAsString()!, $"{PrefixOf(Options.Node())}{subscription:N}");
+        await Task.WhenAll(cursor.Done!.Index().Where(static done => done.Item > 0).Select(done => store.StoreProgressAsync(channel, (uint)done.Index, name, done.Item, CancellationToken.None)));
+        await store.TryRegisterAsync(channel, ReaderKind.Unlisted, name, CancellationToken.None);
+        _readers[subscription] = (cursor.Stream, name);
+    }
+
+    private async Task RemoveEndedAsync(StreamId stream, string[] names)
+    {
+        var subscriptions = await Orleans.ExplicitSubscriptionsAsync(new QualifiedStreamId(ChirpsStreams.DurableProvider, stream));
+        foreach (var name in names.ExceptBy(subscriptions.Select(static one => (Guid?)one.SubscriptionId.Guid), DurableChannels.SubscriptionOfReader))
+        {
+            _readers.TryRemove(DurableChannels.SubscriptionOfReader(name)!.Value, out _);
+            await Options.Source.Required().RemoveReaderAsync(stream.GetKeyAsString()!, name, CancellationToken.None);
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using System.Collections.Concurrent;
+using Chirps.Iggy.Backend;
+using Chirps.Tests.Node;
+using Chirps.Tests.StreamProvider;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization;
+using Orleans.Storage;
+using Orleans.Streams;
+using Orleans.Streams.Core;
+
+namespace Chirps.Tests.Cluster;
+
+/// <summary>Grains that pass a token of <c>chirps-durable</c> only when they subscribe.</summary>
+[Trait("Group", "waits")]
+public sealed class StoredRewindTests
+{
+    private readonly ConcurrentDictionary<string, (byte[] State, string Tag)> _subscriptions = new();
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    [Expects("Orleans")]
+    public async Task A_rewind_continues_after_a_restart_and_repeats_nothing_for_others(int handled)
+    {
+        await using var cluster = await StartAsync();
+        var (inbox, hasFailed) = (cluster.Ledger.Of("rewinding"), false);
+        inbox.Handler = number =>
+        {
+            hasFailed = number == handled;
+            return hasFailed ? throw new IOException("database") : Task.CompletedTask;
+        };
+        await Archivist(cluster, "early").Subscribe(DurableToken.Beginning);
+        await cluster.Ledger.Of("early").AssertGetsAsync(0, 1, 2, 3);
+        await Archivist(cluster, "rewinding").Subscribe(DurableToken.Beginning);
+        await MeshFixture.Eventually("the rewind is stuck", () => hasFailed);
+
+        await cluster.StopAsync();
+        inbox.Handler = static _ => Task.CompletedTask;
+        await cluster.InitializeAsync();
+        await PublishAsync(cluster, 4);
+
+        await MeshFixture.Eventually("it has the new message", () => inbox.Items.Contains(4));
+        Assert.Equal([0, 1, 2, 3, 4], inbox.Items);
+        await cluster.Ledger.Of("early").AssertGetsAsync(0, 1, 2, 3, 4);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_stored_position_ends_with_its_subscription(bool isLostInRestart)
+    {
+        await using var cluster = await StartAsync();
+        await Archivist(cluster, "short").Subscribe(DurableToken.Beginning);
+        await cluster.Ledger.Of("short").AssertGetsAsync(0, 1, 2, 3);
+        Assert.Equal(1, await CountAsync());
+
+        if (isLostInRestart)
+        {
+            await cluster.StopAsync();
+            _subscriptions.Clear();
+            await cluster.InitializeAsync();
+            await PublishAsync(cluster, 4);
+        }
+        else
+        {
+            await Archivist(cluster, "short").Unsubscribe();
+        }
+
+        await MeshFixture.Eventually("it is removed", async () => await CountAsync() == 0);
+
+        async Task<int> CountAsync()
+            => (await cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IggyBackendFactory>().Reading.Source.Store!.ListReadersAsync(DurableCluster.Channel, default))
+                .Count(static reader => reader.Name.StartsWith("chirps.stream.n0/", StringComparison.Ordinal));
+    }
+
+    internal static Task PublishAsync(StreamCluster cluster, params int[] numbers)
+        => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider)
+            .GetStream<DurableEntry>(ChirpsStreams.Durable(DurableCluster.Channel)).OnNextBatchAsync(numbers.Select(static number => DurableCluster.Entry(number)));
+
+    private static IArchivist Archivist(StreamCluster cluster, string key) => cluster.Orleans.Client.GetGrain<IArchivist>(key);
+
+    private async Task<StreamCluster> StartAsync()
+    {
+        var cluster = new StreamCluster
+        {
+            Silos = 1,
+            Configure = silo => silo.Services.AddKeyedSingleton<IGrainStorage>(ChirpsStreams.DurableProvider, (services, _)
+                => new PersistentStorage(_subscriptions, services.GetRequiredService<Serializer>())),
+        };
+        await cluster.InitializeAsync();
+        await PublishAsync(cluster, 0, 1, 2, 3);
+        return cluster;
+    }
+}
+
+public interface IArchivist : IGrainWithStringKey
+{
+    Task Subscribe(DurableToken token);
+
+    Task Unsubscribe();
+}
+
+public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscriptionObserver
+{
+    private IAsyncStream<DurableEntry> Orders => this.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable(DurableCluster.Channel));
+
+    public Task Subscribe(DurableToken token) => Orders.SubscribeAsync(HandleAsync, token);
+
+    public async Task Unsubscribe() => await (await Orders.GetAllSubscriptionHandles()).Single().UnsubscribeAsync();
+
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<DurableEntry>().ResumeAsync(HandleAsync);
+
+    private Task HandleAsync(DurableEntry order, StreamSequenceToken? token) => ledger.Of(this.GetPrimaryKeyString()).OnNextAsync(DurableObserver.Number(order), token);
+}
