@@ -11,6 +11,9 @@ internal sealed class PersistentStorage(
     Func<GrainId, Task>? reading = null,
     Func<GrainId, Task>? writing = null) : IGrainStorage
 {
+    /// <summary>Whether a read sets only the state, and a write checks no tag. That is enough for Orleans.</summary>
+    public bool IsMinimal { get; init; }
+
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
         if (reading is not null)
@@ -20,6 +23,10 @@ internal sealed class PersistentStorage(
 
         var isFound = records.TryGetValue($"{stateName}/{grainId}", out var record);
         (grainState.State, grainState.ETag, grainState.RecordExists) = isFound ? (serializer.Deserialize<T>(record.State), record.Tag, true) : (Activator.CreateInstance<T>(), null, false);
+        if (IsMinimal)
+        {
+            (grainState.ETag, grainState.RecordExists) = (null, false);
+        }
     }
 
     public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
@@ -44,7 +51,7 @@ internal sealed class PersistentStorage(
 
     private void Check(string key, string? tag)
     {
-        if (records.TryGetValue(key, out var record) && record.Tag != tag)
+        if (!IsMinimal && records.TryGetValue(key, out var record) && record.Tag != tag)
         {
             throw new InconsistentStateException("The state was changed by another writer.", record.Tag, tag);
         }

@@ -73,19 +73,32 @@ public sealed class StoredRewindTests
                 .Count(static reader => reader.Name.StartsWith("chirps.stream.n0/", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_subscription_survives_a_restart_in_a_storage_without_tags()
+    {
+        await using var cluster = await StartAsync(isMinimal: true);
+        await Archivist(cluster, "lasting").Subscribe(DurableToken.Beginning);
+        await cluster.Ledger.Of("lasting").AssertGetsAsync(0, 1, 2, 3);
+
+        await cluster.RestartAsync();
+        await PublishAsync(cluster, 4);
+
+        await MeshFixture.Eventually("it has the new message", () => cluster.Ledger.Of("lasting").Items.Contains(4));
+    }
+
     internal static Task PublishAsync(StreamCluster cluster, params int[] numbers)
         => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider)
             .GetStream<DurableEntry>(ChirpsStreams.Durable(DurableCluster.Channel)).OnNextBatchAsync(numbers.Select(static number => DurableCluster.Entry(number)));
 
     private static IArchivist Archivist(StreamCluster cluster, string key) => cluster.Orleans.Client.GetGrain<IArchivist>(key);
 
-    private async Task<StreamCluster> StartAsync()
+    private async Task<StreamCluster> StartAsync(bool isMinimal = false)
     {
         var cluster = new StreamCluster
         {
             Silos = 1,
-            Configure = silo => silo.Services.AddKeyedSingleton<IGrainStorage>(ChirpsStreams.DurableProvider, (services, _)
-                => new PersistentStorage(_subscriptions, services.GetRequiredService<Serializer>())),
+            Configure = silo => silo.Services.AddKeyedSingleton<IGrainStorage>("PubSubStore", (services, _)
+                => new PersistentStorage(_subscriptions, services.GetRequiredService<Serializer>()) { IsMinimal = isMinimal }),
         };
         await cluster.InitializeAsync();
         await PublishAsync(cluster, 0, 1, 2, 3);
@@ -104,7 +117,7 @@ public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscri
 {
     private IAsyncStream<DurableEntry> Orders => this.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable(DurableCluster.Channel));
 
-    public Task Subscribe(DurableToken token) => Orders.SubscribeAsync(HandleAsync, token);
+    public Task Subscribe(DurableToken token) => Orders.SubscribeAsync(HandleAsync, ledger.Of(this.GetPrimaryKeyString()).OnErrorAsync, token);
 
     public async Task Unsubscribe() => await (await Orders.GetAllSubscriptionHandles()).Single().UnsubscribeAsync();
 
