@@ -6,7 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>
-/// Counts the silos that end while they handle a message, except those that its group counts. Only a call filter knows the subscriber of a delivery, and why it has failed. Thread-safe.
+/// Counts the silos that end while they handle a message. Only a call filter knows the subscriber of a delivery, and why it has failed. Thread-safe.
 /// </summary>
 internal sealed class CrashFilter(IServiceProvider services) : IOutgoingGrainCallFilter
 {
@@ -21,38 +21,65 @@ internal sealed class CrashFilter(IServiceProvider services) : IOutgoingGrainCal
         _ => target.IsClient() ? "" : target.ToString(),
     };
 
-    private static async Task DeliverGuardedAsync(IOutgoingGrainCallContext context, DurableCall call, BacklogGuard backlog)
+    private static async ValueTask<GuardedAttempt> BeginAsync(BacklogGuard backlog, DurableCall call, GrainId target)
     {
-        var attempt = await backlog.BeginAsync(SubscriberOf(call, context.TargetId), call.Item.Partition, call.Item.Offset, CancellationToken.None);
-        if (attempt.Marks is not null)
+        try
         {
-            call.Isolate();
-        }
+            var attempt = await backlog.BeginAsync(SubscriberOf(call, target), call.Item.Partition, call.Item.Offset, CancellationToken.None);
+            if (attempt.Marks is not null)
+            {
+                call.Isolate();
+            }
 
-        var delivery = context.Invoke();
-        await delivery.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        await backlog.EndAsync(attempt, delivery.Exception?.InnerException switch
+            return attempt;
+        }
+        catch (CrashedHandlerException)
         {
-            TimeoutException when call.Outcome != DeadLetterReason.Refused => AttemptEnd.Unknown,
-            SiloUnavailableException => AttemptEnd.Unknown,
-            OrleansException => AttemptEnd.NotRun,
-            null when delivery.IsCompletedSuccessfully && context.Result is not null => AttemptEnd.NotRun, // the subscriber asks for another position
-            _ => AttemptEnd.Survived,
-        });
-        await delivery;
+            call.HasCrashedTooOften = true;
+            throw;
+        }
     }
 
     private async Task DeliverAsync(IOutgoingGrainCallContext context, DurableCall call)
     {
+        // A group counts the crashes of the reading silo itself.
+        var guard = call.Cursor?.Backlog is { } backlog && backlog.Contains(call.Item.Partition, call.Item.Offset) && (call.Item.Share is null || backlog.FollowsCrash) ? backlog : null;
+        var attempt = guard is null ? default : await BeginAsync(guard, call, context.TargetId);
+        var end = AttemptEnd.NotRun;
         try
         {
-            await (call.Cursor?.BacklogOf(call.Item) is { } backlog ? DeliverGuardedAsync(context, call, backlog) : context.Invoke());
+            await context.Invoke();
+
+            // With a result, the subscriber asks for another position.
+            end = context.Result is null ? AttemptEnd.Survived : AttemptEnd.NotRun;
         }
         catch (Exception failure)
         {
-            (call.SiloCrashes ??= new()).Add(failure, Silos.CurrentSnapshot);
-            call.HasCrashedTooOften = failure is CrashedHandlerException || call.SiloCrashes.AreTooMany;
+            end = Fail(call, context.TargetId, failure);
             throw;
         }
+        finally
+        {
+            await (guard?.EndAsync(attempt, end) ?? default);
+        }
+    }
+
+    private AttemptEnd Fail(DurableCall call, GrainId target, Exception failure)
+    {
+        var before = (call.SiloCrashes ??= new()).Count;
+        call.SiloCrashes.Add(failure, Silos.CurrentSnapshot);
+        if (call.SiloCrashes.Count > before)
+        {
+            // The count must be in the store, because Orleans moves queues whenever a silo ends or returns.
+            call.Cursor?.Backlog?.Suspect(SubscriberOf(call, target), call.Item.Partition, call.Item.Offset);
+            return AttemptEnd.Crashed;
+        }
+
+        return failure switch
+        {
+            TimeoutException when call.Outcome != DeadLetterReason.Refused => AttemptEnd.Running,
+            OrleansException => AttemptEnd.NotRun,
+            _ => AttemptEnd.Survived,
+        };
     }
 }

@@ -21,6 +21,7 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
     private readonly Func<bool> _hasCursorEnded;
     private long _attemptStart;
     private volatile bool _wasRead;
+    private bool _isGivenUp;
 
     /// <param name="stream">The stream.</param>
     /// <param name="messages">Messages that a cursor has taken.</param>
@@ -112,7 +113,12 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
             ThrowIfWithdrawn();
         }
 
-        ThrowIfCrashedTooOften();
+        // Orleans also calls this before OnErrorAsync.
+        if (!_isGivenUp)
+        {
+            ThrowIfCrashedTooOften();
+        }
+
         _wasRead = false;
         _attemptStart = Stopwatch.GetTimestamp();
         return base.ImportRequestContext();
@@ -121,6 +127,7 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
     /// <summary>Records that Orleans has given up the call, and keeps only the message at which it failed.</summary>
     public void Fail()
     {
+        _isGivenUp = true;
         (Reason, FailedAfter) = (HasCrashedTooOften ? DeadLetterReason.Unanswered : Outcome, Stopwatch.GetElapsedTime(_attemptStart));
         Isolate();
     }

@@ -44,6 +44,9 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     /// <summary>The offset behind the delivered messages, per partition. At first, where reading started; null before that is known.</summary>
     public ulong[]? Done => (cache.IsStopped ? DoneOfCurrent() : null) ?? _done ?? _feed?.Begin;
 
+    /// <summary><see langword="null"/> if the channel was deleted.</summary>
+    public BacklogGuard? Backlog => cache.Backlogs.GetValueOrDefault(Stream);
+
     /// <summary>Whether there is something to deliver.</summary>
     public bool IsReady => Taken > 0 || _feed is { Waiting: > 0 };
 
@@ -77,9 +80,6 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     }
 
     public void UseOwnReader(string reader) => (Name, HasOwnReader, _isRewinding) = (reader, true, false);
-
-    /// <summary>Returns the guard of a message that was stored before this silo began to read. A group counts its crashes itself.</summary>
-    public BacklogGuard? BacklogOf(ChannelItem item) => item.Share is null && cache.Backlogs.TryGetValue(Stream, out var backlog) && backlog.Contains(item.Partition, item.Offset) ? backlog : null;
 
     public IBatchContainer GetCurrent(out Exception exception)
     {

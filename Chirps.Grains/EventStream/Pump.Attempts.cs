@@ -196,7 +196,7 @@ internal sealed partial class Pump
 
         _subscriber.Skip(message);
         var error = new StreamEventDeliveryFailureException($"An event of stream {Subscription.State.Stream} was skipped after its last attempt: {failure.Readable().Message}");
-        await (Subscription.Successor is null ? _subscriber.ReportAsync(error, cancellationToken) : Task.CompletedTask);
+        await (Subscription is { Successor: not null, IsInherited: true } ? Task.CompletedTask : _subscriber.ReportAsync(error, cancellationToken));
     }
 
     [LoggerMessage(4180, LogLevel.Information, "The subscription of client {Client} to stream {Stream} was removed, because the client is no longer connected")]

@@ -21,10 +21,20 @@ public sealed class CrashingMessageTests
     [InlineData(HostKind.Plain)]
     [InlineData(HostKind.Silo)]
     [Expects("Orleans", LogEvent.HandlerFailed, LogEvent.DurableMessageGivenUp, LogEvent.StreamDeadLetter)]
-    public async Task After_five_crashes_a_message_becomes_a_dead_letter_and_the_marks_are_removed(HostKind kind)
+    public async Task After_four_crashes_a_message_of_the_backlog_becomes_a_dead_letter_and_the_marks_are_removed(HostKind kind)
     {
         await using var disks = new MeshHosts();
-        for (var start = 0; start <= 5; start++)
+        var first = disks.Build("a", HostKind.Plain, configure: options => options.Mesh.DataDirectory = Path.Combine(disks.DataDirectory, "1"));
+        await first.StartAsync();
+        for (var number = 0; number < 3; number++)
+        {
+            await first.Services.GetRequiredService<IMesh>().BroadcastAsync(number, MessageProfile.Durable, "orders");
+            await first.Services.GetRequiredService<IMesh>().PublishAsync("orders", number, new SendOptions { OrderingKey = "tea" });
+        }
+
+        await first.StopAsync();
+        await ((IAsyncDisposable)first).DisposeAsync();
+        for (var start = 1; start <= 5; start++)
         {
             var (disk, next) = (Path.Combine(disks.DataDirectory, $"{start}"), Path.Combine(disks.DataDirectory, $"{start + 1}"));
             await using var hosts = new MeshHosts();
@@ -32,7 +42,7 @@ public sealed class CrashingMessageTests
             await host.StartAsync();
             ConcurrentQueue<int> handled = new();
 
-            await ReadAsync(host.Services, publishes: start == 0, async number =>
+            await ReadAsync(host.Services, async number =>
             {
                 await (number == Fatal ? CopyAsync(disk, next) : Task.CompletedTask);
                 handled.Enqueue(number);
@@ -79,9 +89,46 @@ public sealed class CrashingMessageTests
         await (isChannel ? StoredRewindTests.PublishAsync(cluster, 1, 2) : cluster.PublishAsync(prices, 1, 2));
 
         await inbox.AssertGetsAsync(expected);
+        Assert.Equal(2 - expected.Length, inbox.Errors.Count);
     }
 
-    private static async Task ReadAsync(IServiceProvider services, bool publishes, Func<int, Task> handler)
+    [Fact]
+    [Expects("Orleans", LogEvent.StreamDeadLetter)]
+    public async Task The_next_reader_of_a_channel_continues_the_count_of_ended_silos()
+    {
+        await using var cluster = new StreamCluster { Silos = 1 };
+        var (inbox, deaths, allowed, isStuck) = (cluster.Ledger.Of("far"), 0, 3, false);
+        inbox.Handler = number => number == Fatal ? FailAsync() : Task.CompletedTask;
+        await StartAsync();
+        await StoredRewindTests.PublishAsync(cluster, 1, 2);
+        await MeshFixture.Eventually("three have ended", () => isStuck);
+
+        await cluster.StopAsync();
+        allowed = int.MaxValue;
+        await StartAsync();
+
+        await inbox.AssertGetsAsync(2);
+        Assert.Equal(4, deaths);
+
+        async Task StartAsync()
+        {
+            await cluster.InitializeAsync();
+            await cluster.Orleans.Client.GetGrain<IArchivist>("far").Subscribe(DurableToken.Resume("billing"));
+        }
+
+        async Task FailAsync()
+        {
+            isStuck = deaths == allowed;
+            if (!isStuck)
+            {
+                await AddDeadSiloAsync(cluster.Orleans.Silos[0].ServiceProvider, ++deaths);
+            }
+
+            throw new SiloUnavailableException();
+        }
+    }
+
+    private static async Task ReadAsync(IServiceProvider services, Func<int, Task> handler)
     {
         var mesh = services.GetRequiredService<IMesh>();
         var stream = services.GetService<IClusterClient>()?.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
@@ -89,22 +136,10 @@ public sealed class CrashingMessageTests
         {
             // It survives each message, which must not reset the count of the other subscriber.
             mesh.Subscribe<int>("orders", static (_, _, _) => default);
-            var published = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            mesh.Subscribe<int>("orders", async (number, _, _) =>
-            {
-                await published.Task;
-                await handler(number);
-            });
-            for (var number = 0; publishes && number < 3; number++)
-            {
-                await mesh.BroadcastAsync(number, MessageProfile.Durable, "orders");
-            }
-
-            published.SetResult();
+            mesh.Subscribe<int>("orders", (number, _, _) => new(handler(number)));
             return;
         }
 
-        await stream.OnNextBatchAsync(Enumerable.Range(0, publishes ? 3 : 0).Select(static number => DurableCluster.Entry(number)));
         await stream.SubscribeAsync((entry, _) => handler(DurableObserver.Number(entry)), DurableToken.Resume("billing"));
     }
 

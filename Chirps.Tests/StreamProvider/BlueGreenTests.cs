@@ -76,6 +76,7 @@ public sealed class BlueGreenTests
         await staying.DrainAsync();
 
         Assert.Equal([2], staying.Ledger.Of("both").Items);
+        Assert.Contains("may have handled later ones", Assert.Single(staying.Ledger.Of("both").Errors).Message, StringComparison.Ordinal);
         Assert.Equal(1, await staying.Channels.ResendAsync($"{staying.Channel}.dead"));
         await staying.Ledger.Of("both").AssertGetsAsync(2, 1);
     }

@@ -21,16 +21,26 @@ internal sealed class AttemptMarks(BacklogGuard guard, string name)
 
     private readonly ConcurrentDictionary<(int Partition, ulong Offset), int> _crashes = new();
     private readonly string[] _names = [.. Enumerable.Range(1, OwnedPartition.CrashesMax).Select(number => $"{name}/{number}")];
-    private readonly long _createdAt = Stopwatch.GetTimestamp();
     private readonly SemaphoreSlim _turn = new(1);
+    private long _since = Stopwatch.GetTimestamp(); // the last crash
 
     // Changed only by the attempt that has the turn.
     private bool _isLoaded;
     private TimeSpan _storing;
 
-    private TimeSpan WaitLeft => TimeSpan.FromTicks(Math.Max(0, ((_crashes.IsEmpty ? _serialTime : _suspectTime) - Stopwatch.GetElapsedTime(_createdAt)).Ticks));
+    /// <summary>Whether a message of a crash is unfinished.</summary>
+    public bool HasSuspects => !_crashes.IsEmpty && WaitLeft > TimeSpan.Zero;
 
-    private bool IsActive => _storing < _storingMax || (!_crashes.IsEmpty && WaitLeft > TimeSpan.Zero);
+    private TimeSpan WaitLeft => TimeSpan.FromTicks(Math.Max(0, ((_crashes.IsEmpty ? _serialTime : _suspectTime) - Stopwatch.GetElapsedTime(_since)).Ticks));
+
+    private bool IsActive => _storing < _storingMax || HasSuspects;
+
+    /// <summary>Makes sure that the next attempts for a message are marked.</summary>
+    public void Suspect(int partition, ulong offset)
+    {
+        _since = Stopwatch.GetTimestamp();
+        _crashes.TryAdd((partition, offset), 0);
+    }
 
     /// <exception cref="CrashedHandlerException">The message must be given up.</exception>
     public async ValueTask<GuardedAttempt> BeginAsync(int partition, ulong offset, CancellationToken cancellationToken)
@@ -47,7 +57,6 @@ internal sealed class AttemptMarks(BacklogGuard guard, string name)
             var crashes = _crashes.GetValueOrDefault((partition, offset));
             if (crashes >= OwnedPartition.CrashesMax)
             {
-                _crashes.TryRemove((partition, offset), out _);
                 throw new CrashedHandlerException(crashes);
             }
 
@@ -74,8 +83,12 @@ internal sealed class AttemptMarks(BacklogGuard guard, string name)
     {
         if (end == AttemptEnd.Survived)
         {
-            _crashes.TryRemove((attempt.Partition, attempt.Offset), out _);
+            Finish(attempt.Partition, attempt.Offset);
             await StoreAsync(_names[..(attempt.Crashes + 1)], attempt.Partition, 0).ConfigureAwait(false);
+        }
+        else if (end == AttemptEnd.Crashed)
+        {
+            _crashes[(attempt.Partition, attempt.Offset)] = attempt.Crashes + 1;
         }
         else if (end == AttemptEnd.NotRun)
         {
@@ -92,6 +105,16 @@ internal sealed class AttemptMarks(BacklogGuard guard, string name)
 
     /// <summary>Removes everything that this subscriber has stored.</summary>
     public Task RemoveAsync() => guard.TryAsync(store => Task.WhenAll(_names.Select(one => store.RemoveReaderAsync(guard.Channel, one, CancellationToken.None))));
+
+    /// <summary>Also forgets the earlier messages that were given up. Until now, their dead letters may not have been stored.</summary>
+    private void Finish(int partition, ulong offset)
+    {
+        _crashes.TryRemove((partition, offset), out _);
+        foreach (var givenUp in _crashes.Where(one => one.Key.Partition == partition && one.Key.Offset < offset && one.Value >= OwnedPartition.CrashesMax))
+        {
+            _crashes.TryRemove(givenUp);
+        }
+    }
 
     /// <summary>The wait can grow meanwhile, because the first attempt loads the crashes.</summary>
     private async ValueTask<bool> TakeTurnAsync(CancellationToken cancellationToken)
@@ -115,7 +138,7 @@ internal sealed class AttemptMarks(BacklogGuard guard, string name)
         {
             foreach (var (partition, mark) in marks.Index().Where(static one => one.Item > 0))
             {
-                _crashes[(partition, mark!.Value - 1)] = earlier + 1;
+                _crashes[(partition, mark!.Value - 1)] = Math.Max(earlier + 1, _crashes.GetValueOrDefault((partition, mark.Value - 1)));
             }
         }
 

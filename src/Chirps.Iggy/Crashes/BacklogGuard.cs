@@ -23,7 +23,7 @@ internal sealed class BacklogGuard(ReadServices reading, string channel, string 
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, AttemptMarks> _marks = [];
-    private readonly bool _followsCrash = records.Select(static record => record.Name).Contains(NameOf(reader));
+    private volatile ulong[] _end = end;
     private Task? _registering;
     private Task _removing = Task.CompletedTask;
     private int _running;
@@ -33,7 +33,12 @@ internal sealed class BacklogGuard(ReadServices reading, string channel, string 
 
     public string Channel => channel;
 
-    public int Partitions => end.Length;
+    public int Partitions => _end.Length;
+
+    /// <summary>Whether attempts are marked.</summary>
+    public bool FollowsCrash { get; private set; } = records.Select(static record => record.Name).Contains(NameOf(reader));
+
+    private bool HasSuspects => _marks.Values.Any(static marks => marks.HasSuspects);
 
     /// <summary>Removes what a reader has left that crashed and never returned.</summary>
     public static async Task ForgetAsync(IChannelStore store, string channel, string reader, CancellationToken cancellationToken)
@@ -62,22 +67,31 @@ internal sealed class BacklogGuard(ReadServices reading, string channel, string 
     }
 
     /// <summary>Whether a message is in the backlog, so that its attempts need <see cref="BeginAsync"/> and <see cref="EndAsync"/>.</summary>
-    public bool Contains(int partition, ulong offset) => partition < end.Length && offset < end[partition];
+    public bool Contains(int partition, ulong offset) => partition < _end.Length && offset < _end[partition];
+
+    /// <summary>Adds a message to the backlog, because another process has ended while it handled it.</summary>
+    public void Suspect(string subscriber, int partition, ulong offset)
+    {
+        lock (_gate)
+        {
+            ulong[] ends = [.. _end, .. new ulong[Math.Max(0, partition + 1 - _end.Length)]];
+            ends[partition] = Math.Max(ends[partition], offset + 1);
+            (_end, FollowsCrash) = (ends, true);
+            _registering ??= RegisterAsync(_removing);
+            MarksOf(subscriber).Suspect(partition, offset);
+        }
+    }
 
     /// <summary>Begins an attempt of a subscriber, which must have the same name in the next process.</summary>
     /// <exception cref="Consumers.CrashedHandlerException">The message must be given up.</exception>
     public async ValueTask<GuardedAttempt> BeginAsync(string subscriber, int partition, ulong offset, CancellationToken cancellationToken)
     {
         Task registering;
-        AttemptMarks? marks = null;
+        AttemptMarks? marks;
         lock (_gate)
         {
             registering = _registering ??= RegisterAsync(_removing);
-            if (_followsCrash)
-            {
-                marks = _marks[subscriber] = _marks.GetValueOrDefault(subscriber) ?? new AttemptMarks(this, $"{NameOf(reader)}/{HashOf(subscriber):x16}");
-            }
-
+            marks = FollowsCrash ? MarksOf(subscriber) : null;
             Interlocked.Increment(ref _running);
         }
 
@@ -100,14 +114,14 @@ internal sealed class BacklogGuard(ReadServices reading, string channel, string 
         Interlocked.Decrement(ref _running);
     }
 
-    /// <summary>Removes the record and the marks. Call it in a graceful stop.</summary>
+    /// <summary>Removes the record and the marks, unless the next reader needs them for a message of a crash. Call it when reading ends.</summary>
     public Task RemoveAsync()
     {
         lock (_gate)
         {
             if (_registering is { } registering)
             {
-                (_removing, _registering) = (RemoveAsync(registering, [.. _marks.Values]), null);
+                (_removing, _registering) = (HasSuspects ? registering : RemoveAsync(registering, [.. _marks.Values]), null);
                 _marks.Clear();
             }
 
@@ -121,6 +135,8 @@ internal sealed class BacklogGuard(ReadServices reading, string channel, string 
     private static string NameOf(string reader) => $"{DurableChannels.AttemptPrefix}{HashOf(reader):x16}";
 
     private static ulong HashOf(string name) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(name));
+
+    private AttemptMarks MarksOf(string subscriber) => _marks[subscriber] = _marks.GetValueOrDefault(subscriber) ?? new AttemptMarks(this, $"{NameOf(reader)}/{HashOf(subscriber):x16}");
 
     private async Task RegisterAsync(Task removing)
     {
@@ -137,7 +153,7 @@ internal sealed class BacklogGuard(ReadServices reading, string channel, string 
             await Task.Delay(_idleTime).ConfigureAwait(false);
             lock (_gate)
             {
-                if (_registering is null || (Volatile.Read(ref _running) == 0 && !_wasUsed))
+                if (_registering is null || (Volatile.Read(ref _running) == 0 && !_wasUsed && !HasSuspects))
                 {
                     _ = RemoveAsync();
                     return;

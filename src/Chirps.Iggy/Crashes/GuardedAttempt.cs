@@ -8,8 +8,11 @@ internal enum AttemptEnd
     /// <summary>The call has not reached the handler. Earlier crashes still count.</summary>
     NotRun,
 
-    /// <summary>The handler still runs, or has ended another process.</summary>
-    Unknown,
+    /// <summary>The handler still runs. Its mark stays.</summary>
+    Running,
+
+    /// <summary>The handler was in another process, which has ended.</summary>
+    Crashed,
 }
 
 /// <summary>An attempt to handle a message under a <see cref="BacklogGuard"/>. The default value has no mark.</summary>
