@@ -69,7 +69,7 @@ public sealed class StoredRewindTests
         await MeshFixture.Eventually("it is removed", async () => await CountAsync() == 0);
 
         async Task<int> CountAsync()
-            => (await cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IggyBackendFactory>().Reading.Source.Store!.ListReadersAsync(DurableCluster.Channel, default))
+            => (await cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IggyBackendFactory>().Reading.Source.Store!.ListReadersAsync("orders", default))
                 .Count(static reader => reader.Name.StartsWith("chirps.stream.n0/", StringComparison.Ordinal));
     }
 
@@ -88,7 +88,7 @@ public sealed class StoredRewindTests
 
     internal static Task PublishAsync(StreamCluster cluster, params int[] numbers)
         => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider)
-            .GetStream<DurableEntry>(ChirpsStreams.Durable(DurableCluster.Channel)).OnNextBatchAsync(numbers.Select(static number => DurableCluster.Entry(number)));
+            .GetStream<DurableEntry>(ChirpsStreams.Durable("orders")).OnNextBatchAsync(numbers.Select(static number => new DurableEntry(new[] { (byte)number })));
 
     private static IArchivist Archivist(StreamCluster cluster, string key) => cluster.Orleans.Client.GetGrain<IArchivist>(key);
 
@@ -115,7 +115,7 @@ public interface IArchivist : IGrainWithStringKey
 
 public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscriptionObserver
 {
-    private IAsyncStream<DurableEntry> Orders => this.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable(DurableCluster.Channel));
+    private IAsyncStream<DurableEntry> Orders => this.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
 
     public Task Subscribe(DurableToken token) => Orders.SubscribeAsync(HandleAsync, ledger.Of(this.GetPrimaryKeyString()).OnErrorAsync, token);
 
@@ -123,5 +123,5 @@ public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscri
 
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<DurableEntry>().ResumeAsync(HandleAsync);
 
-    private Task HandleAsync(DurableEntry order, StreamSequenceToken? token) => ledger.Of(this.GetPrimaryKeyString()).OnNextAsync(DurableObserver.Number(order), token);
+    private Task HandleAsync(DurableEntry order, StreamSequenceToken? token) => ledger.Of(this.GetPrimaryKeyString()).OnNextAsync(order.Payload.Span[0], token);
 }
