@@ -44,7 +44,19 @@ internal sealed partial class SubscriberClasses
     private (ClusterManifest Manifest, int Changes, ClusterRun[] Others) Inputs => (_manifests.Current, Volatile.Read(ref _changes), _services.Peers.Current.OtherClusters);
 
     /// <summary>Learns the classes of silos that come and go between two events.</summary>
-    public async Task WatchAsync(CancellationToken stopping) => await _manifests.Updates.Select(_ => Current).CountAsync(stopping);
+    public async Task WatchAsync(CancellationToken stopping)
+    {
+        await foreach (var manifest in _manifests.Updates.WithCancellation(stopping))
+        {
+            lock (_gate)
+            {
+                // On a busy silo, the current manifest may already lack a silo of this one.
+                Learn(manifest);
+                Interlocked.Increment(ref _changes);
+                Update();
+            }
+        }
+    }
 
     /// <summary>Waits until this silo knows the classes of the silos that it has joined. They arrive a moment after its start.</summary>
     public async Task KnownAsync(CancellationToken cancellationToken)
@@ -165,11 +177,8 @@ internal sealed partial class SubscriberClasses
                 return former;
             }
 
-            var grains = inputs.Manifest.AllGrainManifests.Append(_manifests.LocalGrainManifest).SelectMany(static silo => silo.Grains);
-            var hasImplicit = _services.Options.PubSubType != StreamPubSubType.ExplicitGrainBasedOnly;
-            GrainClass[] local = [.. grains.Select(grain => hasImplicit ? GrainClass.Of(grain.Key, grain.Value) : new(grain.Key.ToString()!, "")).Distinct()];
+            var local = Learn(inputs.Manifest);
             var stored = _services.Registry.Records.Of<ClassRecord>(ClassRecord.NoStream);
-            _unrecorded.UnionWith(local.Where(static one => one.Bindings.Length > 0).Select(one => one.RecordIn(own)));
             _unrecorded.RemoveWhere(one => Array.Exists(stored, known => known.Id == one.Id));
 
             var silos = _services.Peers.Current.Silos.Append(new(default, own, _services.Table.Run));
@@ -182,6 +191,16 @@ internal sealed partial class SubscriberClasses
 
             return _known = new Known(inputs, map, former?.Version + 1 ?? 0);
         }
+    }
+
+    /// <summary>Returns the classes of this cluster, and keeps those with implicit subscriptions for the log. Call it with the lock held.</summary>
+    private GrainClass[] Learn(ClusterManifest manifest)
+    {
+        var grains = manifest.AllGrainManifests.Append(_manifests.LocalGrainManifest).SelectMany(static silo => silo.Grains);
+        var hasImplicit = _services.Options.PubSubType != StreamPubSubType.ExplicitGrainBasedOnly;
+        GrainClass[] local = [.. grains.Select(grain => hasImplicit ? GrainClass.Of(grain.Key, grain.Value) : new(grain.Key.ToString()!, "")).Distinct()];
+        _unrecorded.UnionWith(local.Where(static one => one.Bindings.Length > 0).Select(one => one.RecordIn(_services.Cluster)));
+        return local;
     }
 
     private IStreamPubSub? RegistryOf(GrainClass one)
