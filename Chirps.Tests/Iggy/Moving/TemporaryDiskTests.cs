@@ -1,6 +1,7 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Protocol;
 using Chirps.Node;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
 using static Chirps.Tests.Credentials.Invitations.InvitedMesh;
@@ -128,6 +129,33 @@ public sealed class TemporaryDiskTests : IAsyncLifetime
         await pod.HandOverAsync(CancellationToken.None);
 
         Assert.Equal(0, _mesh.Channels(pod).Status.Outbox.Messages);
+    }
+
+    [Theory]
+    [InlineData(DiskKind.Temporary)]
+    [InlineData(DiskKind.Lasting)]
+    [NeedsSmallDisk]
+    [Expects(LogEvent.StoreOnTemporaryDisk, LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.StoreDiskFull)]
+    public async Task A_store_leaves_a_full_disk(DiskKind kind)
+    {
+        var options = _mesh.Options("a");
+        (options.Mesh.Disk, options.Backends.Iggy.DataDirectory) = (kind, Path.Combine(_mesh.Directory, "small"));
+        using var disk = SmallDisk.Mount(options.Backends.Iggy.DataDirectory, megabytes: 8)!;
+        var full = await _mesh.StartAsync(options);
+        await _mesh.AllUseAsync("a", full);
+        await _mesh.PublishAsync(full, 0);
+        disk.Fill();
+
+        var server = await StartAsync("server", DiskKind.Lasting, full);
+        if (kind == DiskKind.Lasting)
+        {
+            await _mesh.AllUseAsync("a", server);
+            await _mesh.Host(full).MoveAsync(server.Membership.Self.Id, CancellationToken.None);
+        }
+
+        await _mesh.AllUseAsync("server", full, server);
+        await StopAsync(full);
+        Assert.Equal(["0"], await _mesh.ReadAsync(server, 1));
     }
 
     private async Task<MeshNode> StartWithQueuedMessageAsync(DiskKind disk = DiskKind.Temporary)

@@ -3,7 +3,7 @@ using Chirps.Iggy.Embedded.Log;
 
 namespace Chirps.Iggy.Embedded;
 
-/// <summary>A file that holds space for the changes which free a full disk, because they must be written first. Thread-safe.</summary>
+/// <summary>A file that holds space for the changes which free or leave a full disk, because they must be written first. Thread-safe.</summary>
 /// <remarks>It is given up in steps, because any other writer can take the space of one. Its content does not matter, so it is never synced, checked or copied.</remarks>
 internal sealed class SpaceReserve(string directory)
 {
@@ -48,6 +48,25 @@ internal sealed class SpaceReserve(string directory)
                     throw;
                 }
             }
+        }
+    }
+
+    /// <summary>As <see cref="SpendOnAsync"/>, for changes of files that can be repeated.</summary>
+    /// <exception cref="IOException">The reserve is used up, or the disk has failed.</exception>
+    public void SpendOn(Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (IOException exception) when (exception is DiskFullException || DiskSpace.IsFull(exception))
+        {
+            if (!TryChange(Release))
+            {
+                throw;
+            }
+
+            SpendOn(work);
         }
     }
 

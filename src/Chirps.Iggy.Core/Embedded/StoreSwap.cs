@@ -50,7 +50,7 @@ internal static class StoreSwap
         }
 
         var retiring = Path.Combine(directory, RetiringName);
-        MoveParts(directory, retiring);
+        new SpaceReserve(directory).SpendOn(() => MoveParts(directory, retiring)); // a folder needs space too
         var names = Enumerable.Range(1, int.MaxValue).Select(static number => string.Create(CultureInfo.InvariantCulture, $"former-{number}"));
         var former = Path.Combine(directory, names.First(name => !Has(directory, name)));
         FileSystem.MoveDirectory(retiring, former);

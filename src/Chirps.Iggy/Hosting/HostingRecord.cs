@@ -1,6 +1,7 @@
 using System.Globalization;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backup;
+using Chirps.Iggy.Embedded;
 
 namespace Chirps.Iggy.Backend;
 
@@ -40,9 +41,10 @@ internal sealed record HostingRecord(ulong? Rank = null, MemberId Host = default
     /// <summary>Whether the receiver has got the files of a store, and not a copy of its messages. A confirmed move leaves no store behind.</summary>
     public bool IsOfMove(ulong? store) => Store == store;
 
-    /// <summary>Writes the file.</summary>
+    /// <summary>Writes the file, with the store's reserve if the disk is full.</summary>
     /// <exception cref="IOException">The disk is full or has failed. The file has its old or its new content.</exception>
-    public void Write(string directory) => CheckedFile.Write(PathIn(directory), string.Create(CultureInfo.InvariantCulture, $"{Rank}{(Host.IsDefault ? "" : $" {Host} {Store}")}"));
+    public void Write(string directory) => new SpaceReserve(directory).SpendOn(
+        () => CheckedFile.Write(PathIn(directory), string.Create(CultureInfo.InvariantCulture, $"{Rank}{(Host.IsDefault ? "" : $" {Host} {Store}")}")));
 
     /// <summary>Writes the file, or deletes it if this record says nothing.</summary>
     /// <inheritdoc cref="Write" path="/exception"/>
