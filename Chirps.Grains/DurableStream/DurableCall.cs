@@ -14,9 +14,6 @@ namespace Chirps.Grains.DurableStream;
 [Immutable]
 internal sealed class DurableCall : StreamCall, IDurableDelivery
 {
-    /// <summary>The position among the arguments of Orleans' delivery call.</summary>
-    private const int BatchArgument = 2;
-
     private readonly DurableMessage[] _messages;
     private readonly Func<bool> _hasCursorEnded;
     private long _attemptStart;
@@ -77,7 +74,7 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
     bool IDurableDelivery.StaysUnread(bool isSilo) => !WasRead && (!isSilo || Token.IsNamed);
 
     /// <returns><see langword="null"/> for any other call to a subscriber.</returns>
-    public static DurableCall? Of(IGrainCallContext context) => context.Request.GetArgumentCount() > BatchArgument ? context.Request.GetArgument(BatchArgument) as DurableCall : null;
+    public static DurableCall? Of(IGrainCallContext context) => DurableDeliveryFilter.BatchOf(context) as DurableCall;
 
     /// <summary>Records that an attempt has failed. That ends a series of crashes, unless it has ended another silo.</summary>
     public void Survive()

@@ -54,10 +54,12 @@ internal sealed class DurableDeliveryFilter(bool isSilo, OtherTypeReports otherT
         }
     }
 
+    /// <summary>Returns what a delivery carries. For any other call, the result is of another type.</summary>
+    public static object? BatchOf(IGrainCallContext context) => context.Request.GetArgumentCount() > BatchArgument ? context.Request.GetArgument(BatchArgument) : null;
+
     public Task Invoke(IIncomingGrainCallContext context)
     {
-        var batch = context.Request.GetArgumentCount() > BatchArgument ? context.Request.GetArgument(BatchArgument) : null;
-        return batch switch
+        return BatchOf(context) switch
         {
             IDurableDelivery delivery => DeliverAsync(context, delivery),
             IBatchContainerBatch { BatchContainers: [EventBatch first, ..] } several => DeliverAsync(context, first, several.BatchContainers),

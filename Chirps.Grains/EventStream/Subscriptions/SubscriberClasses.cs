@@ -61,8 +61,7 @@ internal sealed partial class SubscriberClasses
     /// <summary>Waits until this silo knows the classes of the silos that it has joined. They arrive a moment after its start.</summary>
     public async Task KnownAsync(CancellationToken cancellationToken)
     {
-        var silos = _services.Silo.GetRequiredService<IClusterMembershipService>();
-        while (silos.CurrentSnapshot.Members.Any(silo => silo.Value.Status == SiloStatus.Active && !_manifests.Current.Silos.ContainsKey(silo.Key)))
+        while (_services.Silos.CurrentSnapshot.Members.Any(silo => silo.Value.Status == SiloStatus.Active && !_manifests.Current.Silos.ContainsKey(silo.Key)))
         {
             await Task.Delay(PollMilliseconds, cancellationToken);
         }
