@@ -80,6 +80,6 @@ internal sealed partial class ActiveStream
         }
 
         _pumps = [.. pumps];
-        _predecessors = Array.FindAll(found, static one => one.Successor is not null).ToLookup(static one => one.Successor!.Id);
+        _succession = Succession.Of(_pumps, Services.Explicit);
     }
 }

@@ -14,7 +14,7 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
 
     private readonly Lock _gate = new();
     private Pump[] _pumps = [];
-    private ILookup<Guid, Subscription>? _predecessors; // by the id of their successor
+    private Succession? _succession;
     private HeadMessage? _head;
     private string? _key; // set while the reader wakes this stream
 
@@ -49,16 +49,8 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
         return TryEnd(head);
     }
 
-    public bool HasOfferedTo(Guid subscription) => Array.Exists(_pumps, pump => pump.HasOffered && pump.Subscription.Id == subscription);
-
     /// <summary>Starts the pumps that have work, without running them on this thread.</summary>
-    public void Wake()
-    {
-        foreach (var pump in _pumps.Where(TryStart))
-        {
-            _ = Task.Run(pump.RunAsync);
-        }
-    }
+    public void Wake() => Wake(_pumps);
 
     /// <summary>Returns the head and the offset at which a pump continues. Without a head, the pump has no work, and must end.</summary>
     public (HeadMessage? Head, ulong Offset) WorkOf(Pump pump)
@@ -86,6 +78,11 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
             {
                 Set(pump, PumpState.Passed);
             }
+        }
+
+        if (_succession is { } succession)
+        {
+            Wake(succession.After(pump));
         }
     }
 
@@ -192,6 +189,14 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
         }
     }
 
+    private void Wake(IEnumerable<Pump> pumps)
+    {
+        foreach (var pump in pumps.Where(TryStart))
+        {
+            _ = Task.Run(pump.RunAsync);
+        }
+    }
+
     private bool TryStart(Pump pump)
     {
         lock (_gate)
@@ -209,11 +214,9 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
             return false;
         }
 
-        return pump.Owed == head.Message.Offset || (head.IsStalled && pump.Owed > head.Message.Offset && pump.Owed < History.Keys.End && pump.Owed != pump.GapAt && !AwaitsPredecessor(pump, head));
+        var mayReadAhead = head.IsStalled && pump.Owed > head.Message.Offset && pump.Owed < History.Keys.End && pump.Owed != pump.GapAt;
+        return pump.Owed == head.Message.Offset || (mayReadAhead && _succession?.MustWait(pump, head.Message) != true);
     }
-
-    /// <summary>A grain gets the backlog of its subscription in a stopped cluster first.</summary>
-    private bool AwaitsPredecessor(Pump pump, HeadMessage head) => _predecessors?[pump.Subscription.Id].Any(one => one.IsBeforeSuccessor(head.Message)) == true;
 
     private void Set(Pump pump, PumpState state)
     {

@@ -38,6 +38,9 @@ internal readonly record struct EventPosition(long Sequence, int Index, long? St
         return Wrap(Sequence - (long)message.Offset) is > 0 and < OffsetRange / 2 ? End : 0;
     }
 
+    /// <summary>Whether no event is needed from a message up to and including a later offset.</summary>
+    public bool IsAfter(StreamMessage message, ulong later) => FirstIndexIn(message) == End && later <= message.Offset + (ulong)Wrap(Sequence - (long)message.Offset);
+
     /// <summary>Returns the offset from which to read up to a later one; <see langword="null"/> for the oldest, because the position is not in this partition.</summary>
     public ulong? OffsetBefore(ulong later)
     {

@@ -39,7 +39,7 @@ internal sealed partial class Pump
         }
 
         // The activation of an inherited successor can subscribe again, which ends both subscriptions.
-        if (Subscription is { Successor: { } successor, Record.Cluster: var cluster } && (Subscription.IsInherited || _subscriber.IsOvertaken || stream.HasOfferedTo(successor.Id)))
+        if (Subscription is { Successor: not null, Record.Cluster: var cluster } && (Subscription.IsInherited || _subscriber.IsOvertaken))
         {
             var cause = new StreamEventDeliveryFailureException($"Cluster '{cluster}' has stopped before it handled the event, and the grain may have handled later ones in another cluster.");
             await GiveUpAsync(messages[0], cause, attempts: 0, isRewind, cancellationToken);
@@ -55,7 +55,6 @@ internal sealed partial class Pump
             }
 
             _unansweredSince ??= Services.Time.GetTimestamp();
-            HasOffered |= messages[0].Stored.Count > 0;
             var done = await _subscriber.OfferAsync(messages, cancellationToken);
             _unansweredSince = null;
             if (done > 0)

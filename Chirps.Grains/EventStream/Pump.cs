@@ -37,9 +37,6 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
 
     public bool IsClient { get; } = subscription.Grain.IsClient();
 
-    /// <summary>Whether the subscriber may have got an event from this pump.</summary>
-    public bool HasOffered { get; private set; }
-
     private DeliveryServices Services => stream.Services;
 
     private StreamCursor Cursor => _cursor ??= new StreamCursor(stream.History, stream.Id);

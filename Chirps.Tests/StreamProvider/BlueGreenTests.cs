@@ -1,4 +1,6 @@
+using Chirps.Grains.EventStream;
 using Chirps.Tests.Node;
+using Orleans.Providers.Streams.Common;
 
 namespace Chirps.Tests.StreamProvider;
 
@@ -57,22 +59,47 @@ public sealed class BlueGreenTests
     }
 
     [Fact]
-    [Expects(LogEvent.ConsumerGaveUp, LogEvent.ConsumerFailed)]
-    public async Task An_event_that_a_later_one_has_overtaken_in_the_other_cluster_becomes_a_dead_letter()
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task A_grain_waits_for_its_own_backlog_in_the_other_cluster_and_not_for_that_of_other_grains()
     {
         await using var staying = new StreamCluster { Silos = 1 };
         await using var leaving = new StreamCluster { Silos = 1, Beside = staying };
         var prices = StreamId.Create("prices", "tea");
         await staying.InitializeAsync();
         await leaving.InitializeAsync();
-        leaving.Ledger.Of("both").Handler = static _ => throw new IOException("database");
-        await leaving.Auditor("both").Subscribe(prices);
+        leaving.Ledger.Of("behind").Handler = static _ => throw new IOException("database");
+        await Task.WhenAll(leaving.Auditor("behind").Subscribe(prices), leaving.Auditor("current").Subscribe(prices));
         await staying.PublishAsync(prices, 1);
-        await staying.Auditor("both").Subscribe(prices);
+        await Task.WhenAll(staying.Auditor("behind").Subscribe(prices), staying.Auditor("current").Subscribe(prices));
         await staying.PublishAsync(prices, 2);
-        await staying.Ledger.Of("both").AssertGetsAsync(2);
+        await staying.Ledger.Of("current").AssertGetsAsync(2);
 
         await leaving.StopAsync();
+        await staying.DrainAsync();
+
+        Assert.Equal([1, 2], staying.Ledger.Of("behind").Items);
+        Assert.Equal([2], staying.Ledger.Of("current").Items);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerGaveUp)]
+    public async Task A_backlog_before_the_position_of_the_grain_becomes_dead_letters()
+    {
+        await using var staying = new StreamCluster { Silos = 1 };
+        await using var leaving = new StreamCluster { Silos = 1, Beside = staying };
+        var prices = StreamId.Create("prices", "tea");
+        await staying.InitializeAsync();
+        await leaving.InitializeAsync();
+        await leaving.Auditor("both").Subscribe(prices);
+        await staying.DrainAsync();
+        await staying.Channels.PauseGroupAsync(staying.Channel, "orleans");
+        await staying.PublishAsync(prices, 1);
+        var second = new EventSequenceTokenV2(EventPosition.SequenceOf(3, DateTimeOffset.UtcNow)); // after two notices and one event
+        await staying.Auditor("both").SubscribeFrom(prices, second, deactivates: false);
+        await staying.PublishAsync(prices, 2);
+
+        await leaving.StopAsync();
+        await staying.Channels.ResumeGroupAsync(staying.Channel, "orleans");
         await staying.DrainAsync();
 
         Assert.Equal([2], staying.Ledger.Of("both").Items);

@@ -33,9 +33,7 @@ internal sealed class Subscription(PubSubSubscriptionState state)
     public IAddressable? Reference { get; set; }
 
     /// <summary>Returns whether a message is the concern of its <see cref="Successor"/>.</summary>
-    public bool HasEndedAt(StreamMessage message) => Successor is not null && (message.Stored.Count == 0 || !IsBeforeSuccessor(message));
-
-    public bool IsBeforeSuccessor(StreamMessage message) => StartOf(Successor).FirstIndexIn(message) == EventPosition.End;
+    public bool HasEndedAt(StreamMessage message) => Successor is not null && (message.Stored.Count == 0 || StartOf(Successor).FirstIndexIn(message) != EventPosition.End);
 
     private static EventPosition StartOf(ExplicitRecord? record) => record is { After: ( > 0 and var sequence, var ticks) } ? new EventPosition(sequence, EventPosition.End, ticks) : default;
 }
