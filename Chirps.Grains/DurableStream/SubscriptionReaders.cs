@@ -73,26 +73,31 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
 
     private async Task DeliverAsync(IOutgoingGrainCallContext context, DurableCursor cursor, Guid subscription)
     {
-        if (cursor.Name is null && !Orleans.IsImplicit.Call(subscription) && !_readers.ContainsKey(subscription))
+        if (NameFor(cursor, subscription) is { } name)
         {
-            // After a failure, the next delivery tries again.
-            await Options.Source.TryAsync(store => CreateAsync(store, cursor, subscription), _timeout);
-        }
-
-        if (_readers.TryGetValue(subscription, out var reader))
-        {
-            cursor.UseOwnReader(reader.Name);
+            // For each cursor, because one that follows a gap may read a new channel or store. After a failure, the next delivery tries again.
+            await Options.Source.TryAsync(store => CreateAsync(store, cursor, subscription, name), _timeout);
         }
 
         await context.Invoke();
     }
 
-    private async Task CreateAsync(IChannelStore store, DurableCursor cursor, Guid subscription)
+    /// <returns><see langword="null"/> if the subscription needs no reader of its own.</returns>
+    private string? NameFor(DurableCursor cursor, Guid subscription) => cursor.Name switch
     {
-        var (channel, name) = (cursor.Stream.GetKeyAsString()!, $"{PrefixOf(Options.Node())}{subscription:N}");
+        _ when _readers.TryGetValue(subscription, out var reader) => reader.Name,
+        null when !Orleans.IsImplicit.Call(subscription) => $"{PrefixOf(Options.Node())}{subscription:N}",
+        { } name when DurableChannels.SubscriptionOfReader(name) == subscription => name,
+        _ => null,
+    };
+
+    private async Task CreateAsync(IChannelStore store, DurableCursor cursor, Guid subscription, string name)
+    {
+        var channel = cursor.Stream.GetKeyAsString()!;
         await Task.WhenAll(cursor.Done!.Index().Where(static done => done.Item > 0).Select(done => store.StoreProgressAsync(channel, (uint)done.Index, name, done.Item, CancellationToken.None)));
         await store.TryRegisterAsync(channel, ReaderKind.Unlisted, name, CancellationToken.None);
         _readers[subscription] = (cursor.Stream, name);
+        cursor.UseOwnReader(name);
     }
 
     private async Task RemoveEndedAsync(StreamId stream, string[] names)

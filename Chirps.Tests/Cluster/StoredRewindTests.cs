@@ -86,6 +86,37 @@ public sealed class StoredRewindTests
         await MeshFixture.Eventually("it has the new message", () => cluster.Ledger.Of("lasting").Items.Contains(4));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Expects("Orleans")]
+    public async Task A_position_is_stored_again_after_its_channel_was_lost(bool wasResumed)
+    {
+        await using var cluster = await StartAsync();
+        var (inbox, hasFailed) = (cluster.Ledger.Of("lasting"), false);
+        await Archivist(cluster, "lasting").Subscribe(DurableToken.Beginning);
+        await inbox.AssertGetsAsync(0, 1, 2, 3);
+        await (wasResumed ? cluster.RestartAsync() : Task.CompletedTask);
+        await PublishAsync(cluster, 4);
+        await inbox.AssertGetsAsync(0, 1, 2, 3, 4);
+        inbox.Handler = number =>
+        {
+            hasFailed = number == 6;
+            return hasFailed ? throw new IOException("database") : Task.CompletedTask;
+        };
+
+        await cluster.Channels.DeleteAsync("orders");
+        await PublishAsync(cluster, 5, 6, 7);
+        await MeshFixture.Eventually("it is stuck", () => hasFailed);
+        await cluster.StopAsync();
+        inbox.Handler = static _ => Task.CompletedTask;
+        await cluster.InitializeAsync();
+        await PublishAsync(cluster, 8);
+
+        await MeshFixture.Eventually("it has the new message", () => inbox.Items.Contains(8));
+        Assert.Equal([0, 1, 2, 3, 4, 5, 6, 7, 8], inbox.Items);
+    }
+
     internal static Task PublishAsync(StreamCluster cluster, params int[] numbers)
         => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider)
             .GetStream<DurableEntry>(ChirpsStreams.Durable("orders")).OnNextBatchAsync(numbers.Select(static number => new DurableEntry(new[] { (byte)number })));
