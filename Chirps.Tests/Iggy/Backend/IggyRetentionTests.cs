@@ -83,6 +83,33 @@ public sealed class IggyRetentionTests : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    [Expects(LogEvent.PartitionWentBack)]
+    public async Task The_offsets_of_a_topic_are_recorded_again_after_their_channel_was_lost()
+    {
+        await _mesh.StartAsync("--servers 1");
+        var name = DurableChannels.TopicReaders(_mesh.Node.Membership.Self.Id, "heard")[0];
+        using var subscription = _mesh.Node.Subscribe("heard");
+        await ReadAheadAsync(200);
+
+        await _mesh.Client.DeleteTopicAsync(Stream, DurableChannels.Broadcast);
+
+        await ReadAheadAsync(150);
+
+        // A topic gets its own offsets when it is far ahead of a message without a subscriber.
+        async Task ReadAheadAsync(int count)
+        {
+            foreach (var topic in Enumerable.Repeat("heard", count).Prepend("unheard"))
+            {
+                await _mesh.Node.BroadcastAsync(new byte[1], Profile.Durable, topic);
+            }
+
+            await DurableMesh.TakeAsync(subscription, count);
+            await MeshFixture.Eventually($"it is recorded after {count} messages", async ()
+                => (await Store.ListReadersAsync(DurableChannels.Broadcast, default)).Any(reader => reader.Name == name));
+        }
+    }
+
+    [IndependentServerFact]
     public async Task The_offset_of_a_reader_that_moves_stays()
     {
         await StartAsync();

@@ -20,7 +20,8 @@ internal sealed partial class PartitionReader
     /// <summary>At this many, the recorded topics are forgotten, and recorded again when needed.</summary>
     private const int RecordedTopicsMax = 4096;
 
-    private readonly HashSet<string> _recordedTopics = new(StringComparer.Ordinal);
+    /// <summary>Only the storing loop changes a set. The reading loop replaces it when the store may have lost the records.</summary>
+    private volatile HashSet<string> _recordedTopics = [];
     private ulong? _storedMark;
 
     /// <summary>The number of offsets that this node has stored in the partition: the common one, and two for each topic that is ahead.</summary>
@@ -118,15 +119,16 @@ internal sealed partial class PartitionReader
             return;
         }
 
-        if (_recordedTopics.Count >= RecordedTopicsMax)
+        var recorded = _recordedTopics;
+        if (recorded.Count >= RecordedTopicsMax)
         {
-            _recordedTopics.Clear();
+            recorded.Clear();
         }
 
-        foreach (var topic in topics.Where(topic => !_recordedTopics.Contains(topic) && (_positions.HasRetention || _positions.IsWithoutMessages(topic))))
+        foreach (var topic in topics.Where(topic => !recorded.Contains(topic) && (_positions.HasRetention || _positions.IsWithoutMessages(topic))))
         {
             await Task.WhenAll(NamesOf(topic).Select(name => store.RegisterIfNeededAsync(Channel, name, CancellationToken.None))).ConfigureAwait(false);
-            _recordedTopics.Add(topic);
+            recorded.Add(topic);
         }
     }
 

@@ -164,7 +164,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
         else if (_store != store)
         {
             // The store has moved. Its progress may be older than the positions.
-            _storedMark = null;
+            (_storedMark, _recordedTopics) = (null, []);
         }
 
         _identity = identity;
@@ -201,7 +201,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
 
         _cursor.Begin();
         _positions.Begin(start);
-        (_subscribersChanged, _storedMark) = (true, stored ?? 0);
+        (_subscribersChanged, _storedMark, _recordedTopics) = (true, stored ?? 0, []);
     }
 
     /// <summary>Adds new subscriptions and removes those that have ended.</summary>
@@ -302,7 +302,7 @@ internal sealed partial class PartitionReader : IAsyncDisposable
     {
         ChannelReader.LogEmptied(_context.Log, _partition, Channel, first);
         _positions.GoBack(first);
-        _storedMark = null;
+        (_storedMark, _recordedTopics) = (null, []);
         _progress.Passed();
     }
 }
