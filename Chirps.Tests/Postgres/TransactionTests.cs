@@ -3,10 +3,13 @@ using System.Transactions;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Postgres;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Hosting;
+using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
 using DemoTools;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Npgsql;
@@ -433,6 +436,35 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
 
         await MeshFixture.Eventually("the second one is handled", () => _handled.Contains(2));
         Assert.Equal([1, 1, 2], _handled);
+    }
+
+    [Fact]
+    [Expects(LogEvent.MarkNotChecked)]
+    public async Task A_node_that_may_not_check_marks_continues_and_warns()
+    {
+        var hiding = SharedServer.NewName();
+        _hosts.Postgres += options => options.ConnectionString += $";Search Path={hiding},pg_catalog";
+        await using var connection = await _server.OpenAsync();
+        await connection.ExecuteAsync($"""
+            create schema {hiding};
+            create function {hiding}.pg_xact_status(xid8) returns text language plpgsql as $$ begin raise insufficient_privilege; end $$
+            """, default);
+        var warnings = new WarningLog();
+        var host = await _hosts.StartHostAsync("a", services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(warnings)));
+        var mesh = host.Services.GetRequiredService<IMesh>();
+        await using var consumer = mesh.Consume<int>("orders", "billing", async (number, message, stop) =>
+        {
+            await using var transaction = await connection.BeginTransactionAsync(stop);
+            await message.TryMarkHandledAsync(transaction, stop);
+            await transaction.CommitAsync(stop);
+            _handled.Enqueue(number);
+        });
+
+        await PublishAsync(mesh, commits: true, 1, 2);
+
+        await MeshFixture.Eventually("the second one is handled", () => _handled.Contains(2));
+        Assert.Equal([1, 2], _handled);
+        Assert.NotEqual(0, warnings.Count(LogEvent.MarkNotChecked));
     }
 
     private IMeshSubscription Consume(IMesh mesh) => mesh.Consume<int>("orders", "billing", (number, _, _) =>

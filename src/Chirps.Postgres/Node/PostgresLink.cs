@@ -130,6 +130,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
             }
             catch (StoreException failure) when (PostgresErrors.IsLastingRefusal(failure))
             {
+                LogMarkNotChecked(Log, failure.Message);
                 return false; // if the role may not ask, every message would become a dead letter
             }
             catch (StoreException)
@@ -230,4 +231,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
 
     [LoggerMessage(3304, LogLevel.Information, "The connection to PostgreSQL at {Address} has ended: {Why}")]
     private static partial void LogLost(ILogger logger, string address, string why);
+
+    [LoggerMessage(3305, LogLevel.Warning, "A message counts as handled without a check that its mark was committed: {Why}")]
+    private static partial void LogMarkNotChecked(ILogger logger, string why);
 }
