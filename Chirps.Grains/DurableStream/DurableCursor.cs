@@ -10,7 +10,7 @@ namespace Chirps.Grains.DurableStream;
 /// Reading starts with the first <see cref="MoveNext"/>, which always returns false. Orleans creates cursors that it only holds for a while, and
 /// it advances a cursor that it creates behind a delivered message by one, to skip a message that does not exist here.
 /// </remarks>
-internal sealed class DurableCursor(DurableCache cache, StreamId stream, ChannelStart start, string? name) : IQueueCacheCursor
+internal sealed class DurableCursor(DurableCache cache, StreamId stream, ChannelStart start, string? name, ChannelFeed? inherited = null) : IQueueCacheCursor
 {
     /// <summary>Maximum messages in one call.</summary>
     private const int CallMax = 256;
@@ -24,12 +24,14 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     // Taken from the feed. Those from _next on are not delivered yet; _current carries the first of them.
     private DurableMessage[] _messages = [];
     private int _next;
-    private ChannelFeed? _feed;
+    private ChannelFeed? _feed = inherited; // from the cursor before a gap
+    private bool _hasMoved;
+    private bool _hasPassedFeedOn;
     private ChannelItem? _gap; // found behind the messages taken, and reported once these are delivered
     private DurableCall? _current;
     private long _begun;
     private int _most = 1; // messages that the next call may carry
-    private volatile ulong[]? _done;
+    private volatile ulong[]? _done = inherited is null ? null : start.Positions;
     private volatile bool _isDisposed;
     private volatile bool _isRewinding = name is null && start is { Positions: null, Reader: null };
 
@@ -42,7 +44,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     public bool HasOwnReader { get; private set; }
 
     /// <summary>The offset behind the delivered messages, per partition. At first, where reading started; null before that is known.</summary>
-    public ulong[]? Done => (cache.IsStopped ? DoneOfCurrent() : null) ?? _done ?? _feed?.Begin;
+    public ulong[]? Done => Before(_feed?.Restarts ?? [], (cache.IsStopped ? DoneOfCurrent() : null) ?? _done ?? _feed?.Begin);
 
     /// <summary><see langword="null"/> if the channel was deleted.</summary>
     public BacklogGuard? Backlog => cache.Backlogs.GetValueOrDefault(Stream);
@@ -56,14 +58,23 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     /// <summary>Whether it began in the past, has not caught up since, and has no name under which another cursor could continue.</summary>
     public bool IsInUnnamedRewind => _isRewinding && Lag > (_current is { FailingSince: null } call ? call.End - _next : 0); // a running call still ends
 
+    /// <summary>Whether it still delivers messages that the channel has lost.</summary>
+    public bool IsBeforeRestart => _feed is { Restarts: [_, ..] };
+
     private int Taken => Math.Max(0, _messages.Length - _next);
 
     public bool MoveNext()
     {
         FinishCurrent();
-        if (_feed is not { } feed)
+        if (!_hasMoved || _feed is not { } feed)
         {
-            _feed = cache.Open(Stream, start with { Name = name, Group = DurableToken.GroupOf(name), MovesBetween = cache.Options.Others });
+            _hasMoved = true;
+            _feed ??= cache.Open(Stream, start with { Name = name, Group = DurableToken.GroupOf(name), MovesBetween = cache.Options.Others });
+            if (IsReady)
+            {
+                cache.Announce(Stream);
+            }
+
             return false;
         }
 
@@ -78,6 +89,10 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         DurableBackoff.CurrentCall = _current;
         return true;
     }
+
+    /// <summary>Returns where to continue after a token of this cursor, if offsets have started again since its message was read; otherwise <see langword="null"/>.</summary>
+    public ulong[]? Correct(DurableToken token, ulong[]? positions)
+        => IsBeforeRestart && Array.Exists(_messages, message => message.At.Positions.AsSpan().SequenceEqual(token.Positions)) ? Before(_feed!.Restarts, positions) : null;
 
     public void UseOwnReader(string reader) => (Name, HasOwnReader, _isRewinding) = (reader, true, false);
 
@@ -108,7 +123,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         _done = DoneOfCurrent() ?? _done;
         ReportHandled();
         cache.Forget(this);
-        if (_feed is { } feed)
+        if (_feed is { } feed && !_hasPassedFeedOn)
         {
             cache.Close(feed);
         }
@@ -116,6 +131,11 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
 
     /// <summary>Reports the finished messages of the current call to their group. Only for the end of delivery; see <see cref="DoneOfCurrent"/>.</summary>
     public void ReportHandled() => Finish(_current?.Current ?? _next, isLast: true);
+
+    /// <summary>Limits positions to where the offsets have started again.</summary>
+    private static ulong[]? Before(ChannelItem[] restarts, ulong[]? done) => restarts is [] || done is null
+        ? done
+        : [.. done.Select((offset, partition) => restarts.Where(gap => gap.Partition == partition).Select(static gap => gap.Offset).Append(offset).Min())];
 
     private bool HasEnded() => _isDisposed || cache.IsStopped;
 
@@ -197,7 +217,11 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
             // Orleans disposes this cursor and in the same turn requests another one, which continues here; then it notifies the subscriber.
             found.Share?.Finish(found);
             cache.Reading.Losses?.Report(LossCause.Gap, Stream.GetKeyAsString()!, Losses.Between(gap.Wanted, gap.First));
-            cache.ResumeAt(Stream, new ChannelStart { Positions = found.Positions }, name);
+
+            // Only this feed knows which messages the positions in the other partitions refer to.
+            (_done, _hasPassedFeedOn) = (found.Positions, found.Share is null);
+            feed.Pass(found);
+            cache.ResumeAt(Stream, new ChannelStart { Positions = found.Positions }, name, _hasPassedFeedOn ? feed : null);
             throw new DurableGapException(gap.Partition, gap.Wanted, gap.First, gap.End);
         }
 

@@ -117,6 +117,44 @@ public sealed class StoredRewindTests
         Assert.Equal([0, 1, 2, 3, 4, 5, 6, 7, 8], inbox.Items);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Expects("Orleans")]
+    public async Task A_busy_reader_gets_all_partitions_of_a_recreated_channel(bool restarts)
+    {
+        await using var cluster = await StartAsync();
+        var (inbox, hasFailed) = (cluster.Ledger.Of("busy"), false);
+        await Archivist(cluster, "busy").Subscribe(null);
+        await SpreadAsync(10, 30);
+        inbox.Handler = number =>
+        {
+            hasFailed = number == 40;
+            return hasFailed ? throw new IOException("database") : Task.CompletedTask;
+        };
+        await MeshFixture.Eventually("it has the old messages", () => !Enumerable.Range(10, 30).Except(inbox.Items).Any());
+        await SpreadAsync(40, 1);
+        await MeshFixture.Eventually("it is stuck", () => hasFailed);
+
+        await cluster.Channels.DeleteAsync("orders");
+        await SpreadAsync(100, 120);
+        if (restarts)
+        {
+            var store = cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IggyBackendFactory>().Reading.Source.Store!;
+            await MeshFixture.Eventually("it has noticed", async () => (await store.ListReadersAsync("orders", default)).Any(static one => one.Name == "chirps.stream.n0/restarted"));
+            await cluster.StopAsync();
+        }
+
+        inbox.Handler = static _ => Task.CompletedTask;
+        await (restarts ? cluster.InitializeAsync() : Task.CompletedTask);
+
+        await MeshFixture.Eventually("it has the new messages", () => !Enumerable.Range(100, 120).Except(inbox.Items).Any());
+
+        Task SpreadAsync(int first, int count) => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider)
+            .GetStream<DurableEntry>(ChirpsStreams.Durable("orders"))
+            .OnNextBatchAsync(Enumerable.Range(first, count).Select(static number => new DurableEntry(new[] { (byte)number }, Key: $"{number}")));
+    }
+
     internal static Task PublishAsync(StreamCluster cluster, params int[] numbers)
         => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider)
             .GetStream<DurableEntry>(ChirpsStreams.Durable("orders")).OnNextBatchAsync(numbers.Select(static number => new DurableEntry(new[] { (byte)number })));
@@ -139,7 +177,7 @@ public sealed class StoredRewindTests
 
 public interface IArchivist : IGrainWithStringKey
 {
-    Task Subscribe(DurableToken token);
+    Task Subscribe(DurableToken? token);
 
     Task Unsubscribe();
 }
@@ -148,7 +186,7 @@ public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscri
 {
     private IAsyncStream<DurableEntry> Orders => this.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
 
-    public Task Subscribe(DurableToken token) => Orders.SubscribeAsync(HandleAsync, ledger.Of(this.GetPrimaryKeyString()).OnErrorAsync, token);
+    public Task Subscribe(DurableToken? token) => Orders.SubscribeAsync(HandleAsync, ledger.Of(this.GetPrimaryKeyString()).OnErrorAsync, token!);
 
     public async Task Unsubscribe() => await (await Orders.GetAllSubscriptionHandles()).Single().UnsubscribeAsync();
 

@@ -103,15 +103,16 @@ public sealed partial class ChannelFeed
         return any;
     }
 
-    /// <summary>Records the reader's name at the server, where other nodes find it. Not needed for nodes and groups.</summary>
+    /// <summary>Records the reader's name at the server, where other nodes find it. A node records only a restart of the offsets.</summary>
     private async Task RecordNameAsync(IChannelStore store, CancellationToken cancellationToken)
     {
-        if (_start is not { Name: { } name, Group: null } || DurableChannels.IsReserved(name) || _recorded == store.Connection)
+        if (_start is not { Name: { } name, Group: null } || (DurableChannels.IsReserved(name) && !_hasGoneBack) || _recorded == store.Connection)
         {
             return;
         }
 
-        await store.TryRegisterAsync(_channel, ReaderKind.Named, name, cancellationToken).ConfigureAwait(false);
+        var (kind, record) = DurableChannels.IsReserved(name) ? (ReaderKind.Unlisted, ChannelStart.RestartRecordOf(name)) : (ReaderKind.Named, name);
+        await store.TryRegisterAsync(_channel, kind, record, cancellationToken).ConfigureAwait(false);
         _recorded = store.Connection;
     }
 
@@ -180,22 +181,9 @@ public sealed partial class ChannelFeed
 
     private bool HasHeldMessages(int partition) => _partitions[partition].Cursor?.HasHeldMessages(_next[partition]) == true;
 
-    /// <summary>Moves back, because the offsets of a partition have started again.</summary>
-    private bool GoBack(int partition, ulong first)
-    {
-        if (first >= _next[partition])
-        {
-            return false;
-        }
-
-        _recorded = default;
-        Add([Gap(partition, first)]);
-        return true;
-    }
-
     private async Task<bool> PollAsync(IChannelStore store, int partition, PartitionCursor cursor, CancellationToken cancellationToken)
     {
-        var (room, bytes) = await RoomAsync(cancellationToken).ConfigureAwait(false);
+        var (room, bytes) = await RoomAsync(store, cancellationToken).ConfigureAwait(false);
         if (room == 0)
         {
             return false;

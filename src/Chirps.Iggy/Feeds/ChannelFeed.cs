@@ -134,7 +134,7 @@ public sealed partial class ChannelFeed : IAsyncDisposable
     }
 
     /// <summary>Waits for space and returns it. Returns zero if the partitions of the group have changed first.</summary>
-    private async Task<(int Messages, long Bytes)> RoomAsync(CancellationToken cancellationToken)
+    private async Task<(int Messages, long Bytes)> RoomAsync(IChannelStore store, CancellationToken cancellationToken)
     {
         for (var sharesChanged = _sharesChanged.Next; !sharesChanged.IsCompleted;)
         {
@@ -148,8 +148,12 @@ public sealed partial class ChannelFeed : IAsyncDisposable
                 }
             }
 
-            await _services.PauseAsync(Timeout.InfiniteTimeSpan, [room, sharesChanged], cancellationToken).ConfigureAwait(false);
+            await _services.PauseAsync(TracksRestarts ? _fullCheckInterval : Timeout.InfiniteTimeSpan, [room, sharesChanged], cancellationToken).ConfigureAwait(false);
             cancellationToken.ThrowIfCancellationRequested();
+            if (TracksRestarts && !room.IsCompleted)
+            {
+                await FindRestartsAsync(store, cancellationToken).ConfigureAwait(false);
+            }
         }
 
         return default;

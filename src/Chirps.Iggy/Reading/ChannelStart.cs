@@ -63,7 +63,8 @@ public sealed record ChannelStart
         if (Positions is { } positions)
         {
             positions.AsSpan(0, Math.Min(partitions, positions.Length)).CopyTo(starts);
-            return starts;
+            var hasGoneBack = Reader is not null && Array.Exists(starts, static start => start > 0) && await HasGoneBackAsync(store, channel, cancellationToken).ConfigureAwait(false);
+            return hasGoneBack ? new ulong[partitions] : starts;
         }
 
         var from = Instant;
@@ -84,6 +85,15 @@ public sealed record ChannelStart
         // A reader stores where it began, unless that is offset 0. So whatever is missing has expired since then, and must be reported.
         var hasMissed = Array.Exists(starts, static start => start > 0) && await HasRunBeforeAsync(store, channel, cancellationToken).ConfigureAwait(false);
         return hasMissed ? new ulong[partitions] : starts;
+    }
+
+    /// <summary>Returns the name of the record which says that a reader without progress is at offset 0. That offset cannot be stored.</summary>
+    internal static string RestartRecordOf(string reader) => $"{reader}/restarted";
+
+    private async ValueTask<bool> HasGoneBackAsync(IChannelStore store, string channel, CancellationToken cancellationToken)
+    {
+        var records = await store.TryListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
+        return records.IntersectBy(Aliases.Append(Reader!).Select(RestartRecordOf), static record => record.Name).Any();
     }
 
     private async ValueTask<bool> HasRunBeforeAsync(IChannelStore store, string channel, CancellationToken cancellationToken)
