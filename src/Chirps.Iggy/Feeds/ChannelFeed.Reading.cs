@@ -94,10 +94,7 @@ public sealed partial class ChannelFeed
         }
 
         Update(channel.Partitions);
-
-        // After one partition has started again, the others must not wait for their next check.
-        var checksAll = TracksRestarts && _hasGoneBack && _recorded != store.Connection && _start.Name is not null;
-        await (checksAll ? FindRestartsAsync(store, cancellationToken) : RecordNameAsync(store, cancellationToken)).ConfigureAwait(false);
+        await RecordNameAsync(store, cancellationToken).ConfigureAwait(false);
         while (await ReadRoundAsync(store, cancellationToken).ConfigureAwait(false))
         {
             any = true;
