@@ -80,6 +80,6 @@ internal sealed partial class ActiveStream
         }
 
         _pumps = [.. pumps];
-        _succession = Succession.Of(_pumps, Services.Explicit);
+        _succession = Succession.Of(_pumps);
     }
 }

@@ -38,8 +38,7 @@ internal sealed partial class Pump
             return 1;
         }
 
-        // The activation of an inherited successor can subscribe again, which ends both subscriptions.
-        if (Subscription is { Successor: not null, Record.Cluster: var cluster } && (Subscription.IsInherited || _subscriber.IsOvertaken))
+        if (Subscription is { Successor: not null, Record.Cluster: var cluster } && _subscriber.IsOvertaken)
         {
             var cause = new StreamEventDeliveryFailureException($"Cluster '{cluster}' has stopped before it handled the event, and the grain may have handled later ones in another cluster.");
             await GiveUpAsync(messages[0], cause, attempts: 0, isRewind, cancellationToken);
@@ -195,7 +194,7 @@ internal sealed partial class Pump
 
         _subscriber.Skip(message);
         var error = new StreamEventDeliveryFailureException($"An event of stream {Subscription.State.Stream} was skipped after its last attempt: {failure.Readable().Message}");
-        await (Subscription is { Successor: not null, IsInherited: true } ? Task.CompletedTask : _subscriber.ReportAsync(error, cancellationToken));
+        await _subscriber.ReportAsync(error, cancellationToken);
     }
 
     [LoggerMessage(4180, LogLevel.Information, "The subscription of client {Client} to stream {Stream} was removed, because the client is no longer connected")]

@@ -71,7 +71,9 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
             ResumeRewind(head.Offset);
         }
 
-        var page = offset == head.Offset && Services.Options.EventsPerCallMax == 1 ? new StreamPage([head], offset + 1) : await ReadAheadAsync(head, offset, cancellationToken);
+        // A subscription that begins after the head may have to wait for an earlier one.
+        var isSingle = offset == head.Offset && (Services.Options.EventsPerCallMax == 1 || !_subscriber.Needs(head));
+        var page = isSingle ? new StreamPage([head], offset + 1) : await ReadAheadAsync(head, offset, cancellationToken);
         for (ArraySegment<StreamMessage> rest = page.Messages; rest.Count > 0 && !IsRemoved;)
         {
             if (_subscriber.IsBehind && _subscriber.Needs(rest[0]))

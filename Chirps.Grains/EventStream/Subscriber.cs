@@ -50,7 +50,7 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
     /// <summary>Whether there may be messages between <see cref="Next"/> and those that it is owed.</summary>
     public bool IsBehind { get; set; }
 
-    /// <summary>Whether it has a position behind the start of its <see cref="Subscription.Successor"/>, so that earlier events would arrive out of order.</summary>
+    /// <summary>Whether it has named a position behind the start of its <see cref="Subscription.Successor"/>, so that earlier events would arrive out of order.</summary>
     public bool IsOvertaken { get; private set; }
 
     /// <summary>Counts how often it has asked for another position.</summary>
@@ -201,7 +201,13 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
         var token = services.Orleans.TokenOf.Call(handshake);
         if (token?.SequenceNumber > Subscription.Successor?.After.Sequence)
         {
-            IsOvertaken = true;
+            // The successor waits for this subscription. So if it has got an event, the earlier ones were handled, by a silo that had this partition before.
+            IsOvertaken = token is not DeliveryMark;
+            if (!IsOvertaken)
+            {
+                Next = Subscription.End;
+            }
+
             return;
         }
 

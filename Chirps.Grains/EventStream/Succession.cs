@@ -7,9 +7,9 @@ internal sealed class Succession((Pump Earlier, Pump Later)[] pairs)
     private readonly ILookup<Pump, Pump> _later = pairs.ToLookup(static pair => pair.Earlier, static pair => pair.Later);
 
     /// <returns><see langword="null"/> if one cluster has made all subscriptions.</returns>
-    public static Succession? Of(Pump[] pumps, ExplicitSubscriptions subscriptions)
+    public static Succession? Of(Pump[] pumps)
     {
-        var recorded = Array.FindAll(pumps, pump => pump is { IsClient: false, Subscription.Record: { } record } && subscriptions.LogDecides(record));
+        var recorded = Array.FindAll(pumps, static pump => pump is { IsClient: false, Subscription.Record: not null });
         if (Array.TrueForAll(recorded, pump => MakerOf(pump) == MakerOf(recorded[0])))
         {
             return null;

@@ -95,11 +95,14 @@ internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeRes
     public Task<PubSubSubscriptionState[]> ExplicitSubscriptionsAsync(QualifiedStreamId stream) => _consumers.Call(grains.GetGrain(_rendezvous!, stream.ToString()), stream);
 
     /// <summary>Makes Orleans read the explicit subscriptions from their storage again.</summary>
-    public async Task ReloadAsync(QualifiedStreamId stream)
+    public Task ReloadAsync(QualifiedStreamId stream) => ReloadGrainAsync(grains.GetGrain(_rendezvous!, stream.ToString()));
+
+    /// <summary>The same for the grain of a stream: its reference, or its instance during one of its calls.</summary>
+    public async Task ReloadGrainAsync(object rendezvous)
     {
         try
         {
-            await _validate.Call(grains.GetGrain(_rendezvous!, stream.ToString()));
+            await _validate.Call(rendezvous);
         }
         catch (OrleansException exception) when (exception.GetType() == typeof(OrleansException))
         {

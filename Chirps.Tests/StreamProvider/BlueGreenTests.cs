@@ -21,9 +21,7 @@ public sealed class BlueGreenTests
         await Task.WhenAll(streams.Select(stream => blue.Auditor($"old {stream}").Subscribe(stream)));
         var clients = await Task.WhenAll(streams.Select(stream => blue.SubscribeAsync<int>(stream)));
         await green.InitializeAsync();
-        await MeshFixture.Eventually("both own partitions", async ()
-            => (await blue.Channels.LagAsync(blue.Channel)).Single(static reader => reader.IsGroup).Partitions
-                .CountBy(static one => one.Owner ?? "").Count(static owner => owner is { Key.Length: > 0, Value: 4 }) == 2);
+        await SharedAsync(blue);
         await Task.WhenAll(streams.Select(stream => green.Auditor($"new {stream}").Subscribe(stream)));
 
         await Task.WhenAll(streams.Select(stream => blue.PublishAsync(stream, 1, 2)));
@@ -58,27 +56,65 @@ public sealed class BlueGreenTests
         Assert.Equal([[1, 2], [1, 2], []], new[] { staying.Ledger.Of("moving").Items, staying.Ledger.Of("both").Items, leaving.Ledger.Of("both").Items });
     }
 
-    [Fact]
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(10, false)]
+    [InlineData(1, true)]
     [Expects(LogEvent.ConsumerFailed)]
-    public async Task A_grain_waits_for_its_own_backlog_in_the_other_cluster_and_not_for_that_of_other_grains()
+    public async Task A_grain_waits_for_its_own_backlog_in_the_other_cluster_and_not_for_that_of_other_grains(int eventsPerCall, bool hasPubSubStore)
+    {
+        var storage = hasPubSubStore ? StreamCluster.NewPubSubStore() : null;
+        await using var staying = new StreamCluster { Silos = 1, Configure = storage, Options = options => options.EventsPerCallMax = eventsPerCall };
+        await using var leaving = new StreamCluster { Silos = 1, Configure = storage, Options = staying.Options, Beside = staying };
+        StreamId[] streams = [.. Enumerable.Range(1, 16).Select(static number => StreamId.Create("prices", $"{number}"))]; // so that some of their partitions move
+        await staying.InitializeAsync();
+        await leaving.InitializeAsync();
+        await staying.PublishAsync(StreamId.Create("prices", "unread"), 0);
+        await SharedAsync(staying);
+        await Task.WhenAll(streams.Select(async prices =>
+        {
+            var (behind, current) = ($"behind {prices}", $"current {prices}");
+            leaving.Ledger.Of(behind).Handler = static _ => throw new IOException("database");
+            await Task.WhenAll(leaving.Auditor(behind).Subscribe(prices), leaving.Auditor(current).Subscribe(prices));
+            await staying.PublishAsync(prices, 1);
+            await Task.WhenAll(staying.Auditor(behind).Subscribe(prices), staying.Auditor(current).Subscribe(prices));
+            await staying.PublishAsync(prices, 2);
+            await staying.Ledger.Of(current).AssertGetsAsync(2);
+        }));
+
+        await leaving.StopAsync();
+        await staying.DrainAsync();
+
+        // A persistent storage keeps both subscriptions.
+        int[] expected = hasPubSubStore ? [1, 2, 2] : [1, 2];
+        Assert.All(streams, prices => Assert.Equal(expected, staying.Ledger.Of($"behind {prices}").Items));
+        Assert.All(hasPubSubStore ? [] : streams, prices => Assert.Equal([2], staying.Ledger.Of($"current {prices}").Items));
+    }
+
+    [Fact]
+    public async Task A_backlog_survives_the_stop_of_both_clusters_also_if_the_grain_subscribes_again()
     {
         await using var staying = new StreamCluster { Silos = 1 };
         await using var leaving = new StreamCluster { Silos = 1, Beside = staying };
         var prices = StreamId.Create("prices", "tea");
         await staying.InitializeAsync();
         await leaving.InitializeAsync();
-        leaving.Ledger.Of("behind").Handler = static _ => throw new IOException("database");
-        await Task.WhenAll(leaving.Auditor("behind").Subscribe(prices), leaving.Auditor("current").Subscribe(prices));
-        await staying.PublishAsync(prices, 1);
-        await Task.WhenAll(staying.Auditor("behind").Subscribe(prices), staying.Auditor("current").Subscribe(prices));
-        await staying.PublishAsync(prices, 2);
-        await staying.Ledger.Of("current").AssertGetsAsync(2);
+        await SubscribeAsync(staying);
+        await staying.DrainAsync();
+        await staying.Channels.PauseGroupAsync(staying.Channel, "orleans");
+        await staying.PublishAsync(prices, 1, 2);
+        await SubscribeAsync(leaving);
+        await staying.PublishAsync(prices, 3);
 
         await leaving.StopAsync();
+        await staying.RestartAsync();
+        await staying.PublishAsync(prices, 4);
+        await staying.Channels.ResumeGroupAsync(staying.Channel, "orleans");
         await staying.DrainAsync();
 
-        Assert.Equal([1, 2], staying.Ledger.Of("behind").Items);
-        Assert.Equal([2], staying.Ledger.Of("current").Items);
+        Assert.Equal([[1, 2, 3, 4], [1, 2, 3, 4]], new[] { staying.Ledger.Of("resuming").Items, staying.Ledger.Of("forgetful").Items });
+
+        Task SubscribeAsync(StreamCluster cluster) => Task.WhenAll(cluster.Auditor("resuming").Subscribe(prices), cluster.Orleans.Client.GetGrain<IForgetful>("forgetful").Activate());
     }
 
     [Fact]
@@ -107,4 +143,8 @@ public sealed class BlueGreenTests
         Assert.Equal(1, await staying.Channels.ResendAsync($"{staying.Channel}.dead"));
         await staying.Ledger.Of("both").AssertGetsAsync(2, 1);
     }
+
+    private static Task SharedAsync(StreamCluster cluster) => MeshFixture.Eventually("both own partitions", async ()
+        => (await cluster.Channels.LagAsync(cluster.Channel)).Where(static reader => reader.IsGroup).SelectMany(static group => group.Partitions)
+            .CountBy(static one => one.Owner ?? "").Count(static owner => owner is { Key.Length: > 0, Value: 4 }) == 2);
 }

@@ -21,6 +21,9 @@ internal sealed class ClassMap(string own, string[] running, GrainClass[] local,
 
     public bool IsStored(string name) => _stored.Contains(name);
 
+    /// <summary>Whether other clusters can see that this one has a class, or else know the class at all.</summary>
+    public bool IsAnnounced(string name) => Has(own, name, bindings: null) ? _stored[name].Any(one => one.Cluster == own) : IsStored(name);
+
     /// <summary>Returns the cluster that serves a subscription; <see langword="null"/> if it must wait for its class.</summary>
     public string? ClusterOf(ClassNeed need) => _clusters.GetOrAdd(need, static (need, map) => map.Choose(need), this);
 

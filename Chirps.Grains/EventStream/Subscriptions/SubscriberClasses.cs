@@ -90,17 +90,22 @@ internal sealed partial class SubscriberClasses
 
     /// <summary>Returns the cluster that serves a subscription.</summary>
     /// <exception cref="AbsentClassException">None can.</exception>
+    /// <exception cref="SiloUnavailableException">Its cluster has stopped since the lookup. The next one may find a successor.</exception>
     public string ClusterOf(Subscription subscription)
     {
+        var record = subscription.Successor ?? subscription.Record;
+
         // A later cluster with the same id is not the maker.
-        var maker = (subscription.Successor ?? subscription.Record) is { } record && !_services.Explicit.Runs.IsInherited(record) ? record.Cluster : null;
+        var maker = record is not null && !_services.Explicit.Runs.IsInherited(record) ? record.Cluster : null;
         var need = new ClassNeed(subscription.Grain.Type, subscription.Bindings, maker);
-        return Current.Map.ClusterOf(need) ?? throw Absent(need);
+        var cluster = Current.Map.ClusterOf(need) ?? throw Absent(need);
+        var isOutdated = record is not null && cluster != record.Cluster && !subscription.IsInherited && _services.Explicit.LogDecides(record);
+        return isOutdated ? throw new SiloUnavailableException($"Cluster '{record!.Cluster}' has stopped.") : cluster;
     }
 
     /// <summary>Returns the record of the class of a new subscriber, unless the log has one.</summary>
     public IEnumerable<ClassRecord> MissingFor(ExplicitRecord record)
-        => record.Grain().IsClient() || record.Grain().IsSystemTarget() || Current.Map.IsStored(record.Class) ? [] : [new GrainClass(record.Class, "").RecordIn(_services.Cluster)];
+        => record.Grain().IsClient() || record.Grain().IsSystemTarget() || Current.Map.IsAnnounced(record.Class) ? [] : [new GrainClass(record.Class, "").RecordIn(_services.Cluster)];
 
     /// <summary>Stores which classes this cluster has, and retires those that have been absent for the retention of the events.</summary>
     public async Task RecordAsync(CancellationToken cancellationToken)

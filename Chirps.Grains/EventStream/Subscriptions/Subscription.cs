@@ -29,11 +29,14 @@ internal sealed class Subscription(PubSubSubscriptionState state)
     /// <summary>Equal for the subscriptions that continue each other.</summary>
     public (Guid Origin, EventPosition Start) Lineage => (Record?.Origin ?? Id, StartOf(Record));
 
+    /// <summary>Where its <see cref="Successor"/> begins.</summary>
+    public EventPosition End => StartOf(Successor);
+
     /// <summary>Caches the reference to the subscriber.</summary>
     public IAddressable? Reference { get; set; }
 
     /// <summary>Returns whether a message is the concern of its <see cref="Successor"/>.</summary>
-    public bool HasEndedAt(StreamMessage message) => Successor is not null && (message.Stored.Count == 0 || StartOf(Successor).FirstIndexIn(message) != EventPosition.End);
+    public bool HasEndedAt(StreamMessage message) => Successor is not null && (message.Stored.Count == 0 || End.FirstIndexIn(message) != EventPosition.End);
 
     private static EventPosition StartOf(ExplicitRecord? record) => record is { After: ( > 0 and var sequence, var ticks) } ? new EventPosition(sequence, EventPosition.End, ticks) : default;
 }

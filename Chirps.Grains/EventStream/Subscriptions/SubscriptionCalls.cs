@@ -47,6 +47,9 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
         if (former is not null && !isRenewed)
         {
             record = record with { Origin = former.Origin, After = former.After };
+
+            // Those that began before it may still have a backlog.
+            replaced = [.. replaced.Except(ClusterRuns.Superseded(replaced, runs.Applying(replaced)).Select(static one => one.Record))];
         }
 
         await WaitAsync(stream, isWrite: true, stop => Registry.WriteAsync([.. services.Classes.MissingFor(record), record, .. replaced.Select(static one => one.End())], stop));
@@ -55,7 +58,7 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
         {
             await services.Older.MirrorAsync(record.Stream);
             await adapter.AnnounceAsync(stream, record.Id, start);
-            await context.Invoke();
+            await ChangeAsync(context);
         }
         catch when (former is null)
         {
@@ -75,6 +78,13 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
         await WaitAsync(stream, isWrite: true, stop => Registry.WriteAsync([.. hidden.Select(static one => one.End()), ended], stop));
         await services.Older.MirrorAsync(ended.Stream);
         await adapter.AnnounceAsync(stream, id, null);
+        await ChangeAsync(context);
+    }
+
+    /// <summary>Lets Orleans store a change. That fails if another cluster has written to their storage since the grain has read it.</summary>
+    private async Task ChangeAsync(IIncomingGrainCallContext context)
+    {
+        await (services.Explicit is { HasOwnStore: true, Runs.Others: [_, ..] } ? services.Orleans.ReloadGrainAsync(context.Grain) : Task.CompletedTask);
         await context.Invoke();
     }
 
