@@ -132,11 +132,13 @@ public sealed class TemporaryDiskTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(DiskKind.Temporary)]
-    [InlineData(DiskKind.Lasting)]
+    [InlineData(DiskKind.Temporary, false)]
+    [InlineData(DiskKind.Lasting, false)]
+    [InlineData(DiskKind.Temporary, true)]
+    [InlineData(DiskKind.Lasting, true)]
     [NeedsSmallDisk]
     [Expects(LogEvent.StoreOnTemporaryDisk, LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.StoreDiskFull)]
-    public async Task A_store_leaves_a_full_disk(DiskKind kind)
+    public async Task A_store_leaves_a_full_disk(DiskKind kind, bool lacksInodes)
     {
         var options = _mesh.Options("a");
         (options.Mesh.Disk, options.Backends.Iggy.DataDirectory) = (kind, Path.Combine(_mesh.Directory, "small"));
@@ -144,7 +146,8 @@ public sealed class TemporaryDiskTests : IAsyncLifetime
         var full = await _mesh.StartAsync(options);
         await _mesh.AllUseAsync("a", full);
         await _mesh.PublishAsync(full, 0);
-        disk.Fill();
+        Action fill = lacksInodes ? disk.FillInodes : disk.Fill;
+        fill();
 
         var server = await StartAsync("server", DiskKind.Lasting, full);
         if (kind == DiskKind.Lasting)

@@ -3,12 +3,13 @@ using Chirps.Iggy.Embedded.Log;
 
 namespace Chirps.Iggy.Embedded;
 
-/// <summary>A file that holds space for the changes which free or leave a full disk, because they must be written first. Thread-safe.</summary>
+/// <summary>Holds space and inodes for the changes which free or leave a full disk, because they must be written first. Thread-safe.</summary>
 /// <remarks>It is given up in steps, because any other writer can take the space of one. Its content does not matter, so it is never synced, checked or copied.</remarks>
 internal sealed class SpaceReserve(string directory)
 {
     private const int StepBytes = 64 * 1024;
     private const int Bytes = 4 * StepBytes;
+    private const int SpareFiles = 8;
 
     private readonly string _path = Path.Combine(directory, "reserve");
     private readonly Lock _gate = new();
@@ -16,17 +17,23 @@ internal sealed class SpaceReserve(string directory)
     /// <summary>Whether the disk is full, or has only little more room than the reserve needs.</summary>
     public bool IsDiskLow => DiskSpace.FreeBytes(directory) < 4 * Bytes;
 
+    private IEnumerable<string> Spares => Enumerable.Range(1, SpareFiles).Select(number => $"{_path}-{number}");
+
     /// <summary>Takes the space that is missing, if the disk has enough.</summary>
     public void Fill() => TryChange(file =>
     {
-        if (file.Length >= Bytes || IsDiskLow)
+        if (file.Length < Bytes && !IsDiskLow)
         {
-            return false;
+            // Random, because a file system may compress.
+            file.Position = file.Length;
+            file.Write(RandomNumberGenerator.GetBytes(Bytes - (int)file.Length));
         }
 
-        // Random, because a file system may compress.
-        file.Position = file.Length;
-        file.Write(RandomNumberGenerator.GetBytes(Bytes - (int)file.Length));
+        foreach (var spare in Spares.Where(static spare => !File.Exists(spare)))
+        {
+            File.Create(spare).Dispose();
+        }
+
         return true;
     });
 
@@ -70,11 +77,17 @@ internal sealed class SpaceReserve(string directory)
         }
     }
 
-    private static bool Release(FileStream file)
+    private bool Release(FileStream file)
     {
         var length = file.Length;
         file.SetLength(Math.Max(0, length - StepBytes));
-        return length > 0;
+        if (Spares.FirstOrDefault(File.Exists) is not { } spare)
+        {
+            return length > 0;
+        }
+
+        File.Delete(spare);
+        return true;
     }
 
     private bool TryChange(Func<FileStream, bool> change)

@@ -18,7 +18,7 @@ internal sealed partial class Storage : IAsyncDisposable
     //   topics/<key>/<partition>/   the segments of a partition, by TopicState.Key and PartitionState.Key
     //   topics.ends                 how far each partition reached: see PartitionEnds
     //   offsets/                    the log of stored offsets
-    //   reserve                     space for a full disk: see SpaceReserve
+    //   reserve, reserve-N          space for a full disk: see SpaceReserve
     //   aside/                      messages that are missing from the catalog
     private const string LockName = "lock";
     public const string OffsetsPath = "offsets";

@@ -54,7 +54,6 @@ internal sealed partial class IggyHost
                 await move.SendRestAsync(store, stopping).ConfigureAwait(false);
             }
 
-            consequence = "The messages are on both nodes, and 'chirps channels' shows which one serves them";
             var former = await move.CommitAsync(send.Record, GiveUpAsync, stopping).ConfigureAwait(false);
             LogStoreMoved(_log, _node.Self.ToString(), send.Target.ToString());
             EndTransfer(command => command.TrySetResult(former));
@@ -67,6 +66,7 @@ internal sealed partial class IggyHost
 
         Task GiveUpAsync()
         {
+            consequence = "The messages are on both nodes, and 'chirps channels' shows which one serves them";
             Tell(static core => core.GiveUp());
             return PublishAsync();
         }

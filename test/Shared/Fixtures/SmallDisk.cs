@@ -56,6 +56,13 @@ internal sealed class SmallDisk : IDisposable
         }
     }
 
+    /// <summary>Uses up the inodes, so that no file or folder can be created.</summary>
+    public void FillInodes()
+    {
+        Assert.True(Run("mount", "-o", "remount,nr_inodes=500", _path));
+        Assert.Throws<IOException>(() => Enumerable.Range(0, 500).ToList().ForEach(number => File.Create($"{Filler}-{number}").Dispose()));
+    }
+
     /// <summary>Frees the space.</summary>
     public void Free() => File.Delete(Filler);
 
