@@ -51,8 +51,17 @@ public sealed class DurableToken : StreamSequenceToken
     /// <summary>Starts with the oldest retained message.</summary>
     public static DurableToken Beginning { get; } = new() { SequenceNumber = -1 };
 
+    /// <summary>
+    /// When the message before each of the <see cref="Positions"/> was stored, in microseconds since the Unix epoch. That shows whether the channel was replaced since. Versions up to 0.5 drop it.
+    /// </summary>
+    [Id(7), JsonProperty, JsonInclude]
+    internal ulong[]? Times { get; private set; }
+
     /// <summary>Whether the subscriber has chosen a reader or a group.</summary>
     internal bool IsNamed => Reader?.StartsWith(NodeReaderPrefix, StringComparison.Ordinal) == false;
+
+    /// <summary>The time of its own message; 0 if that is unknown. Orleans takes a message whose token equals the last one for a repetition.</summary>
+    private ulong Time => EventIndex < Times?.Length ? Times[EventIndex] : 0;
 
     /// <summary>Starts with the first message stored at an instant or after it, by the server's clock.</summary>
     public static DurableToken At(DateTimeOffset instant) => new() { Kind = DurableTokenKind.Instant, SequenceNumber = -1, From = instant };
@@ -91,7 +100,8 @@ public sealed class DurableToken : StreamSequenceToken
     /// <inheritdoc/>
     public override bool Equals(StreamSequenceToken? other) => other is DurableToken token
         && (Kind, SequenceNumber, EventIndex, Offset, From, Reader) == (token.Kind, token.SequenceNumber, token.EventIndex, token.Offset, token.From, token.Reader)
-        && Positions.AsSpan().SequenceEqual(token.Positions);
+        && Positions.AsSpan().SequenceEqual(token.Positions)
+        && (Time == token.Time || Time == 0 || token.Time == 0);
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as StreamSequenceToken);
@@ -131,12 +141,12 @@ public sealed class DurableToken : StreamSequenceToken
     internal static DurableToken Behind(ulong[] positions, string? reader)
         => new() { Kind = DurableTokenKind.Behind, SequenceNumber = Before(positions), Positions = positions, Reader = reader };
 
-    internal static DurableToken Delivered(int partition, ulong offset, ulong[] positions, string? reader)
-        => new() { Kind = DurableTokenKind.Delivered, SequenceNumber = Before(positions), EventIndex = partition, Offset = offset, Positions = positions, Reader = reader };
+    internal static DurableToken Delivered(int partition, ulong offset, ulong[] positions, string? reader, ulong[]? times = null)
+        => new() { Kind = DurableTokenKind.Delivered, SequenceNumber = Before(positions), EventIndex = partition, Offset = offset, Positions = positions, Times = times, Reader = reader };
 
     /// <summary>Returns the same position, but behind the message.</summary>
     internal DurableToken Behind()
-        => new() { Kind = DurableTokenKind.Behind, SequenceNumber = SequenceNumber, EventIndex = EventIndex, Offset = Offset, Positions = Positions, Reader = Reader };
+        => new() { Kind = DurableTokenKind.Behind, SequenceNumber = SequenceNumber, EventIndex = EventIndex, Offset = Offset, Positions = Positions, Times = Times, Reader = Reader };
 
     /// <summary>Returns the number of messages before the one that ends at these positions.</summary>
     private static long Before(ulong[] positions)

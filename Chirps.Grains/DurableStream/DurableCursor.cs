@@ -31,11 +31,14 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     private DurableCall? _current;
     private long _begun;
     private int _most = 1; // messages that the next call may carry
-    private volatile ulong[]? _done = inherited is null ? null : start.Positions;
+    private volatile ChannelPlace? _done = inherited is null ? null : start.Read;
     private volatile bool _isDisposed;
     private volatile bool _isRewinding = name is null && start is { Positions: null, Reader: null };
 
     public StreamId Stream { get; } = stream;
+
+    /// <summary>See <see cref="ClosedCursors.NextNumber"/>.</summary>
+    public long Number { get; init; }
 
     /// <summary>The name under which the cache stores progress; null when it does not. The feed stores that of a group.</summary>
     public string? Name { get; private set; } = DurableToken.GroupOf(name) is null ? name : null;
@@ -43,8 +46,8 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     /// <summary>Whether the name is from <see cref="SubscriptionReaders"/>.</summary>
     public bool HasOwnReader { get; private set; }
 
-    /// <summary>The offset behind the delivered messages, per partition. At first, where reading started; null before that is known.</summary>
-    public ulong[]? Done => Before(_feed?.Restarts ?? [], (cache.IsStopped ? DoneOfCurrent() : null) ?? _done ?? _feed?.Begin);
+    /// <summary>The place behind the delivered messages. At first, where reading started; null before that is known.</summary>
+    public ChannelPlace? Done => (cache.IsStopped ? DoneOfCurrent() : null) ?? _done ?? _feed?.BeginPlace;
 
     /// <summary><see langword="null"/> if the channel was deleted.</summary>
     public BacklogGuard? Backlog => cache.Backlogs.GetValueOrDefault(Stream);
@@ -57,9 +60,6 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
 
     /// <summary>Whether it began in the past, has not caught up since, and has no name under which another cursor could continue.</summary>
     public bool IsInUnnamedRewind => _isRewinding && Lag > (_current is { FailingSince: null } call ? call.End - _next : 0); // a running call still ends
-
-    /// <summary>Whether it still delivers messages that the channel has lost.</summary>
-    public bool IsBeforeRestart => _feed is { Restarts: [_, ..] };
 
     private int Taken => Math.Max(0, _messages.Length - _next);
 
@@ -89,10 +89,6 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         DurableBackoff.CurrentCall = _current;
         return true;
     }
-
-    /// <summary>Returns where to continue after a token of this cursor, if offsets have started again since its message was read; otherwise <see langword="null"/>.</summary>
-    public ulong[]? Correct(DurableToken token, ulong[]? positions)
-        => IsBeforeRestart && Array.Exists(_messages, message => message.At.Positions.AsSpan().SequenceEqual(token.Positions)) ? Before(_feed!.Restarts, positions) : null;
 
     public void UseOwnReader(string reader) => (Name, HasOwnReader, _isRewinding) = (reader, true, false);
 
@@ -132,11 +128,6 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     /// <summary>Reports the finished messages of the current call to their group. Only for the end of delivery; see <see cref="DoneOfCurrent"/>.</summary>
     public void ReportHandled() => Finish(_current?.Current ?? _next, isLast: true);
 
-    /// <summary>Limits positions to where the offsets have started again.</summary>
-    private static ulong[]? Before(ChannelItem[] restarts, ulong[]? done) => restarts is [] || done is null
-        ? done
-        : [.. done.Select((offset, partition) => restarts.Where(gap => gap.Partition == partition).Select(static gap => gap.Offset).Append(offset).Min())];
-
     private bool HasEnded() => _isDisposed || cache.IsStopped;
 
     /// <summary>Reports the messages before an index as processed.</summary>
@@ -149,7 +140,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
 
         if (end > _next && !isLast)
         {
-            _done = _messages[end - 1].At.Positions;
+            _done = _messages[end - 1].Item.ToPlace();
             cache.Metrics.Delivered(end - _next);
             _next = end;
         }
@@ -218,10 +209,9 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
             found.Share?.Finish(found);
             cache.Reading.Losses?.Report(LossCause.Gap, Stream.GetKeyAsString()!, Losses.Between(gap.Wanted, gap.First));
 
-            // Only this feed knows which messages the positions in the other partitions refer to.
-            (_done, _hasPassedFeedOn) = (found.Positions, found.Share is null);
-            feed.Pass(found);
-            cache.ResumeAt(Stream, new ChannelStart { Positions = found.Positions }, name, _hasPassedFeedOn ? feed : null);
+            // This feed knows best what was read in the other partitions.
+            (_done, _hasPassedFeedOn) = (found.ToPlace(), found.Share is null);
+            cache.ResumeAt(Stream, ChannelStart.At(found.ToPlace()), name, _hasPassedFeedOn ? feed : null);
             throw new DurableGapException(gap.Partition, gap.Wanted, gap.First, gap.End);
         }
 
@@ -233,5 +223,5 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     /// Returns the position behind the finished messages of the current call.
     /// Only for the end of delivery, when no call starts: for a subscriber that takes all events at once, it would be too high for a moment.
     /// </summary>
-    private ulong[]? DoneOfCurrent() => _current is { } call && call.Current > _next ? _messages[call.Current - 1].At.Positions : null;
+    private ChannelPlace? DoneOfCurrent() => _current is { } call && call.Current > _next ? _messages[call.Current - 1].Item.ToPlace() : null;
 }

@@ -1,5 +1,6 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
+using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
@@ -74,7 +75,7 @@ internal sealed partial class DurableFailureHandler(
 
         async Task<string?> TryStoreAsync()
         {
-            var copy = await CopyAsync(options.Source.Required(), dead);
+            var copy = await CopyAsync(options.Source.Required(), dead, call.Item.StoredAt);
             exists = copy is not null;
             return copy is { } message ? await TryWriteAsync(channel + ChirpsStreams.DeadLetterSuffix, message) : null;
         }
@@ -92,12 +93,12 @@ internal sealed partial class DurableFailureHandler(
 
     /// <summary>Reads the message again, because its dead letter keeps all headers, also those of other programs.</summary>
     /// <returns>The dead letter; <see langword="null"/> if the message no longer exists.</returns>
-    private static async Task<IggyMessage?> CopyAsync(IChannelStore store, DeadLetterHeaders headers)
+    private static async Task<IggyMessage?> CopyAsync(IChannelStore store, DeadLetterHeaders headers, DateTimeOffset storedAt)
     {
         try
         {
             using var polled = await store.FindAsync(headers.Channel, (uint)headers.Partition, Seek.Offset(headers.Offset), 1, CancellationToken.None);
-            return polled.TryGetFirst(out var message) && message.Offset == headers.Offset ? headers.ToIggy(message) : null;
+            return polled.TryGetFirst(out var message) && message.Offset == headers.Offset && IggyTime.ToInstant(message.BrokerMicroseconds) == storedAt ? headers.ToIggy(message) : null;
         }
         catch (StoreException exception) when (exception.IsMissing || exception.Fault == StoreFault.Damaged)
         {

@@ -19,6 +19,6 @@ internal readonly record struct DurableMessage(DurableEntry Entry, DurableToken 
         {
             Headers = item.Header.Headers.ToHeaders(),
         },
-        DurableToken.Delivered(item.Partition, item.Offset, item.Positions, reader),
+        DurableToken.Delivered(item.Partition, item.Offset, item.Positions, reader, item.Times),
         item);
 }

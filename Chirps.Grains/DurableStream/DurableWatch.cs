@@ -21,6 +21,8 @@ internal sealed class DurableWatch(DurableStreamOptions options, ReadServices re
     private Task? _change; // completes with the next change at the server; null while changes are not reported
     private bool _isRunning;
 
+    public SeenChannels Seen { get; } = new(options, reading);
+
     /// <summary>Starts to check for a queue.</summary>
     public void Add(DurableReceiver receiver)
     {
@@ -83,9 +85,10 @@ internal sealed class DurableWatch(DurableStreamOptions options, ReadServices re
         {
             _change = _changes.Next(store);
             var channels = await store.ListAsync(CancellationToken.None);
+            await Seen.TakeAsync(store, channels);
             return (await Task.WhenAll(receivers.Select(receiver => receiver.TakeAsync(store, channels)))).Contains(true);
         }
-        catch (StoreException exception)
+        catch (Exception exception) when (exception is StoreException or ObjectDisposedException)
         {
             DurableReceiver.LogNotLooked(log, exception.Message);
             _change = null;

@@ -59,6 +59,12 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
             return DeliverAsync(context, cursor, context.Argument<GuidId>()!.Guid);
         }
 
+        if (context.MethodName == RendezvousCalls.Register && context.Argument<QualifiedStreamId>().ProviderName == ChirpsStreams.DurableProvider)
+        {
+            // Without a store, this silo could not record that the subscription is older than the first message.
+            ServerSource.ServicesOf(Options.Server).Backend()?.Use();
+        }
+
         return context.MethodName == "GetSequenceToken" && _readers.TryGetValue(context.Argument<GuidId>()!.Guid, out var reader) ? ResumeAsync(context, reader.Name) : context.Invoke();
     }
 
@@ -82,7 +88,7 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
         await context.Invoke();
     }
 
-    /// <returns><see langword="null"/> if the subscription needs no reader of its own.</returns>
+    /// <returns><see langword="null"/> if the subscription uses the silo's reader, or none.</returns>
     private string? NameFor(DurableCursor cursor, Guid subscription) => cursor.Name switch
     {
         _ when _readers.TryGetValue(subscription, out var reader) => reader.Name,
@@ -93,8 +99,8 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
 
     private async Task CreateAsync(IChannelStore store, DurableCursor cursor, Guid subscription, string name)
     {
-        var channel = cursor.Stream.GetKeyAsString()!;
-        await Task.WhenAll(cursor.Done!.Index().Where(static done => done.Item > 0).Select(done => store.StoreProgressAsync(channel, (uint)done.Index, name, done.Item, CancellationToken.None)));
+        var (channel, done) = (cursor.Stream.GetKeyAsString()!, cursor.Done!);
+        await Task.WhenAll(done.Positions.Index().Where(static next => next.Item > 0).Select(next => done[next.Index].StoreAsync(store, channel, (uint)next.Index, name, CancellationToken.None)));
         await store.TryRegisterAsync(channel, ReaderKind.Unlisted, name, CancellationToken.None);
         _readers[subscription] = (cursor.Stream, name);
         cursor.UseOwnReader(name);

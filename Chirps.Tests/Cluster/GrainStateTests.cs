@@ -20,7 +20,7 @@ public sealed class GrainStateTests : IDisposable
     private static readonly object[] _tokens =
     [
         DurableToken.Beginning, DurableToken.At(7, 2), DurableToken.At(DateTimeOffset.UnixEpoch.AddDays(1)), DurableToken.Resume("billing"), DurableToken.Share("billing"),
-        DurableToken.Delivered(1, 99, [3, 100], "billing"),
+        DurableToken.Delivered(1, 99, [3, 100], "billing", [7, 8]),
     ];
 
     private readonly IHost _silo = new HostBuilder().UseOrleans(static silo => silo.UseLocalhostClustering().UseSystemTextJsonGrainStorageSerializer().AddChirps(new MeshOptions())).Build();
@@ -36,6 +36,7 @@ public sealed class GrainStateTests : IDisposable
         var serializer = (IGrainStorageSerializer)ActivatorUtilities.CreateInstance(_silo.Services, type);
 
         Assert.All([.. _tokens, .. ContractSamples.All()], value => Assert.Equal(ContractSamples.Text(value), ContractSamples.Text((object?)StoreAndRead(serializer, (dynamic)value))));
+        Assert.Equal([7ul, 8ul], StoreAndRead(serializer, (DurableToken)_tokens[^1])!.Times!);
     }
 
     [Fact]

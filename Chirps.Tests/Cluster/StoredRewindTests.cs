@@ -23,16 +23,12 @@ public sealed class StoredRewindTests
     public async Task A_rewind_continues_after_a_restart_and_repeats_nothing_for_others(int handled)
     {
         await using var cluster = await StartAsync();
-        var (inbox, hasFailed) = (cluster.Ledger.Of("rewinding"), false);
-        inbox.Handler = number =>
-        {
-            hasFailed = number == handled;
-            return hasFailed ? throw new IOException("database") : Task.CompletedTask;
-        };
+        var inbox = cluster.Ledger.Of("rewinding");
+        var failed = inbox.FailAt(handled);
         await Archivist(cluster, "early").Subscribe(DurableToken.Beginning);
         await cluster.Ledger.Of("early").AssertGetsAsync(0, 1, 2, 3);
         await Archivist(cluster, "rewinding").Subscribe(DurableToken.Beginning);
-        await MeshFixture.Eventually("the rewind is stuck", () => hasFailed);
+        await failed;
 
         await cluster.StopAsync();
         inbox.Handler = static _ => Task.CompletedTask;
@@ -74,6 +70,26 @@ public sealed class StoredRewindTests
     }
 
     [Fact]
+    [Expects("Orleans")]
+    public async Task Subscriptions_without_a_token_continue_at_the_slowest_after_a_restart()
+    {
+        await using var cluster = await StartAsync();
+        var slow = cluster.Ledger.Of("slow");
+        await Archivist(cluster, "slow").Subscribe(null);
+        await Archivist(cluster, "quick").Subscribe(null);
+        await Task.WhenAll(slow.FailAt(5), PublishAsync(cluster, 4, 5, 6));
+        await MeshFixture.Eventually("the other one is ahead", () => cluster.Ledger.Of("quick").Items.Contains(6));
+
+        await cluster.StopAsync();
+        slow.Handler = static _ => Task.CompletedTask;
+        await cluster.InitializeAsync();
+        await PublishAsync(cluster, 7);
+
+        await MeshFixture.Eventually("it has the new message", () => slow.Items.Contains(7));
+        Assert.Equal([4, 5, 6, 7], slow.Items[^4..]);
+    }
+
+    [Fact]
     public async Task A_subscription_survives_a_restart_in_a_storage_without_tags()
     {
         await using var cluster = await StartAsync(isMinimal: true);
@@ -93,21 +109,17 @@ public sealed class StoredRewindTests
     public async Task A_position_is_stored_again_after_its_channel_was_lost(bool wasResumed)
     {
         await using var cluster = await StartAsync();
-        var (inbox, hasFailed) = (cluster.Ledger.Of("lasting"), false);
+        var inbox = cluster.Ledger.Of("lasting");
         await Archivist(cluster, "lasting").Subscribe(DurableToken.Beginning);
         await inbox.AssertGetsAsync(0, 1, 2, 3);
         await (wasResumed ? cluster.RestartAsync() : Task.CompletedTask);
         await PublishAsync(cluster, 4);
         await inbox.AssertGetsAsync(0, 1, 2, 3, 4);
-        inbox.Handler = number =>
-        {
-            hasFailed = number == 6;
-            return hasFailed ? throw new IOException("database") : Task.CompletedTask;
-        };
+        var failed = inbox.FailAt(6);
 
         await cluster.Channels.DeleteAsync("orders");
         await PublishAsync(cluster, 5, 6, 7);
-        await MeshFixture.Eventually("it is stuck", () => hasFailed);
+        await failed;
         await cluster.StopAsync();
         inbox.Handler = static _ => Task.CompletedTask;
         await cluster.InitializeAsync();
@@ -115,44 +127,6 @@ public sealed class StoredRewindTests
 
         await MeshFixture.Eventually("it has the new message", () => inbox.Items.Contains(8));
         Assert.Equal([0, 1, 2, 3, 4, 5, 6, 7, 8], inbox.Items);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true, Skip = "Open fault: a busy reader that restarts still misses new messages in some runs.")]
-    [Expects("Orleans")]
-    public async Task A_busy_reader_gets_all_partitions_of_a_recreated_channel(bool restarts)
-    {
-        await using var cluster = await StartAsync();
-        var (inbox, hasFailed) = (cluster.Ledger.Of("busy"), false);
-        await Archivist(cluster, "busy").Subscribe(null);
-        await SpreadAsync(10, 30);
-        inbox.Handler = number =>
-        {
-            hasFailed = number == 40;
-            return hasFailed ? throw new IOException("database") : Task.CompletedTask;
-        };
-        await MeshFixture.Eventually("it has the old messages", () => !Enumerable.Range(10, 30).Except(inbox.Items).Any());
-        await SpreadAsync(40, 1);
-        await MeshFixture.Eventually("it is stuck", () => hasFailed);
-
-        await cluster.Channels.DeleteAsync("orders");
-        await SpreadAsync(100, 120);
-        if (restarts)
-        {
-            var store = cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IggyBackendFactory>().Reading.Source.Store!;
-            await MeshFixture.Eventually("it has noticed", async () => (await store.ListReadersAsync("orders", default)).Any(static one => one.Name == "chirps.stream.n0/restarted"));
-            await cluster.StopAsync();
-        }
-
-        inbox.Handler = static _ => Task.CompletedTask;
-        await (restarts ? cluster.InitializeAsync() : Task.CompletedTask);
-
-        await MeshFixture.Eventually("it has the new messages", () => !Enumerable.Range(100, 120).Except(inbox.Items).Any());
-
-        Task SpreadAsync(int first, int count) => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider)
-            .GetStream<DurableEntry>(ChirpsStreams.Durable("orders"))
-            .OnNextBatchAsync(Enumerable.Range(first, count).Select(static number => new DurableEntry(new[] { (byte)number }, Key: $"{number}")));
     }
 
     internal static Task PublishAsync(StreamCluster cluster, params int[] numbers)

@@ -22,6 +22,18 @@ public sealed class Inbox<T> : IAsyncObserver<T>
 
     public object?[] Tenants => [.. _events.Select(static one => one.Tenant)];
 
+    /// <summary>Lets the handler throw for an event, and waits until it has.</summary>
+    public Task FailAt(T failing)
+    {
+        var hasFailed = false;
+        Handler = item =>
+        {
+            hasFailed = Equals(item, failing);
+            return hasFailed ? throw new IOException("database") : Task.CompletedTask;
+        };
+        return MeshFixture.Eventually($"the handler has failed at {failing}", () => hasFailed);
+    }
+
     /// <summary>Waits for as many events as expected, and compares them.</summary>
     public async Task AssertGetsAsync(params T[] expected)
     {

@@ -94,7 +94,7 @@ public sealed class StoreHandoverTests : IAsyncLifetime
         var options = MeshFixture.Reserved(Options("a"));
         var lost = await _mesh.StartAsync(options);
         var other = await _mesh.StartAsync(Options("b", lost));
-        await MeshFixture.Eventually("the store has a name", () => _mesh.Backend(other).StoreName is not null);
+        await MeshFixture.Eventually("the store has a name", () => _mesh.Backend(other).StoreWatch?.Name is not null);
         await PublishAsync(lost, "orders", 0, 2);
         await ProgressAsync(lost, "orders", (Billing, 2));
         await lost.DisposeAsync();

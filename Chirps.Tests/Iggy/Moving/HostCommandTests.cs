@@ -106,7 +106,7 @@ public sealed class HostCommandTests : IAsyncLifetime
     public async Task A_node_takes_over_from_a_lost_host_with_an_empty_or_a_restored_store(bool restores)
     {
         var nodes = await _mesh.StartAsync("a", "b", "c");
-        await MeshFixture.Eventually("the store has a name", () => _mesh.Backend(nodes[1]).StoreName is not null);
+        await MeshFixture.Eventually("the store has a name", () => _mesh.Backend(nodes[1]).StoreWatch?.Name is not null);
         await _mesh.PublishAsync(nodes[1], 0);
         using var backup = new MemoryStream();
         await _mesh.Host(nodes[0]).PrepareBackup()(backup, CancellationToken.None);

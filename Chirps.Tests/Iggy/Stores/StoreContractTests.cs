@@ -125,6 +125,24 @@ public abstract class StoreContractTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_place_and_a_reader_that_has_only_marked_it_notice_that_its_partition_was_emptied_and_has_grown_again()
+    {
+        using var cursor = new PartitionCursor(new ReadServices(new FixedSource(Store), new DurableHealth(Log, TimeProvider.System), TimeProvider.System, Log), _channel, 0);
+        await AppendAsync(1, 2);
+        await cursor.CheckAsync(Store, 2, _none);
+        var place = new PartitionPlace(2, cursor.Newest!.StoredAt);
+        Assert.True(await place.ExistsAsync(Store, _channel, 0, _none));
+
+        await Store.EmptyAsync(_channel, _none);
+        Assert.False(await place.ExistsAsync(Store, _channel, 0, _none));
+        await AppendAsync(3, 4, 5);
+        await place.StoreAsync(Store, _channel, 0, "billing", _none);
+
+        Assert.Null(await Store.LoadProgressAsync(_channel, 0, "billing", _none));
+        Assert.Equal(PartitionAnswer.Restart(0), await cursor.ReadAsync(Store, 2, 10, _none));
+    }
+
+    [Fact]
     public async Task A_write_to_a_missing_channel_or_partition_says_so_and_has_no_effect()
     {
         IggyMessage[] one = [ServerKit.Message(1)];

@@ -30,8 +30,8 @@ public sealed class StoreIdentityTests : IAsyncLifetime
 
         await _mesh.StartAsync(options);
 
-        await MeshFixture.Eventually("it is noticed", () => _mesh.Backend(other).StoreName != former);
-        Assert.Contains(_mesh.Warnings.Texts, text => text.Contains($"uses store {_mesh.Backend(other).StoreName} on host instead of store {former} on host", StringComparison.Ordinal));
+        await MeshFixture.Eventually("it is noticed", () => _mesh.Backend(other).StoreWatch?.Name != former);
+        Assert.Contains(_mesh.Warnings.Texts, text => text.Contains($"uses store {_mesh.Backend(other).StoreWatch?.Name} on host instead of store {former} on host", StringComparison.Ordinal));
         Assert.Equal((true, true), (_mesh.Backend(other).Health.IsDegraded, other.Health().IsReady));
         Assert.Equal(Outcome.Persisted, (await _mesh.PublishAsync(other, 1)).Outcome);
     }
@@ -113,8 +113,8 @@ public sealed class StoreIdentityTests : IAsyncLifetime
 
     private async Task<string> NameAsync(MeshNode node)
     {
-        await MeshFixture.Eventually("the node knows its store", () => _mesh.Backend(node).StoreName is not null);
-        return _mesh.Backend(node).StoreName!;
+        await MeshFixture.Eventually("the node knows its store", () => _mesh.Backend(node).StoreWatch?.Name is not null);
+        return _mesh.Backend(node).StoreWatch!.Name!;
     }
 
     /// <summary>Runs a node until it has compared a server with the one that it remembers.</summary>
@@ -127,7 +127,7 @@ public sealed class StoreIdentityTests : IAsyncLifetime
         await _mesh.ReachesServer(node);
         var link = _mesh.Link(node);
         var identity = await link.IdentifyAsync(link.Store!, isFresh: false, default);
-        await MeshFixture.Eventually("it is compared", () => _mesh.Backend(node).StoreName == identity.Name);
+        await MeshFixture.Eventually("it is compared", () => _mesh.Backend(node).StoreWatch?.Name == identity.Name);
         return _mesh.Channels(node).Status.Problem;
     }
 }

@@ -36,7 +36,6 @@ internal sealed class ChannelBackend(
     private RefusedMessages? _refused;
     private OutboxSender? _sender;
     private OutboxWatch? _outboxWatch;
-    private StoreWatch? _storeWatch;
     private ChannelReader? _reader;
     private ReaderNameWatch? _names;
     private OrphanedOutboxes? _orphans;
@@ -83,8 +82,8 @@ internal sealed class ChannelBackend(
     /// <summary>Removes inboxes of nodes that are gone. Exposed for tests.</summary>
     internal InboxCleaner? Cleaner { get; private set; }
 
-    /// <summary>The name of the store that this node has used last. Exposed for tests.</summary>
-    internal string? StoreName => _storeWatch?.Name;
+    /// <summary><see langword="null"/> until durable messages are used.</summary>
+    internal StoreWatch? StoreWatch { get; private set; }
 
     /// <summary>Measures the lag of readers. Exposed for tests.</summary>
     internal ReaderLagWatch? Lags { get; private set; }
@@ -117,7 +116,7 @@ internal sealed class ChannelBackend(
                 outbox = outbox with { Refused = kept, RefusedDirectory = refused.Directory };
             }
 
-            var problems = string.Join("; ", new[] { ExplainSending(outbox), _host?.Loss, _storeWatch?.Problem, reading.Health.Text }.OfType<string>());
+            var problems = string.Join("; ", new[] { ExplainSending(outbox), _host?.Loss, StoreWatch?.Problem, reading.Health.Text }.OfType<string>());
             var caveat = link.Caveat ?? _temporary.RiskOf(link.Host);
             return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox) { Problem = problems.Length > 0 ? problems : null, Caveat = caveat };
         }
@@ -154,7 +153,7 @@ internal sealed class ChannelBackend(
             "chirps.durable.problems",
             "{problem}",
             "Problems that stop durable messages on this node. /readyz names them.",
-            () => (IsOpen && (link.Problem ?? _host?.Loss ?? _storeWatch?.Problem) is not null ? 1 : 0) + reading.Health.Count);
+            () => (IsOpen && (link.Problem ?? _host?.Loss ?? StoreWatch?.Problem) is not null ? 1 : 0) + reading.Health.Count);
         node.Metrics.Gauge(
             "chirps.durable.pending.age", "s", "How long the oldest message that an application has committed in PostgreSQL has waited for its channel.", () => (long)link.PendingAge.TotalSeconds);
         node.Metrics.ObservedCounter("chirps.durable.dead.letters", "{message}", "Messages that readers on this node gave up as dead letters.", null, [], _ => reading.Health.DeadLetters);
@@ -303,7 +302,7 @@ internal sealed class ChannelBackend(
 
         // The order matters: readers and sender store their progress, so the server must still be running. The end of the link fails the messages that wait for
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
-        var parts = new IAsyncDisposable?[] { Lags, _names, _orphans, Cleaner, _reader, _outboxWatch, _storeWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
+        var parts = new IAsyncDisposable?[] { Lags, _names, _orphans, Cleaner, _reader, _outboxWatch, StoreWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
         await Cleanup.RunAsync(loggers.CreateLogger(LogCategory), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
         Notices.Dispose();
         feeds.Close();
@@ -354,8 +353,8 @@ internal sealed class ChannelBackend(
 
             // A node that has been a member for some time knows that no other member hosts.
             var isVacant = isLate && node.Joined.IsCompleted && time.GetElapsedTime(_startedAt) >= 2 * HostElection.Timeout;
-            _storeWatch = new StoreWatch(link, OutboxDirectory, time, loggers.CreateLogger<IggyLink>());
-            _host = _candidacy is null ? null : new IggyHost(node, (IggyStoreLink)link, _storeWatch, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
+            StoreWatch = new StoreWatch(link, OutboxDirectory, time, loggers.CreateLogger<IggyLink>());
+            _host = _candidacy is null ? null : new IggyHost(node, (IggyStoreLink)link, StoreWatch, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
             _stop = new DurableStop(node, link, _outbox, _host, hosting.ShutdownTimeout, time, loggers.CreateLogger<Outbox>());
             link.Start(isLate);
             _notifications = new StoreNotifications(node, time);

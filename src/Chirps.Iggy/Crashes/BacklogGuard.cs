@@ -41,14 +41,7 @@ internal sealed class BacklogGuard(ReadServices reading, string channel, string 
     private bool HasSuspects => _marks.Values.Any(static marks => marks.HasSuspects);
 
     /// <summary>Removes what a reader has left that crashed and never returned.</summary>
-    public static async Task ForgetAsync(IChannelStore store, string channel, string reader, CancellationToken cancellationToken)
-    {
-        var records = await store.TryListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
-        foreach (var record in records.Where(record => record.Name.StartsWith(NameOf(reader), StringComparison.Ordinal)))
-        {
-            await store.RemoveReaderAsync(channel, record.Name, cancellationToken).ConfigureAwait(false);
-        }
-    }
+    public static Task ForgetAsync(IChannelStore store, string channel, string reader, CancellationToken cancellationToken) => store.RemoveReadersAsync(channel, NameOf(reader), cancellationToken);
 
     /// <returns><see langword="null"/> if the channel has no messages, or the store does not answer.</returns>
     public static async Task<BacklogGuard?> LoadAsync(ReadServices reading, string channel, string reader, CancellationToken cancellationToken)

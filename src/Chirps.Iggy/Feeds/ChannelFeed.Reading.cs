@@ -10,8 +10,9 @@ namespace Chirps.Iggy.Channels;
 public sealed partial class ChannelFeed
 {
     private readonly List<FeedPartition> _partitions = [];
-    private volatile ulong[]? _begin;
+    private volatile ChannelPlace? _begin;
     private ulong[] _next = []; // the next offset to request in each partition
+    private ulong[] _times = []; // see PartitionPlace.Time
     private long _behind;
     private bool _hasFailed; // whether a partition is waiting for its next attempt
     private StoreConnection _recorded; // the connection on which the reader's name was recorded last
@@ -88,9 +89,7 @@ public sealed partial class ChannelFeed
         // Only once: after a change of the connection or the host, reading continues at _next.
         if (_begin is null)
         {
-            _next = _start.Group is not null ? new ulong[channel.Partitions.Count]
-                : await _start.ResolveAsync(store, _channel, channel.Partitions, cancellationToken).ConfigureAwait(false);
-            _begin = [.. _next];
+            await BeginAsync(store, channel.Partitions, cancellationToken).ConfigureAwait(false);
         }
 
         Update(channel.Partitions);
@@ -103,16 +102,15 @@ public sealed partial class ChannelFeed
         return any;
     }
 
-    /// <summary>Records the reader's name at the server, where other nodes find it. A node records only a restart of the offsets.</summary>
+    /// <summary>Records the reader's name at the server, where other nodes find it. Not needed for nodes and groups.</summary>
     private async Task RecordNameAsync(IChannelStore store, CancellationToken cancellationToken)
     {
-        if (_start is not { Name: { } name, Group: null } || (DurableChannels.IsReserved(name) && !_hasGoneBack) || _recorded == store.Connection)
+        if (_start is not { Name: { } name, Group: null } || DurableChannels.IsReserved(name) || _recorded == store.Connection)
         {
             return;
         }
 
-        var (kind, record) = DurableChannels.IsReserved(name) ? (ReaderKind.Unlisted, ChannelStart.RestartRecordOf(name)) : (ReaderKind.Named, name);
-        await store.TryRegisterAsync(_channel, kind, record, cancellationToken).ConfigureAwait(false);
+        await store.TryRegisterAsync(_channel, ReaderKind.Named, name, cancellationToken).ConfigureAwait(false);
         _recorded = store.Connection;
     }
 
@@ -122,6 +120,7 @@ public sealed partial class ChannelFeed
         {
             // All messages in an added partition are newer than the start position.
             Array.Resize(ref _next, partitions.Count);
+            Array.Resize(ref _times, partitions.Count);
         }
 
         while (_partitions.Count < _next.Length)
@@ -181,9 +180,22 @@ public sealed partial class ChannelFeed
 
     private bool HasHeldMessages(int partition) => _partitions[partition].Cursor?.HasHeldMessages(_next[partition]) == true;
 
+    /// <summary>Moves back, because the offsets of a partition have started again.</summary>
+    private bool GoBack(int partition, ulong first)
+    {
+        if (first >= _next[partition])
+        {
+            return false;
+        }
+
+        _recorded = default;
+        Add([Gap(partition, first)]);
+        return true;
+    }
+
     private async Task<bool> PollAsync(IChannelStore store, int partition, PartitionCursor cursor, CancellationToken cancellationToken)
     {
-        var (room, bytes) = await RoomAsync(store, cancellationToken).ConfigureAwait(false);
+        var (room, bytes) = await RoomAsync(cancellationToken).ConfigureAwait(false);
         if (room == 0)
         {
             return false;
@@ -238,18 +250,19 @@ public sealed partial class ChannelFeed
     {
         _ = DurableCodec.TryRead(message.UserHeaders, out var header, out _);
         _ = DeadLetterHeaders.TryRead(message.UserHeaders, out var dead);
-        _next[partition] = message.Offset + 1;
+        (_next[partition], _times[partition]) = (message.Offset + 1, message.BrokerMicroseconds);
         return new ChannelItem(partition, message.Offset, IggyTime.ToInstant(message.BrokerMicroseconds), header, message.Payload.ToArray(), [.. _next], Dead: dead)
         {
             Share = _partitions[partition].Share,
+            Times = _isReportedTo ? [.. _times] : null,
         };
     }
 
     private ChannelItem Gap(int partition, ulong first)
     {
         var gap = new ChannelGap(partition, _next[partition], first, Math.Max(_partitions[partition].End, first));
-        _next[partition] = first;
-        return new ChannelItem(partition, first, default, default, [], [.. _next], gap) { Share = _partitions[partition].Share };
+        (_next[partition], _times[partition]) = (first, 0);
+        return new ChannelItem(partition, first, default, default, [], [.. _next], gap) { Share = _partitions[partition].Share, Times = [.. _times] };
     }
 
     private void Count()

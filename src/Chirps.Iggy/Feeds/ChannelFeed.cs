@@ -75,7 +75,10 @@ public sealed partial class ChannelFeed : IAsyncDisposable
     public long Lag => Waiting + Interlocked.Read(ref _behind);
 
     /// <summary>The start offset in each partition; <see langword="null"/> until it is known. Do not modify it.</summary>
-    public ulong[]? Begin => _begin;
+    public ulong[]? Begin => _begin?.Positions;
+
+    /// <inheritdoc cref="Begin"/>
+    internal ChannelPlace? BeginPlace => _begin;
 
     /// <summary>Takes the next message or gap, if there is one.</summary>
     public bool TryTake([NotNullWhen(true)] out ChannelItem? item)
@@ -134,7 +137,7 @@ public sealed partial class ChannelFeed : IAsyncDisposable
     }
 
     /// <summary>Waits for space and returns it. Returns zero if the partitions of the group have changed first.</summary>
-    private async Task<(int Messages, long Bytes)> RoomAsync(IChannelStore store, CancellationToken cancellationToken)
+    private async Task<(int Messages, long Bytes)> RoomAsync(CancellationToken cancellationToken)
     {
         for (var sharesChanged = _sharesChanged.Next; !sharesChanged.IsCompleted;)
         {
@@ -148,12 +151,8 @@ public sealed partial class ChannelFeed : IAsyncDisposable
                 }
             }
 
-            await _services.PauseAsync(TracksRestarts ? _fullCheckInterval : Timeout.InfiniteTimeSpan, [room, sharesChanged], cancellationToken).ConfigureAwait(false);
+            await _services.PauseAsync(Timeout.InfiniteTimeSpan, [room, sharesChanged], cancellationToken).ConfigureAwait(false);
             cancellationToken.ThrowIfCancellationRequested();
-            if (TracksRestarts && !room.IsCompleted)
-            {
-                await FindRestartsAsync(store, cancellationToken).ConfigureAwait(false);
-            }
         }
 
         return default;

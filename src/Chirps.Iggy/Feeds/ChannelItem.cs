@@ -18,8 +18,14 @@ public sealed record ChannelItem(int Partition, ulong Offset, DateTimeOffset Sto
     /// <summary>The size of the payload and of the sender's headers.</summary>
     internal int Bytes => Payload.Length + Header.HeaderBytes;
 
+    /// <summary>The <see cref="PartitionPlace.Time"/> for each of the <see cref="Positions"/>. Only for the feeds of streams.</summary>
+    internal ulong[]? Times { get; init; }
+
     /// <summary>Its partition, if it was read for a group.</summary>
     internal SharedPartition? Share { get; init; }
+
+    /// <summary>Returns the place after this item.</summary>
+    internal ChannelPlace ToPlace() => new(Positions, Times);
 
     /// <summary>Removes the position in a partition that the group has taken away. Earlier messages there may not have been delivered.</summary>
     internal void Forget(int partition)

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.IO.Hashing;
 using System.Security.Cryptography;
 using System.Text;
 using Chirps.Engine.Membership;
@@ -91,6 +92,9 @@ public static class DurableChannels
     /// <summary>Returns the subscription of a grain whose progress a reader stores, if any. Silos find such a reader only by its record.</summary>
     internal static Guid? SubscriptionOfReader(string name)
         => name.StartsWith(SiloPrefix, StringComparison.Ordinal) && Guid.TryParseExact(name.AsSpan(name.LastIndexOf('/') + 1), "N", out var id) ? id : null;
+
+    /// <summary>Returns the start of the record that says which channels a silo's reader has seen.</summary>
+    internal static string SeenPrefixOf(string reader) => $"chirps.seen/{XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(reader)):x16}/";
 
     /// <summary>Returns a unique ordering key for a message that needs no order.</summary>
     internal static string SingleKey(Guid id) => id.ToString("N");

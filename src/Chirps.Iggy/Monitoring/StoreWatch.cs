@@ -40,6 +40,14 @@ internal sealed partial class StoreWatch : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
+    /// <summary>Returns whether a store has lately replaced the one that this node knew.</summary>
+    /// <exception cref="StoreException">It did not answer.</exception>
+    public async Task<bool> IsReplacedAsync(IChannelStore store)
+    {
+        Compare(await _link.IdentifyAsync(store, isFresh: false, CancellationToken.None).ConfigureAwait(false));
+        return Problem is not null;
+    }
+
     /// <summary>Reports that the store on this node has only the channels of other clusters. This works even if no node remembers an earlier store.</summary>
     public void ReportOtherClusters(IEnumerable<string> streams)
     {

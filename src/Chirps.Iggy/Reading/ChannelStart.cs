@@ -41,8 +41,13 @@ public sealed record ChannelStart
     /// </summary>
     internal Func<IReadOnlyList<MemberId>>? MovesBetween { get; init; }
 
+    /// <summary>What the reader had read when it got its <see cref="Positions"/>. If a partition no longer has that, reading begins with a gap that leads back.</summary>
+    internal ChannelPlace? Read { get; init; }
+
     /// <summary>Returns the offset after the newest message of a partition.</summary>
     public static ulong EndOf(PartitionInfo partition) => partition is { Messages: 0, CurrentOffset: 0 } ? 0 : partition.CurrentOffset + 1;
+
+    internal static ChannelStart At(ChannelPlace place) => new() { Positions = place.Positions, Read = place };
 
     /// <summary>Resolves the start offset in each partition.</summary>
     /// <param name="store">The store.</param>
@@ -63,8 +68,7 @@ public sealed record ChannelStart
         if (Positions is { } positions)
         {
             positions.AsSpan(0, Math.Min(partitions, positions.Length)).CopyTo(starts);
-            var hasGoneBack = Reader is not null && Array.Exists(starts, static start => start > 0) && await HasGoneBackAsync(store, channel, cancellationToken).ConfigureAwait(false);
-            return hasGoneBack ? new ulong[partitions] : starts;
+            return starts;
         }
 
         var from = Instant;
@@ -85,15 +89,6 @@ public sealed record ChannelStart
         // A reader stores where it began, unless that is offset 0. So whatever is missing has expired since then, and must be reported.
         var hasMissed = Array.Exists(starts, static start => start > 0) && await HasRunBeforeAsync(store, channel, cancellationToken).ConfigureAwait(false);
         return hasMissed ? new ulong[partitions] : starts;
-    }
-
-    /// <summary>Returns the name of the record which says that a reader without progress is at offset 0. That offset cannot be stored.</summary>
-    internal static string RestartRecordOf(string reader) => $"{reader}/restarted";
-
-    private async ValueTask<bool> HasGoneBackAsync(IChannelStore store, string channel, CancellationToken cancellationToken)
-    {
-        var records = await store.TryListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
-        return records.IntersectBy(Aliases.Append(Reader!).Select(RestartRecordOf), static record => record.Name).Any();
     }
 
     private async ValueTask<bool> HasRunBeforeAsync(IChannelStore store, string channel, CancellationToken cancellationToken)
@@ -125,7 +120,7 @@ public sealed record ChannelStart
     }
 
     /// <summary>Returns the first offset stored at or after a time. Without a time, returns the oldest one.</summary>
-    private static async ValueTask<ulong> SinceAsync(IChannelStore store, string channel, PartitionSummary known, DateTimeOffset? from, CancellationToken cancellationToken)
+    internal static async ValueTask<ulong> SinceAsync(IChannelStore store, string channel, PartitionSummary known, DateTimeOffset? from, CancellationToken cancellationToken)
     {
         var (partition, end) = (known.Id, known.End);
         if (from is not { } instant)

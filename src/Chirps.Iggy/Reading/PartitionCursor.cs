@@ -59,14 +59,18 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <summary>Whether the partition was checked on the current connection.</summary>
     public bool IsChecked(IChannelStore store) => _history.IsCheckedOn(store.Connection);
 
-    /// <summary>Whether to poll although the counts of the channel show nothing new. They may come from a replica that stays behind.</summary>
-    public bool IsPollOverdue(IChannelStore store) => store.Traits.HasReplicas && Clock.GetElapsedTime(_answeredAt) >= _unpolledMax;
+    /// <summary>Whether to poll although the counts of the channel show nothing new. They may come from a replica that stays behind, and only a read begins a <see cref="ReadTrail"/>.</summary>
+    public bool IsPollOverdue(IChannelStore store)
+        => (store.Traits.HasReplicas && Clock.GetElapsedTime(_answeredAt) >= _unpolledMax) || (store.Traits.ChecksEachRead && _answeredAt == 0 && Newest is not null);
 
     /// <summary>Sets an end that is known from elsewhere, so that an empty answer before it is not believed.</summary>
     public void Expect(ulong end) => _history.End = end;
 
     /// <inheritdoc cref="ReadHistory.Invalidate"/>
     public void Invalidate() => _history.Invalidate();
+
+    /// <inheritdoc cref="ReadHistory.Mark"/>
+    public void Mark(ReadMark? mark) => _history.Mark(mark);
 
     /// <inheritdoc cref="ReadHistory.Begin"/>
     public void Begin()

@@ -115,6 +115,16 @@ internal static class StoreExtensions
         }
     }
 
+    /// <summary>Removes the recorded readers whose names have a prefix.</summary>
+    public static async Task RemoveReadersAsync(this IChannelStore store, string channel, string prefix, CancellationToken cancellationToken)
+    {
+        var records = await store.TryListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
+        foreach (var record in records.Where(record => record.Name.StartsWith(prefix, StringComparison.Ordinal)))
+        {
+            await store.RemoveReaderAsync(channel, record.Name, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Makes requests for a caller that can continue without them. Does not wait for a store that is away.</summary>
     /// <returns>Whether they have succeeded.</returns>
     public static async Task<bool> TryAsync(this IStoreSource source, Func<IChannelStore, Task> requests, TimeSpan timeout)

@@ -120,6 +120,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
         await offsets.DeleteAsync(owner, cancellationToken).ConfigureAwait(false);
         await BacklogGuard.ForgetAsync(store, DurableChannels.Broadcast, DurableChannels.ReaderOf(owner), cancellationToken).ConfigureAwait(false);
         var silo = DurableChannels.SiloPrefix + owner;
+        await store.RemoveReadersAsync(DurableChannels.Broadcast, DurableChannels.SeenPrefixOf(silo), cancellationToken).ConfigureAwait(false);
         var channels = store.Traits.NeedsRegistration ? await store.ListAsync(cancellationToken).ConfigureAwait(false) : [];
         foreach (var channel in channels.Where(static channel => !DurableChannels.IsInbox(channel.Name)))
         {

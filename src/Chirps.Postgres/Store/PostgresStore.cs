@@ -81,7 +81,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
         Waits.BeginRead(partition);
         var isBeyondTrail = from > (mark?.Offset + 1 ?? 0);
-        var rows = await ReadAsync(history.Channel, history.Partition, Signed(from), count, mark, isBeyondTrail, cancellationToken).ConfigureAwait(false);
+        var rows = await ReadAsync(history.Channel, history.Partition, Signed(from), count, mark ?? history.Newest, isBeyondTrail, cancellationToken).ConfigureAwait(false);
         Waits.EndRead(partition, rows.End);
         history.End = (ulong)rows.End.Next;
         if (!rows.HasMark || from > history.End)

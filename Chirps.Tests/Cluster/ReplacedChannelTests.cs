@@ -1,0 +1,165 @@
+using System.Collections.Concurrent;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+using Chirps.Tests.Iggy.Embedded;
+using Chirps.Tests.Node;
+using Chirps.Tests.StreamProvider;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization;
+using Orleans.Storage;
+
+namespace Chirps.Tests.Cluster;
+
+/// <summary>Grains of <c>chirps-durable</c> whose channel begins again. Another cluster publishes, so that their silo can be stopped meanwhile.</summary>
+[Trait("Group", "waits")]
+public sealed class ReplacedChannelTests : IAsyncLifetime
+{
+    private readonly ConcurrentDictionary<string, (byte[] State, string Tag)> _subscriptions = new();
+    private readonly StreamCluster _publisher = new() { Silos = 1, ServiceId = "shop" };
+    private StreamCluster _reader = null!;
+
+    private Inbox<int> Inbox => _reader.Ledger.Of("reader");
+
+    private IArchivist Grain => _reader.Orleans.Client.GetGrain<IArchivist>("reader");
+
+    private IChannelStore Store => _publisher.Orleans.Silos[0].ServiceProvider.GetRequiredService<IggyBackendFactory>().Reading.Source.Store!;
+
+    public async Task InitializeAsync()
+    {
+        _reader = new StreamCluster
+        {
+            Silos = 1,
+            Beside = _publisher,
+            Configure = silo => silo.Services.AddKeyedSingleton<IGrainStorage>("PubSubStore", (services, _) => new PersistentStorage(_subscriptions, services.GetRequiredService<Serializer>())),
+        };
+        await _publisher.InitializeAsync();
+        await PublishAsync(_publisher, "other", 0, 1);
+        await _reader.InitializeAsync();
+        await PublishAsync(_reader, "other", 0, 1);
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _reader.DisposeAsync();
+        await _publisher.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    [Expects("Orleans")]
+    public async Task A_busy_reader_gets_all_partitions_of_a_recreated_channel(bool hasToken, bool restarts)
+    {
+        await Grain.Subscribe(hasToken ? DurableToken.Beginning : null);
+        await PublishAsync(10, 30);
+        await GetsAsync(10, 30);
+        await Task.WhenAll(Inbox.FailAt(40), PublishAsync(40, 1));
+
+        await _publisher.Channels.DeleteAsync("orders");
+        await PublishAsync(100, 120);
+        await (restarts ? _reader.StopAsync() : Task.CompletedTask);
+        Inbox.Handler = static _ => Task.CompletedTask;
+        await (restarts ? _reader.InitializeAsync() : Task.CompletedTask);
+
+        await GetsAsync(100, 120);
+    }
+
+    [Theory]
+    [InlineData("created")]
+    [InlineData("recreated")]
+    [InlineData("emptied")]
+    public async Task A_subscription_without_a_token_gets_a_channel_that_began_while_its_silo_was_stopped(string how)
+    {
+        await Grain.Subscribe(null);
+        var earlier = how == "created" ? 0 : 10;
+        await PublishAsync(0, earlier);
+        await GetsAsync(0, earlier);
+        await _reader.StopAsync();
+
+        await (how == "recreated" ? _publisher.Channels.DeleteAsync("orders") : Task.CompletedTask);
+        await (how == "emptied" ? Store.EmptyAsync("orders", default) : Task.CompletedTask);
+        await PublishAsync(100, 50);
+        await _reader.InitializeAsync();
+
+        await GetsAsync(100, 50);
+        Assert.Equal(earlier + 50, Inbox.Items.Length);
+    }
+
+    [Fact]
+    [Expects(LogEvent.StoreReplaced)]
+    public async Task A_subscription_without_a_token_gets_the_messages_of_a_store_that_was_replaced_while_its_silo_was_stopped()
+    {
+        await using var server = await ServerKit.StartAsync();
+        await Grain.Subscribe(null);
+        await StopAsync();
+
+        _reader.ServerUrl = _publisher.ServerUrl = server.Url;
+        await _publisher.InitializeAsync();
+        await PublishAsync(100, 50);
+        await _reader.InitializeAsync();
+
+        await GetsAsync(100, 50);
+        await StopAsync();
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_subscription_that_has_failed_at_the_first_message_of_a_channel_gets_it_after_a_restart()
+    {
+        await Grain.Subscribe(null);
+        await Task.WhenAll(Inbox.FailAt(1), PublishAsync(1, 1));
+
+        await _reader.StopAsync();
+        Inbox.Handler = static _ => Task.CompletedTask;
+        await _reader.InitializeAsync();
+
+        await Inbox.AssertGetsAsync(1);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_stored_token_of_the_former_channel_leads_to_a_gap_and_to_all_new_messages()
+    {
+        await Grain.Subscribe(DurableToken.Beginning);
+        await PublishAsync(0, 30);
+        await GetsAsync(0, 30);
+        await Grain.Unsubscribe();
+        await _publisher.Channels.DeleteAsync("orders");
+        await PublishAsync(100, 120);
+
+        await Grain.Subscribe((DurableToken)Inbox.Tokens[^1]);
+
+        await GetsAsync(100, 120);
+        Assert.Equal(150, Inbox.Items.Length);
+        Assert.Contains(Inbox.Errors, static error => error is DurableGapException);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_new_message_at_the_offset_of_the_last_one_is_no_repetition()
+    {
+        await Grain.Subscribe(null);
+        await StoredRewindTests.PublishAsync(_publisher, 1);
+        await Inbox.AssertGetsAsync(1);
+
+        await _publisher.Channels.DeleteAsync("orders");
+        await StoredRewindTests.PublishAsync(_publisher, 2, 3);
+
+        await Inbox.AssertGetsAsync(1, 2, 3);
+    }
+
+    private static Task PublishAsync(StreamCluster cluster, string channel, int first, int count)
+        => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable(channel))
+            .OnNextBatchAsync(Enumerable.Range(first, count).Select(static number => new DurableEntry(new[] { (byte)number }, Key: $"{number}")));
+
+    private Task PublishAsync(int first, int count) => PublishAsync(_publisher, "orders", first, count);
+
+    private Task GetsAsync(int first, int count) => MeshFixture.Eventually($"it has {count} messages from {first} on", () => !Enumerable.Range(first, count).Except(Inbox.Items).Any());
+
+    private async Task StopAsync()
+    {
+        await _reader.StopAsync();
+        await _publisher.StopAsync();
+    }
+}
