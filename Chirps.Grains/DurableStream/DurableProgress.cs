@@ -49,12 +49,12 @@ internal sealed partial class DurableProgress(DurableCache cache, SubscriptionRe
         return isNew || _unstored.Count > 0;
     }
 
-    /// <summary>Stores the progress under the names of the other silos.</summary>
+    /// <summary>Stores the progress under the names of the other silos and of their service.</summary>
     public async Task ShareAsync(IChannelStore store, CancellationToken cancellationToken)
     {
         foreach (var ((stream, name, partition), done) in _toShare)
         {
-            foreach (var alias in cache.Aliases(name))
+            foreach (var alias in cache.Aliases(name).Concat(ServiceOf(name)))
             {
                 await StoreAsync(store, stream.GetKeyAsString()!, alias, partition, done, cancellationToken);
             }
@@ -108,17 +108,19 @@ internal sealed partial class DurableProgress(DurableCache cache, SubscriptionRe
         return isNew;
     }
 
+    private string[] ServiceOf(string name)
+        => cache.Options.ServiceReader is { } service && DurableChannels.IsReserved(name) && DurableChannels.SubscriptionOfReader(name) is null ? [service] : [];
+
     /// <summary>A record follows the progress, or a crash in between would lead its reader to offset 0.</summary>
     private async Task RecordAsync(IChannelStore store)
     {
+        await (_unrecorded.Count > 0 ? ShareAsync(store, CancellationToken.None) : Task.CompletedTask);
         foreach (var (stream, name) in _unstored.Count == 0 ? _unrecorded.ToArray() : [])
         {
-            // With progress, the other silos get that instead.
-            var aliases = Array.TrueForAll(_stored[(stream, name)].Positions, static next => next == 0) ? cache.Aliases(name) : [];
             var kind = DurableChannels.IsReserved(name) ? ReaderKind.Unlisted : ReaderKind.Named;
             try
             {
-                await Task.WhenAll(aliases.Append(name).Select(one => store.TryRegisterAsync(stream.GetKeyAsString()!, kind, one, CancellationToken.None)));
+                await Task.WhenAll(ServiceOf(name).Append(name).Select(one => store.TryRegisterAsync(stream.GetKeyAsString()!, kind, one, CancellationToken.None)));
             }
             catch (StoreException exception) when (exception.IsMissing)
             {

@@ -1,9 +1,12 @@
 using Chirps.Grains.Delivery;
 using Chirps.Grains.OrleansInternals;
+using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Runtime.Providers;
 using Orleans.Streams;
 
@@ -71,8 +74,11 @@ public static class DurableStreamExtensions
             built.GetRequiredService<SubscriptionReaders>(), new CrashFilter(built), new GrainFailureFilter(), built.GetRequiredService<LateClients>(),
             .. built.GetServices<IOutgoingGrainCallFilter>(),
         ]);
-        FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Rendezvous), static built
-            => [built.GetRequiredService<UnfitKeys>(), built.GetRequiredService<LateClients>(), .. built.GetServices<IOutgoingGrainCallFilter>(), new EventStream.SubscriptionStart(built)]);
+        FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Rendezvous), static built =>
+        [
+            built.GetRequiredService<UnfitKeys>(), built.GetRequiredService<LateClients>(), new ServicePosition(built),
+            .. built.GetServices<IOutgoingGrainCallFilter>(), new EventStream.SubscriptionStart(built),
+        ]);
     }
 
     private static void Register(IServiceCollection services, Func<IServiceProvider, DurableStreamOptions> options)
@@ -82,6 +88,7 @@ public static class DurableStreamExtensions
         {
             var created = options(provider);
             created.Retry = provider.GetService<StreamRetryOptions>() ?? created.Retry;
+            created.ServiceReader = created.Reader is null ? DurableChannels.ReaderOfService(provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId) : null;
             return created;
         });
         services.TryAddSingleton<DurableStreamMetrics>();

@@ -40,6 +40,20 @@ internal sealed partial class ImplicitChannels(IServiceProvider services, ILogge
         }
     }
 
+    /// <summary>Returns whether a channel can have subscriptions that are older than all running silos.</summary>
+    public async Task<bool> MayHaveOlderAsync(StreamId channel)
+    {
+        try
+        {
+            return ServicePosition.IsPersistent(services) || (await _implicit.Value.GetAllSubscriptions(new QualifiedStreamId(ChirpsStreams.DurableProvider, channel))).Count > 0;
+        }
+        catch (Exception)
+        {
+            // The subscribers are unknown. It is better to deliver too much.
+            return true;
+        }
+    }
+
     [LoggerMessage(
         4113,
         LogLevel.Warning,

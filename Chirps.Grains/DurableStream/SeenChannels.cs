@@ -12,11 +12,14 @@ internal sealed class SeenChannels(DurableStreamOptions options, ReadServices re
     private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(5);
 
     private IChannelStore? _store;
-    private string[] _records = [];
     private ulong _known = ulong.MaxValue;
     private (ulong CreatedAt, long Since)? _settling;
 
-    private string Prefix => DurableChannels.SeenPrefixOf(options.SiloReader);
+    /// <summary>That of this silo, and that of its service for a silo with a new name.</summary>
+    private string[] Prefixes => [.. new[] { options.SiloReader, options.ServiceReader }.OfType<string>().Select(DurableChannels.SeenPrefixOf)];
+
+    /// <summary>Whether there is no sign that a silo of this name has run before.</summary>
+    public bool IsNewSilo { get; private set; }
 
     public bool WasMissed(ChannelSummary channel) => channel.CreatedAt > _known;
 
@@ -42,32 +45,36 @@ internal sealed class SeenChannels(DurableStreamOptions options, ReadServices re
         }
     }
 
+    private static ulong? TimeOf(ReaderRecord record, string prefix)
+        => record.Name.StartsWith(prefix, StringComparison.Ordinal) && ulong.TryParse(record.Name[prefix.Length..], CultureInfo.InvariantCulture, out var time) ? time : null;
+
     private async Task LoadAsync(IChannelStore store, ulong newest)
     {
         // First, because it creates the broadcast channel.
         var isReplaced = await (reading.Backend()?.StoreWatch?.IsReplacedAsync(store) ?? Task.FromResult(false));
-        var (prefix, records) = (Prefix, await store.TryListReadersAsync(DurableChannels.Broadcast, CancellationToken.None));
-        _records = [.. records.Select(static record => record.Name).Where(name => name.StartsWith(prefix, StringComparison.Ordinal))];
-        var recorded = _records.Max(name => ulong.TryParse(name[prefix.Length..], CultureInfo.InvariantCulture, out var time) ? time : (ulong?)null);
-        (_known, _settling) = (recorded ?? (isReplaced ? 0 : newest), null);
-        await (recorded is null ? RecordAsync(store) : Task.CompletedTask);
+        var records = await store.TryListReadersAsync(DurableChannels.Broadcast, CancellationToken.None);
+        var recorded = Prefixes.Select(prefix => records.Max(record => TimeOf(record, prefix))).ToArray();
+        var remembered = isReplaced ? 0 : reading.Backend()?.UnusedAt;
+        (_known, _settling) = (recorded[0] ?? remembered ?? recorded[^1] ?? newest, null);
+        IsNewSilo = (recorded[0] ?? remembered) is null;
+        await (recorded[0] is null ? RecordAsync(store) : Task.CompletedTask);
         _store = store;
     }
 
     private async Task RecordAsync(IChannelStore store)
     {
-        var name = string.Create(CultureInfo.InvariantCulture, $"{Prefix}{_known}");
-        _records = [.. _records, name];
         try
         {
-            await store.RegisterAsync(DurableChannels.Broadcast, new ReaderRecord(ReaderKind.Unlisted, name), CancellationToken.None);
-            await Task.WhenAll(_records.Except([name]).Select(former => store.RemoveReaderAsync(DurableChannels.Broadcast, former, CancellationToken.None)));
-            _records = [name];
+            var records = await store.ListReadersAsync(DurableChannels.Broadcast, CancellationToken.None);
+            foreach (var prefix in Prefixes.Where(prefix => !records.Any(record => TimeOf(record, prefix) >= _known)))
+            {
+                await store.RegisterAsync(DurableChannels.Broadcast, new ReaderRecord(ReaderKind.Unlisted, prefix + _known.ToString(CultureInfo.InvariantCulture)), CancellationToken.None);
+                await Task.WhenAll(records.Where(record => TimeOf(record, prefix) < _known).Select(old => store.RemoveReaderAsync(DurableChannels.Broadcast, old.Name, CancellationToken.None)));
+            }
         }
         catch (StoreException exception) when (exception.IsAnswer)
         {
             // A store that takes no record can still be read.
-            _records = _records[..^1];
         }
     }
 }

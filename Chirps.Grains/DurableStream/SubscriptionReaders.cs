@@ -59,12 +59,6 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
             return DeliverAsync(context, cursor, context.Argument<GuidId>()!.Guid);
         }
 
-        if (context.MethodName == RendezvousCalls.Register && context.Argument<QualifiedStreamId>().ProviderName == ChirpsStreams.DurableProvider)
-        {
-            // Without a store, this silo could not record that the subscription is older than the first message.
-            ServerSource.ServicesOf(Options.Server).Backend()?.Use();
-        }
-
         return context.MethodName == "GetSequenceToken" && _readers.TryGetValue(context.Argument<GuidId>()!.Guid, out var reader) ? ResumeAsync(context, reader.Name) : context.Invoke();
     }
 

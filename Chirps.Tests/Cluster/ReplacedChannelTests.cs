@@ -66,16 +66,20 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("created")]
-    [InlineData("recreated")]
-    [InlineData("emptied")]
-    public async Task A_subscription_without_a_token_gets_a_channel_that_began_while_its_silo_was_stopped(string how)
+    [InlineData("created", "m")]
+    [InlineData("recreated", "m")]
+    [InlineData("emptied", "m")]
+    [InlineData("created", "new")]
+    [InlineData("emptied", "new")]
+    [InlineData("kept", "new")]
+    public async Task A_subscription_without_a_token_gets_what_was_stored_while_its_silo_was_stopped(string how, string nextName)
     {
         await Grain.Subscribe(null);
         var earlier = how == "created" ? 0 : 10;
         await PublishAsync(0, earlier);
         await GetsAsync(0, earlier);
         await _reader.StopAsync();
+        _reader.Prefix = nextName;
 
         await (how == "recreated" ? _publisher.Channels.DeleteAsync("orders") : Task.CompletedTask);
         await (how == "emptied" ? Store.EmptyAsync("orders", default) : Task.CompletedTask);
@@ -84,6 +88,39 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
 
         await GetsAsync(100, 50);
         Assert.Equal(earlier + 50, Inbox.Items.Length);
+    }
+
+    [Fact]
+    public async Task A_subscription_without_a_token_gets_the_first_messages_of_a_mesh_that_had_no_store_while_its_silo_ran()
+    {
+        await using var publisher = new StreamCluster { Silos = 1, ServiceId = "shop", HasEvents = false };
+        await using var reader = new StreamCluster { Silos = 1, Beside = publisher, HasEvents = false, Configure = _reader.Configure };
+        await StopAsync();
+        await publisher.InitializeAsync();
+        await reader.InitializeAsync();
+        await reader.Orleans.Client.GetGrain<IArchivist>("reader").Subscribe(null);
+        await reader.StopAsync();
+
+        await StoredRewindTests.PublishAsync(publisher, 1, 2);
+        await reader.InitializeAsync();
+
+        await reader.Ledger.Of("reader").AssertGetsAsync(1, 2);
+    }
+
+    [Fact]
+    public async Task The_start_of_a_subscription_is_stored_before_the_subscription()
+    {
+        await StoredRewindTests.PublishAsync(_publisher, 1, 2);
+        await _reader.StopAsync();
+        (_reader.Prefix, _reader.ServiceId) = ("new", "audit");
+        _reader.Configure += StreamCluster.Without<DurableListener>;
+        await _reader.InitializeAsync();
+        await PublishAsync(_reader, "other", 0, 1);
+
+        await Grain.Subscribe(null);
+
+        var stored = await Store.ListProgressAsync("orders", 4, [DurableChannels.ReaderOfService("audit")], default);
+        Assert.Equal([2ul], stored[0].OfType<ulong>());
     }
 
     [Fact]

@@ -32,6 +32,12 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     /// <summary>Another cluster whose mesh this one joins.</summary>
     public StreamCluster? Beside { get; init; }
 
+    /// <summary>The start of the names of its nodes, if it is beside another cluster.</summary>
+    public string Prefix { get; set; } = "m";
+
+    /// <summary>Without these providers, the store starts only with the first durable message.</summary>
+    public bool HasEvents { get; init; } = true;
+
     public Action<ChirpsStreamProviderOptions>? Options { get; set; }
 
     /// <summary>A durable server outside of the mesh.</summary>
@@ -119,14 +125,18 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
 
     protected virtual void AddProviders(ISiloBuilder silo, string number)
     {
-        var options = Beside?._mesh.Options($"m{number}", Beside._seed) ?? _mesh.Options($"n{number}", _seed);
+        var options = Beside?._mesh.Options(Prefix + number, Beside._seed) ?? _mesh.Options($"n{number}", _seed);
         options.Backends.Iggy.Url = ServerUrl;
         if (number == "0" && Beside is null)
         {
             (options.Mesh.ListenAddress, options.Mesh.Seeds.Nodes) = (_seed, []);
         }
 
-        silo.AddChirps(options).AddChirpsStreams(Events, Options).AddChirpsStreams(Others);
+        silo.AddChirps(options);
+        if (HasEvents)
+        {
+            silo.AddChirpsStreams(Events, Options).AddChirpsStreams(Others);
+        }
     }
 
     protected virtual void AddProviders(IClientBuilder client) => client.AddChirpsStreams(Events).AddChirpsStreams(Others);

@@ -30,6 +30,10 @@ public sealed partial class MeshNode : INodeContext
 
     string? INodeContext.Place => _claim.Place;
 
+    Generation INodeContext.FormerGeneration => FormerGeneration;
+
+    private Generation FormerGeneration { get; init; }
+
     MeshOptions INodeContext.Options => _options;
 
     TlsMaterial INodeContext.Material => Certificates.Material;

@@ -46,9 +46,11 @@ public sealed partial class MeshNode
             var standing = new OwnStanding(options, credentials.Claim.Self, beginsMesh, applicationStarted, wallClock);
             standing.Update();
 
+            var former = NodeIdentity.Last(options.Mesh.DataDirectory, credentials.Claim.Self);
+
             // Stored before anything is sent: if a generation were used twice, other members would take the new process for the old one.
             var (generation, incarnation) = NodeIdentity.Next(options.Mesh.DataDirectory, credentials.Claim.Self, wallClock.GetUtcNow(), problem => LogGenerationNotKept(log, problem));
-            node = new MeshNode(options, credentials, standing, generation, incarnation, keys, storing, meters, loggers, wallClock);
+            node = new MeshNode(options, credentials, standing, generation, incarnation, keys, storing, meters, loggers, wallClock) { FormerGeneration = former };
         }
         catch (Exception exception)
         {

@@ -193,12 +193,16 @@ internal sealed class ChannelBackend(
         }
         else
         {
+            UnusedAt = node.FormerGeneration.Value > 0 ? node.FormerGeneration.Value * 1000 : null;
             (link as IggyStoreLink)?.PublishNoUse();
             _waiting = Task.Run(() => LoopGuard.RunAsync("The wait for the first durable message", WaitForUseAsync, Log, time, _stopping.Token));
         }
     }
 
     internal Losses Losses => node.Losses;
+
+    /// <summary>When the node last started, in microseconds since the Unix epoch, if its mesh has had no store until that process ended.</summary>
+    internal ulong? UnusedAt { get; private set; }
 
     /// <inheritdoc cref="PoolProbe.Delay"/>
     internal TimeSpan PoolDelay => node.Pool.Delay;

@@ -1,5 +1,3 @@
-using System.IO.Hashing;
-using System.Text;
 using Chirps.Iggy.Backend;
 
 namespace Chirps.Iggy.Channels;
@@ -125,11 +123,10 @@ internal sealed class BacklogGuard(ReadServices reading, string channel, string 
     public Task<bool> TryAsync(Func<IChannelStore, Task> requests) => reading.Source.TryAsync(requests, _timeout);
 
     /// <summary>Returns the name of the record of a reader. Those of its marks begin with it.</summary>
-    private static string NameOf(string reader) => $"{DurableChannels.AttemptPrefix}{HashOf(reader):x16}";
+    private static string NameOf(string reader) => $"{DurableChannels.AttemptPrefix}{DurableChannels.HashOf(reader):x16}";
 
-    private static ulong HashOf(string name) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(name));
-
-    private AttemptMarks MarksOf(string subscriber) => _marks[subscriber] = _marks.GetValueOrDefault(subscriber) ?? new AttemptMarks(this, $"{NameOf(reader)}/{HashOf(subscriber):x16}");
+    private AttemptMarks MarksOf(string subscriber)
+        => _marks[subscriber] = _marks.GetValueOrDefault(subscriber) ?? new AttemptMarks(this, $"{NameOf(reader)}/{DurableChannels.HashOf(subscriber):x16}");
 
     private async Task RegisterAsync(Task removing)
     {

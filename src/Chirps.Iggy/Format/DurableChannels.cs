@@ -94,7 +94,13 @@ public static class DurableChannels
         => name.StartsWith(SiloPrefix, StringComparison.Ordinal) && Guid.TryParseExact(name.AsSpan(name.LastIndexOf('/') + 1), "N", out var id) ? id : null;
 
     /// <summary>Returns the start of the record that says which channels a silo's reader has seen.</summary>
-    internal static string SeenPrefixOf(string reader) => $"chirps.seen/{XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(reader)):x16}/";
+    internal static string SeenPrefixOf(string reader) => $"chirps.seen/{HashOf(reader):x16}/";
+
+    /// <summary>Returns the reader that the silos of an Orleans service share.</summary>
+    internal static string ReaderOfService(string service) => $"{SiloPrefix}/{HashOf(service):x16}";
+
+    /// <summary>Returns what stands for a name in the name of a record, whose length is limited.</summary>
+    internal static ulong HashOf(string name) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(name));
 
     /// <summary>Returns a unique ordering key for a message that needs no order.</summary>
     internal static string SingleKey(Guid id) => id.ToString("N");
