@@ -5,7 +5,7 @@ using Chirps.Iggy.Channels;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>Tells the channels that were created while this silo was stopped from those that it knew. Its subscriptions are owed all their messages. One call at a time.</summary>
-/// <remarks>The creation time of the newest known channel is a record in the broadcast channel, so it needs no disk and no clock of this silo.</remarks>
+/// <remarks>The creation time of the newest known channel is a record in the broadcast channel. Without one, the node's disk may show that the store is new.</remarks>
 internal sealed class SeenChannels(DurableStreamOptions options, ReadServices reading)
 {
     /// <summary>A channel counts as known after this time, in which its subscriptions get a record in it.</summary>
@@ -55,7 +55,7 @@ internal sealed class SeenChannels(DurableStreamOptions options, ReadServices re
         var records = await store.TryListReadersAsync(DurableChannels.Broadcast, CancellationToken.None);
         var recorded = Prefixes.Select(prefix => records.Max(record => TimeOf(record, prefix))).ToArray();
         var remembered = isReplaced ? 0 : reading.Backend()?.UnusedAt;
-        (_known, _settling) = (recorded[0] ?? remembered ?? recorded[^1] ?? newest, null);
+        (_known, _settling) = (recorded[0] ?? Math.Min(remembered ?? recorded[^1] ?? newest, newest), null);
         IsNewSilo = (recorded[0] ?? remembered) is null;
         await (recorded[0] is null ? RecordAsync(store) : Task.CompletedTask);
         _store = store;

@@ -42,6 +42,8 @@ internal sealed class ServicePosition(IServiceProvider services) : IOutgoingGrai
         if (Options.ServiceReader is { } name && context.SourceContext is { } grain && orleans.MissingForDurable is null && IsPersistent(services)
             && await orleans.StartOfAsync(grain, subscription.SubscriptionId) is null)
         {
+            // Starts the store if the mesh has none, so that this silo records which channels are older.
+            ServerSource.ServicesOf(Options.Server).Backend()?.Use();
             await Options.Source.TryAsync(store => CreateAsync(store, subscription.Stream.StreamId.GetKeyAsString()!, name), _timeout);
         }
 

@@ -22,7 +22,7 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
 
     private IArchivist Grain => _reader.Orleans.Client.GetGrain<IArchivist>("reader");
 
-    private IChannelStore Store => _publisher.Orleans.Silos[0].ServiceProvider.GetRequiredService<IggyBackendFactory>().Reading.Source.Store!;
+    private IChannelStore Store => StoreOf(_publisher)!;
 
     public async Task InitializeAsync()
     {
@@ -90,15 +90,24 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
         Assert.Equal(earlier + 50, Inbox.Items.Length);
     }
 
-    [Fact]
-    public async Task A_subscription_without_a_token_gets_the_first_messages_of_a_mesh_that_had_no_store_while_its_silo_ran()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_subscription_gets_the_first_messages_of_a_mesh_that_had_no_store(bool isRenamed)
     {
         await using var publisher = new StreamCluster { Silos = 1, ServiceId = "shop", HasEvents = false };
-        await using var reader = new StreamCluster { Silos = 1, Beside = publisher, HasEvents = false, Configure = _reader.Configure };
+        await using var reader = new StreamCluster { Silos = 1, Beside = publisher, HasEvents = false, MayHost = false, Configure = _reader.Configure };
         await StopAsync();
         await publisher.InitializeAsync();
         await reader.InitializeAsync();
-        await reader.Orleans.Client.GetGrain<IArchivist>("reader").Subscribe(null);
+        await reader.Orleans.Client.GetGrain<IArchivist>("reader").Subscribe(isRenamed ? null : DurableToken.Beginning);
+        if (isRenamed)
+        {
+            reader.Prefix = "new";
+            await MeshFixture.Eventually("the subscription has started the store", () => StoreOf(reader) is { IsConnected: true });
+            await PublishAsync(reader, "other", 0, 1);
+        }
+
         await reader.StopAsync();
 
         await StoredRewindTests.PublishAsync(publisher, 1, 2);
@@ -185,6 +194,8 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
 
         await Inbox.AssertGetsAsync(1, 2, 3);
     }
+
+    private static IChannelStore? StoreOf(StreamCluster cluster) => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IggyBackendFactory>().Reading.Source.Store;
 
     private static Task PublishAsync(StreamCluster cluster, string channel, int first, int count)
         => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable(channel))

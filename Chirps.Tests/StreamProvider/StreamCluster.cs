@@ -38,6 +38,8 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     /// <summary>Without these providers, the store starts only with the first durable message.</summary>
     public bool HasEvents { get; init; } = true;
 
+    public bool MayHost { get; init; } = true;
+
     public Action<ChirpsStreamProviderOptions>? Options { get; set; }
 
     /// <summary>A durable server outside of the mesh.</summary>
@@ -126,7 +128,7 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     protected virtual void AddProviders(ISiloBuilder silo, string number)
     {
         var options = Beside?._mesh.Options(Prefix + number, Beside._seed) ?? _mesh.Options($"n{number}", _seed);
-        options.Backends.Iggy.Url = ServerUrl;
+        (options.Backends.Iggy.Url, options.Backends.Iggy.Host) = (ServerUrl, MayHost);
         if (number == "0" && Beside is null)
         {
             (options.Mesh.ListenAddress, options.Mesh.Seeds.Nodes) = (_seed, []);
