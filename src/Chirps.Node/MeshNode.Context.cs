@@ -30,9 +30,9 @@ public sealed partial class MeshNode : INodeContext
 
     string? INodeContext.Place => _claim.Place;
 
-    Generation INodeContext.FormerGeneration => FormerGeneration;
+    ulong INodeContext.FormerStart => FormerStart;
 
-    private Generation FormerGeneration { get; init; }
+    private ulong FormerStart { get; init; }
 
     MeshOptions INodeContext.Options => _options;
 

@@ -50,7 +50,7 @@ public sealed partial class MeshNode
 
             // Stored before anything is sent: if a generation were used twice, other members would take the new process for the old one.
             var (generation, incarnation) = NodeIdentity.Next(options.Mesh.DataDirectory, credentials.Claim.Self, wallClock.GetUtcNow(), problem => LogGenerationNotKept(log, problem));
-            node = new MeshNode(options, credentials, standing, generation, incarnation, keys, storing, meters, loggers, wallClock) { FormerGeneration = former };
+            node = new MeshNode(options, credentials, standing, generation, incarnation, keys, storing, meters, loggers, wallClock) { FormerStart = former };
         }
         catch (Exception exception)
         {

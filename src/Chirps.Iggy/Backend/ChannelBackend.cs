@@ -193,7 +193,7 @@ internal sealed class ChannelBackend(
         }
         else
         {
-            UnusedAt = node.FormerGeneration.Value > 0 ? node.FormerGeneration.Value * 1000 : null;
+            UnusedAt = node.FormerStart > 0 ? node.FormerStart * 1000 : null;
             (link as IggyStoreLink)?.PublishNoUse();
             _waiting = Task.Run(() => LoopGuard.RunAsync("The wait for the first durable message", WaitForUseAsync, Log, time, _stopping.Token));
         }

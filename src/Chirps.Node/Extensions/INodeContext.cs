@@ -23,8 +23,8 @@ internal interface INodeContext : IMeshNode
     /// <summary>Names the lock of this node, so any other node with the same place has ended. It is <see langword="null"/> where the system cannot prove that.</summary>
     string? Place { get; }
 
-    /// <summary>The generation of its last process on this disk, which is about the time of that start; the default value if there was none.</summary>
-    Generation FormerGeneration { get; }
+    /// <summary>About when its last process on this disk started, in Unix milliseconds; 0 if there was none.</summary>
+    ulong FormerStart { get; }
 
     /// <summary>The configuration. A reload changes it in place.</summary>
     MeshOptions Options { get; }

@@ -48,8 +48,8 @@ internal static class NodeIdentity
     /// <summary>Returns whether a node has run with this directory.</summary>
     public static bool IsKnown(string directory) => NodeFile.Generation.NodesIn(directory).Any();
 
-    /// <summary>Returns the stored generation; the default value if there is none.</summary>
-    public static Generation Last(string directory, MemberId node) => new(Read(directory, node).Generation);
+    /// <summary>Returns the stored generation; 0 if there is none.</summary>
+    public static ulong Last(string directory, MemberId node) => Read(directory, node).Generation;
 
     /// <summary>Returns the secret by which peers of a former process learn that it is gone. Created once, and kept when certificates change.</summary>
     /// <exception cref="IOException">The directory cannot be written.</exception>
