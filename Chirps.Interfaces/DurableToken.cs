@@ -60,7 +60,7 @@ public sealed class DurableToken : StreamSequenceToken
     /// <summary>Whether the subscriber has chosen a reader or a group.</summary>
     internal bool IsNamed => Reader?.StartsWith(NodeReaderPrefix, StringComparison.Ordinal) == false;
 
-    /// <summary>The time of its own message; 0 if that is unknown. Orleans takes a message whose token equals the last one for a repetition.</summary>
+    /// <summary>When this message was stored; 0 if unknown. Equality needs it, because Orleans skips a message whose token equals the previous one.</summary>
     private ulong Time => EventIndex < Times?.Length ? Times[EventIndex] : 0;
 
     /// <summary>Starts with the first message stored at an instant or after it, by the server's clock.</summary>
