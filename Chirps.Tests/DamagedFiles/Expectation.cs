@@ -15,7 +15,7 @@ internal sealed record Expectation(string Pattern, FileVerdict Verdict, Effects 
     /// <summary>The first row that matches applies.</summary>
     private static readonly Expectation[] _all =
     [
-        new($@"\.gitignore|(lock|reserve|new)-.+|.+/\.?lock|{Store}/reserve", FileVerdict.Intact),
+        new($@"\.gitignore|(lock|reserve|new)-.+|.+/\.?lock|{Store}/reserve(-\d)?", FileVerdict.Intact),
         new("(generation|reset|members|revoked)-.+|certificates/.+", FileVerdict.Repairable) { IsOptional = true },
         new("dev-certs/ca.(crt|key)", FileVerdict.Repairable),
         new("invitations-.+", FileVerdict.Blocked) { IsOptional = true },

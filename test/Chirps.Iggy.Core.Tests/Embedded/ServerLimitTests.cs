@@ -104,7 +104,7 @@ public sealed class ServerLimitTests
     [Fact]
     public async Task A_client_that_guesses_passwords_is_disconnected()
     {
-        await using var kit = await ServerKit.StartAsync();
+        await using var kit = await ServerKit.StartAsync(static options => options with { LoginTimeout = TimeSpan.FromHours(1) }); // which would also disconnect it
         using var peer = new RawPeer(kit.Server.LocalEndPoint);
         var wrong = RawPeer.Request(38, [4, .. "iggy"u8, 3, .. "abc"u8, 0, 0, 0, 0, 0, 0, 0, 0]);
         for (var attempt = 0; attempt < 5; attempt++)
