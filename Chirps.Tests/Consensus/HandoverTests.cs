@@ -1,3 +1,4 @@
+using Chirps.Consensus.Sessions;
 using Chirps.Node;
 using Chirps.Tests.Node;
 
@@ -16,6 +17,19 @@ public sealed class HandoverTests : IAsyncLifetime
     }
 
     public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task The_log_shows_when_the_voters_had_no_leader_and_who_followed()
+    {
+        await _mesh.WriteAsync('a', "before");
+        var leader = _mesh.Get<ConsensusClient>('a').Finder.Last!.Node.ToString();
+        _mesh.Log.Clear();
+
+        await _mesh.StopAsync(leader);
+
+        await MeshFixture.Eventually("both are logged", () => _mesh.Log
+            .SkipWhile(line => !line.Contains($"[6041] {leader} has stopped leading", StringComparison.Ordinal)).Any(static line => line.Contains("[6040]", StringComparison.Ordinal)));
+    }
 
     [Fact]
     [Expects(LogEvent.LeasesUnavailable, LogEvent.LeaseLost)]

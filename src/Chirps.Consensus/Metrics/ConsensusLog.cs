@@ -1,4 +1,5 @@
 using Chirps.Consensus.Replication;
+using Chirps.Engine.Membership;
 
 namespace Chirps.Consensus;
 
@@ -99,4 +100,10 @@ internal sealed partial class ConsensusLog(ILogger logger)
 
     [LoggerMessage(6035, LogLevel.Error, "The files in {Directory} cannot be read or written. This node uses the other voters, and does not vote until the process is restarted")]
     public partial void LogNotOpened(string directory, Exception exception);
+
+    [LoggerMessage(6040, LogLevel.Information, "{Leader} leads the voters in term {Term}")]
+    public partial void LogLeader(MemberId leader, ulong term);
+
+    [LoggerMessage(6041, LogLevel.Information, "{Former} has stopped leading the voters, or is silent. This node knows no leader in term {Term}")]
+    public partial void LogLeaderLost(MemberId former, ulong term);
 }

@@ -1,12 +1,13 @@
 using Chirps.Consensus.Raft;
 using Chirps.Consensus.Replication;
 using Chirps.Consensus.State;
+using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
 
 namespace Chirps.Consensus.Sessions;
 
 /// <summary>The additional work of the consensus replica: ends expired sessions while it leads, and answers requests that wait for a change. Its methods run on the loop of the replica.</summary>
-internal sealed class ConsensusHook(SessionExpiry expiry, Admission admission) : IReplicaHook<ConsensusState>
+internal sealed class ConsensusHook(SessionExpiry expiry, Admission admission, ConsensusLog log) : IReplicaHook<ConsensusState>
 {
     private readonly Dictionary<StatePart, HashSet<Func<ConsensusState, bool>>> _conditions = [];
     private volatile LeaderRoute _leader = new(default);
@@ -75,6 +76,7 @@ internal sealed class ConsensusHook(SessionExpiry expiry, Admission admission) :
             var former = _leader;
             _leader = new LeaderRoute(core.Leader.Node);
             former.Replace();
+            Report(former.Node, core);
         }
 
         if (RevisionFloor > 0 && core.Configuration.Voters.Count == 1 && core.TryPropose(new RaiseCommand(RevisionFloor).Encode(), out _))
@@ -83,5 +85,17 @@ internal sealed class ConsensusHook(SessionExpiry expiry, Admission admission) :
         }
 
         return expiry.Advance(now, core, state);
+    }
+
+    private void Report(MemberId former, RaftCore core)
+    {
+        if (core.Leader.IsDefault)
+        {
+            log.LogLeaderLost(former, core.Term);
+        }
+        else
+        {
+            log.LogLeader(core.Leader.Node, core.Term);
+        }
     }
 }

@@ -247,7 +247,7 @@ internal sealed class LocalReplica(INodeContext mesh, IRaftTransport transport, 
 
     private RunningReplica Start()
     {
-        var hook = new ConsensusHook(new SessionExpiry(options.LeaseTime), new Admission(Usage.Max(options.StoredValueBytes)))
+        var hook = new ConsensusHook(new SessionExpiry(options.LeaseTime), new Admission(Usage.Max(options.StoredValueBytes)), log)
         {
             RevisionFloor = disk.WasInterrupted ? RunningReplica.RevisionAt(time.GetUtcNow()) : 0,
         };
