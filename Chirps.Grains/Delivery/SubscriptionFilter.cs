@@ -23,6 +23,8 @@ internal sealed partial class SubscriptionFilter(IServiceProvider services) : II
     public Task Invoke(IIncomingGrainCallContext context) => (context.InterfaceName, context.MethodName) switch
     {
         (OrleansTypes.Rendezvous, _) => CallRendezvousAsync(context, context.Argument<QualifiedStreamId>()),
+        (OrleansTypes.Producer, "AddSubscriber" or "RemoveSubscriber") when context.Argument<QualifiedStreamId>().ProviderName == ChirpsStreams.DurableProvider
+            => services.GetRequiredService<DurableStream.LeadFilter>().CallAgentAsync(context),
         (OrleansTypes.Consumer, "GetSequenceToken" or "DeliverBatch") => ResumeAsync(context),
         _ => context.Invoke(),
     };

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Microsoft.Extensions.DependencyInjection;
@@ -27,12 +28,22 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
 
     public StreamProviderDirection Direction => StreamProviderDirection.ReadWrite;
 
+    /// <summary>The caches of the queues that this silo serves.</summary>
+    public IEnumerable<DurableCache> Caches => _caches.Select(static one => one.Value).Where(static cache => !cache.IsStopped);
+
+    public DurableCache? CacheOf(StreamId stream) => _caches.GetValueOrDefault(_mapper.GetQueueForStream(stream));
+
     public Task<IQueueAdapter> CreateAdapter() => Task.FromResult<IQueueAdapter>(this);
 
     public IQueueAdapterCache GetQueueAdapterCache() => this;
 
     /// <summary>Creates the cache of a queue that this silo starts to serve. Orleans creates the receiver right after it.</summary>
-    public IQueueCache CreateQueueCache(QueueId queueId) => _caches[queueId] = new DurableCache(options, ServerSource.ServicesOf(options.Server), metrics, _watch.CheckSoon);
+    public IQueueCache CreateQueueCache(QueueId queueId)
+    {
+        var orleans = services.GetRequiredService<OrleansStreams>();
+        var leads = new Leads(options, subscription => orleans.MissingForDurable is not null || orleans.IsImplicit.Call(subscription));
+        return _caches[queueId] = new DurableCache(options, ServerSource.ServicesOf(options.Server), metrics, leads, _watch.CheckSoon);
+    }
 
     public IStreamQueueMapper GetStreamQueueMapper() => _mapper;
 

@@ -41,7 +41,16 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     public long Number { get; init; }
 
     /// <summary>The name under which the cache stores progress; null when it does not. The feed stores that of a group.</summary>
-    public string? Name { get; private set; } = DurableToken.GroupOf(name) is null ? name : null;
+    public string? Name { get; private set; } = name switch
+    {
+        // A subscriber that stays active while its queue moves has the name of the former silo in its tokens. It must not store progress past the others.
+        not null when name.StartsWith(DurableToken.NodeReaderPrefix, StringComparison.Ordinal) => cache.Options.SiloReader,
+        _ => DurableToken.GroupOf(name) is null ? name : null,
+    };
+
+    public bool IsClosed => _isDisposed;
+
+    public bool IsIdentified { get; private set; }
 
     /// <summary>Whether the name is from <see cref="SubscriptionReaders"/>.</summary>
     public bool HasOwnReader { get; private set; }
@@ -88,6 +97,13 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         (_current, _begun) = (new DurableCall(Stream, _messages, _next, Math.Min(_messages.Length, _next + _most), HasEnded) { Cursor = this }, Stopwatch.GetTimestamp());
         DurableBackoff.CurrentCall = _current;
         return true;
+    }
+
+    /// <summary>Records whose cursor this is, which only a call filter knows.</summary>
+    public void Identify(Guid subscription)
+    {
+        IsIdentified = true;
+        cache.Leads.Attach(Stream, subscription, this);
     }
 
     public void UseOwnReader(string reader) => (Name, HasOwnReader, _isRewinding) = (reader, true, false);

@@ -104,6 +104,11 @@ internal sealed partial class DurableProgress(DurableCache cache, SubscriptionRe
             _ = _unrecorded.Add((stream, name));
         }
 
+        if (name == cache.Options.SiloReader)
+        {
+            cache.Leads.SetShared(stream, done);
+        }
+
         _stored[(stream, name)] = done;
         return isNew;
     }

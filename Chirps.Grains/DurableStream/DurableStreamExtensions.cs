@@ -25,6 +25,7 @@ public static class DurableStreamExtensions
         StreamStop.AddTo(silo.Services);
         DurableDeliveryFilter.AddTo(silo.Services, isSilo: true);
         silo.Services.TryAddSingleton<LateClients>();
+        silo.Services.TryAddSingleton<LeadFilter>();
         silo.Services.TryAddSingleton<SubscriptionReaders>();
         AddOutgoingFilters(silo.Services);
         silo.Services.TryAddSingleton<OrleansStreams>();
@@ -71,7 +72,7 @@ public static class DurableStreamExtensions
     {
         FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Consumer), static built =>
         [
-            built.GetRequiredService<SubscriptionReaders>(), new CrashFilter(built), new GrainFailureFilter(), built.GetRequiredService<LateClients>(),
+            built.GetRequiredService<LeadFilter>(), built.GetRequiredService<SubscriptionReaders>(), new CrashFilter(built), new GrainFailureFilter(), built.GetRequiredService<LateClients>(),
             .. built.GetServices<IOutgoingGrainCallFilter>(),
         ]);
         FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Rendezvous), static built =>

@@ -42,7 +42,7 @@ internal sealed class LateClients(IServiceProvider services) : IOutgoingGrainCal
     }
 
     /// <summary>The key of an agent contains the name of its provider.</summary>
-    private static bool IsAgent(GrainId? source) => source is { } id && id.IsSystemTarget() && id.Key.AsSpan().IndexOf(_provider) >= 0;
+    public static bool IsAgent(GrainId? source) => source is { } id && id.IsSystemTarget() && id.Key.AsSpan().IndexOf(_provider) >= 0;
 
     private async Task CallUntilStoppedAsync(IOutgoingGrainCallContext context)
     {

@@ -1,8 +1,10 @@
 using Chirps.Grains.Cluster;
 using Chirps.Grains.OrleansInternals;
+using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
+using Orleans.Streams;
 
 namespace Chirps.Grains.DurableStream;
 
@@ -20,19 +22,23 @@ internal sealed class ServicePosition(IServiceProvider services) : IOutgoingGrai
     /// <returns><see langword="null"/> if the service has never read the channel.</returns>
     public static async Task<ulong[]?> LoadAsync(IChannelStore store, ChannelSummary channel, string? name, IReadOnlyList<ReaderRecord> records, CancellationToken cancellationToken)
         => records.Any(record => record.Name == name)
-            ? await Task.WhenAll(Enumerable.Range(0, channel.Partitions).Select(async partition => await store.LoadProgressAsync(channel.Name, (uint)partition, name!, cancellationToken) ?? 0))
+            ? await ChannelStart.StoredAsync(store, channel.Name, [name!], channel.Partitions, cancellationToken) ?? new ulong[channel.Partitions]
             : null;
 
     public Task Invoke(IOutgoingGrainCallContext context)
         => context.MethodName == RendezvousCalls.Register && context.Argument<QualifiedStreamId>().ProviderName == ChirpsStreams.DurableProvider ? SubscribeAsync(context) : context.Invoke();
 
-    private static async Task CreateAsync(IChannelStore store, string channel, string name)
+    private async Task CreateAsync(IChannelStore store, PubSubSubscriptionState subscription, string service)
     {
-        var exists = (await store.ListReadersAsync(channel, CancellationToken.None)).Any(record => record.Name == name);
-        if (!exists && await store.DescribeAsync(channel, ExactEnds.All, CancellationToken.None) is { } state)
+        var channel = subscription.Stream.StreamId.GetKeyAsString()!;
+        var records = await store.ListReadersAsync(channel, CancellationToken.None);
+
+        // After a crash, a channel that no silo has read may begin at its start. The lead keeps that history from this subscription.
+        string[] needed = Options.HasRead(records) ? [service] : [service, DurableChannels.LeadOf(subscription.SubscriptionId.Guid, Options.SiloReader)];
+        var missing = needed.Except(records.Select(static record => record.Name)).ToArray();
+        if (missing.Length > 0 && await store.DescribeAsync(channel, ExactEnds.All, CancellationToken.None) is { } state)
         {
-            await Task.WhenAll(state.Partitions.Where(static one => one.End > 0).Select(one => store.StoreProgressAsync(channel, one.Id, name, one.End, CancellationToken.None)));
-            await store.TryRegisterAsync(channel, ReaderKind.Unlisted, name, CancellationToken.None);
+            await Task.WhenAll(missing.Select(name => new ChannelPlace(state.Ends(), null).RecordAsync(store, channel, name)));
         }
     }
 
@@ -44,7 +50,7 @@ internal sealed class ServicePosition(IServiceProvider services) : IOutgoingGrai
         {
             // Starts the store if the mesh has none, so that this silo records which channels are older.
             ServerSource.ServicesOf(Options.Server).Backend()?.Use();
-            await Options.Source.TryAsync(store => CreateAsync(store, subscription.Stream.StreamId.GetKeyAsString()!, name), _timeout);
+            await Options.Source.TryAsync(store => CreateAsync(store, subscription, name), _timeout);
         }
 
         await context.Invoke();

@@ -93,9 +93,7 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
 
     private async Task CreateAsync(IChannelStore store, DurableCursor cursor, Guid subscription, string name)
     {
-        var (channel, done) = (cursor.Stream.GetKeyAsString()!, cursor.Done!);
-        await Task.WhenAll(done.Positions.Index().Where(static next => next.Item > 0).Select(next => done[next.Index].StoreAsync(store, channel, (uint)next.Index, name, CancellationToken.None)));
-        await store.TryRegisterAsync(channel, ReaderKind.Unlisted, name, CancellationToken.None);
+        await cursor.Done!.RecordAsync(store, cursor.Stream.GetKeyAsString()!, name);
         _readers[subscription] = (cursor.Stream, name);
         cursor.UseOwnReader(name);
     }

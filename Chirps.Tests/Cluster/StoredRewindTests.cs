@@ -70,26 +70,6 @@ public sealed class StoredRewindTests
     }
 
     [Fact]
-    [Expects("Orleans")]
-    public async Task Subscriptions_without_a_token_continue_at_the_slowest_after_a_restart()
-    {
-        await using var cluster = await StartAsync();
-        var slow = cluster.Ledger.Of("slow");
-        await Archivist(cluster, "slow").Subscribe(null);
-        await Archivist(cluster, "quick").Subscribe(null);
-        await Task.WhenAll(slow.FailAt(5), PublishAsync(cluster, 4, 5, 6));
-        await MeshFixture.Eventually("the other one is ahead", () => cluster.Ledger.Of("quick").Items.Contains(6));
-
-        await cluster.StopAsync();
-        slow.Handler = static _ => Task.CompletedTask;
-        await cluster.InitializeAsync();
-        await PublishAsync(cluster, 7);
-
-        await MeshFixture.Eventually("it has the new message", () => slow.Items.Contains(7));
-        Assert.Equal([4, 5, 6, 7], slow.Items[^4..]);
-    }
-
-    [Fact]
     public async Task A_subscription_survives_a_restart_in_a_storage_without_tags()
     {
         await using var cluster = await StartAsync(isMinimal: true);
@@ -133,7 +113,7 @@ public sealed class StoredRewindTests
         => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider)
             .GetStream<DurableEntry>(ChirpsStreams.Durable("orders")).OnNextBatchAsync(numbers.Select(static number => new DurableEntry(new[] { (byte)number })));
 
-    private static IArchivist Archivist(StreamCluster cluster, string key) => cluster.Orleans.Client.GetGrain<IArchivist>(key);
+    internal static IArchivist Archivist(StreamCluster cluster, string key) => cluster.Orleans.Client.GetGrain<IArchivist>(key);
 
     private async Task<StreamCluster> StartAsync(bool isMinimal = false)
     {

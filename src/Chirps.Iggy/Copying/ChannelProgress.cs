@@ -57,7 +57,7 @@ internal sealed class ChannelProgress
         foreach (var reader in readers.Where(IsReader))
         {
             var stored = await Task.WhenAll(Enumerable.Range(0, partitions).Select(partition => LoadAsync(source, channel, reader, (uint)partition, cancellationToken))).ConfigureAwait(false);
-            if (stored.Any(static done => done > 0) || DurableChannels.SubscriptionOfReader(reader) is not null)
+            if (stored.Any(static done => done > 0) || DurableChannels.NeedsRecord(reader))
             {
                 progress._done[reader] = stored;
             }
@@ -125,7 +125,7 @@ internal sealed class ChannelProgress
                 }
             }
 
-            if (DurableChannels.SubscriptionOfReader(reader) is not null)
+            if (DurableChannels.NeedsRecord(reader))
             {
                 await target.TryRegisterAsync(channel, ReaderKind.Unlisted, reader, cancellationToken).ConfigureAwait(false);
             }

@@ -59,6 +59,7 @@ public static class DurableChannels
     /// <summary>The prefix of channels that are being removed. For an inbox, the name of its node follows.</summary>
     internal const string RemovedPrefix = "chirps.removed.";
 
+    private const string LeadPrefix = SiloPrefix + "/ahead/";
     private const string SubscriptionsPrefix = "chirps.subscriptions/";
     private const string ArchivePrefix = "chirps.archive.";
     private const string InboxPrefix = "chirps.inbox.";
@@ -89,9 +90,19 @@ public static class DurableChannels
     /// <summary>Whether a channel has such subscriptions. They are never processed, and never unread.</summary>
     internal static bool IsOfSubscriptions(string channel) => channel.StartsWith(SubscriptionsPrefix, StringComparison.Ordinal);
 
-    /// <summary>Returns the subscription of a grain whose progress a reader stores, if any. Silos find such a reader only by its record.</summary>
+    /// <summary>Returns the subscription of a grain whose progress a reader stores, if any.</summary>
     internal static Guid? SubscriptionOfReader(string name)
         => name.StartsWith(SiloPrefix, StringComparison.Ordinal) && Guid.TryParseExact(name.AsSpan(name.LastIndexOf('/') + 1), "N", out var id) ? id : null;
+
+    /// <summary>Returns the reader of a subscription that is ahead of its silo's reader.</summary>
+    internal static string LeadOf(Guid subscription, string reader) => $"{LeadPrefix}{subscription:N}/{HashOf(reader):x16}";
+
+    /// <summary>The reverse of <see cref="LeadOf"/>; <see langword="null"/> for other names.</summary>
+    internal static Guid? SubscriptionOfLead(string? name)
+        => name?.StartsWith(LeadPrefix, StringComparison.Ordinal) == true && Guid.TryParseExact(name[LeadPrefix.Length..].Split('/')[0], "N", out var id) ? id : null;
+
+    /// <summary>Whether silos find a reader only by its record.</summary>
+    internal static bool NeedsRecord(string name) => name.StartsWith(SiloPrefix, StringComparison.Ordinal) && name.Contains('/', StringComparison.Ordinal);
 
     /// <summary>Returns the start of the record that says which channels a silo's reader has seen.</summary>
     internal static string SeenPrefixOf(string reader) => $"chirps.seen/{HashOf(reader):x16}/";

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Chirps.Iggy.Backend;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
@@ -18,7 +19,7 @@ internal readonly struct OffsetDeletion(IggyClient client, string stream, string
     /// <summary>The age at which a record no longer counts. A cluster settles a request within a change of its primary, which takes seconds.</summary>
     private const long RecordSeconds = 30;
 
-    private string Key => string.Create(CultureInfo.InvariantCulture, $"{ReleasedOffset.HashOf(consumer.ToString())}.{partition}");
+    private string Key => string.Create(CultureInfo.InvariantCulture, $"{DurableChannels.HashOf(consumer.ToString())}.{partition}");
 
     /// <exception cref="IggyException">The server failed, or another deletion of the offset may be running.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)

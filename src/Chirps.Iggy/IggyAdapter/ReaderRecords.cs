@@ -97,7 +97,7 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
     /// <returns>Whether the offset was deleted.</returns>
     public async Task<bool> ReleaseAsync(string reader, uint partition, ulong done, ulong storedAt, CancellationToken cancellationToken)
     {
-        var released = new ReleasedOffset(ReleasedOffset.HashOf(reader), partition, done, storedAt);
+        var released = new ReleasedOffset(DurableChannels.HashOf(reader), partition, done, storedAt);
         if (!ReleasedOf(reader, partition).Contains(released))
         {
             await client.CreateGroupAsync(stream, channel, released.Name, cancellationToken).ConfigureAwait(false);
@@ -135,7 +135,7 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
                 await _store.StoreAsync(IggyConsumer.Of(consumer), partition, done: 0, cancellationToken).ConfigureAwait(false);
             }
 
-            records.AddRange(_released[ReleasedOffset.HashOf(consumer)].Select(static one => one.Name));
+            records.AddRange(_released[DurableChannels.HashOf(consumer)].Select(static one => one.Name));
         }
 
         // A group that has members or offsets itself belongs to another program.
@@ -151,7 +151,7 @@ internal sealed class ReaderRecords(IggyClient client, string stream, string cha
         return hadOffset || records.Count > 0;
     }
 
-    private IEnumerable<ReleasedOffset> ReleasedOf(string reader, uint partition) => _released[ReleasedOffset.HashOf(reader)].Where(one => one.Partition == partition);
+    private IEnumerable<ReleasedOffset> ReleasedOf(string reader, uint partition) => _released[DurableChannels.HashOf(reader)].Where(one => one.Partition == partition);
 
     private async Task DeleteGroupsAsync(IEnumerable<string> names, CancellationToken cancellationToken)
     {

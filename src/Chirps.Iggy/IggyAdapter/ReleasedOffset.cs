@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.IO.Hashing;
-using System.Text;
 
 namespace Chirps.Iggy.Channels;
 
@@ -15,8 +13,6 @@ internal sealed record ReleasedOffset(ulong Reader, uint Partition, ulong Done, 
 
     /// <summary>The name of the group.</summary>
     public string Name => string.Create(CultureInfo.InvariantCulture, $"{Prefix}/{Reader}/{Partition}/{Done}/{StoredAt}");
-
-    public static ulong HashOf(string reader) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(reader));
 
     /// <returns><see langword="null"/> for any other group.</returns>
     public static ReleasedOffset? Parse(string group)

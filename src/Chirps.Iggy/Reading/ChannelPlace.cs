@@ -15,6 +15,17 @@ internal sealed class ChannelPlace(ulong[] positions, ulong[]? times)
         return new([.. least.Select(static place => place.Next)], [.. least.Select(static place => place.Time)]);
     }
 
+    /// <summary>Whether another place is further in any partition.</summary>
+    public bool IsBehind(ChannelPlace other) => other.Positions.Index().Any(next => this[next.Index].Next < next.Item);
+
+    /// <summary>Stores this place for a reader that is found by its record. The record comes last, or a crash in between would lead the reader to offset 0.</summary>
+    public async Task RecordAsync(IChannelStore store, string channel, string reader)
+    {
+        var begun = Enumerable.Range(0, positions.Length).Where(partition => positions[partition] > 0);
+        await Task.WhenAll(begun.Select(partition => this[partition].StoreAsync(store, channel, (uint)partition, reader, CancellationToken.None))).ConfigureAwait(false);
+        await store.TryRegisterAsync(channel, ReaderKind.Unlisted, reader, CancellationToken.None).ConfigureAwait(false);
+    }
+
     private static PartitionPlace Earlier(PartitionPlace left, PartitionPlace right)
     {
         var (lower, higher) = (left.Next, left.Time).CompareTo((right.Next, right.Time)) <= 0 ? (left, right) : (right, left);

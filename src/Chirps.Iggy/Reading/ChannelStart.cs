@@ -102,7 +102,7 @@ public sealed record ChannelStart
     }
 
     /// <returns>The offsets; <see langword="null"/> if the reader has stored no progress in any partition.</returns>
-    private static async ValueTask<ulong[]?> StoredAsync(IChannelStore store, string channel, string[] readers, int partitions, CancellationToken cancellationToken)
+    internal static async ValueTask<ulong[]?> StoredAsync(IChannelStore store, string channel, string[] readers, int partitions, CancellationToken cancellationToken)
     {
         var starts = new ulong[partitions];
         var any = false;

@@ -1,0 +1,201 @@
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+
+namespace Chirps.Grains.DurableStream;
+
+/// <summary>
+/// Subscriptions without a token share the stored position of the slowest. This stores a position for each one of a queue while it is ahead, so that it does not get the
+/// backlog of another one after a restart. Thread-safe.
+/// </summary>
+/// <remarks>A lead only prevents repetitions. Nothing is lost if it is missing, or if an older version ignores it.</remarks>
+internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImplicit)
+{
+    /// <summary>For each channel. Iggy stores at most 4,096 offsets in a partition.</summary>
+    private const int StoredMax = 1000;
+
+    private const int RequestsMax = 16;
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(3);
+    private static readonly ChannelPlace _start = new([], null);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Guid, Lead> _leads = [];
+    private readonly Dictionary<StreamId, ChannelPlace> _shared = [];
+    private Task _storing = Task.CompletedTask;
+
+    /// <summary>Takes the leads of a channel that this silo begins to read, and where its other subscriptions begin at the earliest.</summary>
+    public async Task LoadAsync(IChannelStore store, ChannelSummary channel, IReadOnlyList<ReaderRecord> records, ulong[] begin, CancellationToken cancellationToken)
+    {
+        var (stream, readers) = (ChirpsStreams.Durable(channel.Name), options.ClusterReaders());
+        Forget(stream);
+
+        // An implicit subscription has the same id in every cluster.
+        string[] names = [.. records.Select(static record => record.Name).Where(name => DurableChannels.SubscriptionOfLead(name) is { } id && (!isImplicit(id) || IsOwn(id, name)))];
+        var progress = names.Length == 0 ? [] : await store.ListProgressAsync(channel.Name, channel.Partitions, names, cancellationToken);
+        lock (_gate)
+        {
+            _shared[stream] = new ChannelPlace(begin, null);
+            foreach (var (name, done) in names.Zip(progress).OrderBy(static one => one.Second.Sum(static next => (decimal?)next)))
+            {
+                var id = DurableChannels.SubscriptionOfLead(name)!.Value;
+                if (Find(stream, id) is { } lead)
+                {
+                    lead.Stored = new ChannelPlace([.. done.Select(static next => next ?? 0)], null);
+                    (lead.Names, lead.IsForeign) = ([name, .. lead.Names], !IsOwn(id, name));
+                }
+            }
+        }
+
+        bool IsOwn(Guid id, string name) => readers.Any(reader => DurableChannels.LeadOf(id, reader) == name);
+    }
+
+    /// <summary>Forgets what was stored in a channel, because it was deleted or may be another one.</summary>
+    public void Forget(StreamId stream)
+    {
+        lock (_gate)
+        {
+            _ = _shared.Remove(stream);
+            foreach (var lead in _leads.Values.Where(lead => lead.Stored is not null && lead.Stream == stream))
+            {
+                (lead.Stored, lead.Names) = (null, []);
+            }
+        }
+    }
+
+    public void Add(StreamId stream, Guid subscription, ulong[] begin)
+    {
+        lock (_gate)
+        {
+            if (Find(stream, subscription) is { Cursor: null } lead)
+            {
+                lead.Begin = begin;
+            }
+        }
+    }
+
+    /// <summary>Sets the cursor of a subscription; <see langword="null"/> if the subscription has ended.</summary>
+    public void Attach(StreamId stream, Guid subscription, DurableCursor? cursor)
+    {
+        lock (_gate)
+        {
+            if (Find(stream, subscription) is { } lead)
+            {
+                (lead.Cursor, lead.Begin, lead.IsForeign) = (cursor, null, false);
+            }
+        }
+    }
+
+    /// <summary>Returns where a subscriber without a position begins; <see langword="null"/> to leave that to Orleans.</summary>
+    public DurableToken? TokenOf(Guid subscription)
+    {
+        lock (_gate)
+        {
+            return _leads.GetValueOrDefault(subscription) switch
+            {
+                { Begin: { } begin } => DurableToken.Behind(begin, DurableChannels.LeadOf(subscription, options.SiloReader)),
+                { Cursor: null, Stored: { } stored } lead when SharedOf(lead).IsBehind(stored) => DurableToken.Resume(lead.Names[0]),
+                _ => null,
+            };
+        }
+    }
+
+    public void SetShared(StreamId stream, ChannelPlace done)
+    {
+        lock (_gate)
+        {
+            _shared[stream] = done;
+        }
+    }
+
+    /// <summary>Starts to store the changes, unless that is still running. Many leads must not delay other progress. One call at a time.</summary>
+    public void BeginStore()
+    {
+        if (_storing.IsCompleted)
+        {
+            _storing = StoreAsync(isLast: false);
+        }
+    }
+
+    /// <summary>Makes the last attempt, for a limited time.</summary>
+    public async Task EndAsync()
+    {
+        await FinishAsync().WaitAsync(_timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        async Task FinishAsync()
+        {
+            await _storing;
+            await StoreAsync(isLast: true);
+        }
+    }
+
+    private ChannelPlace SharedOf(Lead lead) => _shared.GetValueOrDefault(lead.Stream, _start);
+
+    /// <returns><see langword="null"/> if another stream has that id, which is a hash for implicit subscriptions.</returns>
+    private Lead? Find(StreamId stream, Guid subscription)
+    {
+        var lead = _leads[subscription] = _leads.GetValueOrDefault(subscription) ?? new Lead(stream);
+        return lead.Stream == stream ? lead : null;
+    }
+
+    private Task StoreAsync(bool isLast) => Parallel.ForEachAsync(TakeChanges(isLast), new ParallelOptions { MaxDegreeOfParallelism = RequestsMax }, async (change, _)
+        => await options.Source.TryAsync(store => change.Place is null ? RemoveAsync(store, change.Lead) : WriteAsync(store, change.Id, change.Lead, change.Place), _timeout));
+
+    private List<(Guid Id, Lead Lead, ChannelPlace? Place)> TakeChanges(bool isLast)
+    {
+        var reader = options.SiloReader;
+        lock (_gate)
+        {
+            List<(Guid, Lead, ChannelPlace?)> changes = [];
+            var counts = _leads.Values.Where(static lead => lead.Stored is not null).CountBy(static lead => lead.Stream).ToDictionary();
+            foreach (var (id, lead) in _leads)
+            {
+                var (cursor, count) = (lead.Cursor, counts.GetValueOrDefault(lead.Stream));
+                var isClosed = cursor is { IsClosed: true };
+                var place = lead.Decide(cursor?.Name == reader ? cursor.Done : null, SharedOf(lead), isLast || isClosed);
+                lead.Cursor = isClosed ? null : cursor;
+                if (place != lead.Stored && (lead.Stored is not null || count < StoredMax))
+                {
+                    counts[lead.Stream] = lead.Stored is null ? count + 1 : count;
+                    changes.Add((id, lead, place));
+                }
+                else if (lead.IsUnused)
+                {
+                    _ = _leads.Remove(id);
+                }
+            }
+
+            return changes;
+        }
+    }
+
+    private async Task WriteAsync(IChannelStore store, Guid subscription, Lead lead, ChannelPlace place)
+    {
+        // The lead of an implicit subscription must be found by whichever silo starts first.
+        var readers = isImplicit(subscription) ? options.ClusterReaders() : [options.SiloReader];
+        string[] names = [.. readers.Select(reader => DurableChannels.LeadOf(subscription, reader))];
+        string[] former;
+        lock (_gate)
+        {
+            former = [.. lead.Names.Except(names)];
+            (lead.Stored, lead.Names, lead.IsUncertain) = (place, [.. names, .. former], true);
+        }
+
+        await Task.WhenAll(names.Select(name => place.RecordAsync(store, lead.Stream.GetKeyAsString()!, name)));
+        await RemoveAsync(store, lead.Stream, former);
+        lock (_gate)
+        {
+            (lead.Names, lead.IsUncertain) = (names, false);
+        }
+    }
+
+    private async Task RemoveAsync(IChannelStore store, Lead lead)
+    {
+        await RemoveAsync(store, lead.Stream, lead.Names);
+        lock (_gate)
+        {
+            (lead.Stored, lead.Names) = (null, []);
+        }
+    }
+
+    private static async Task RemoveAsync(IChannelStore store, StreamId stream, string[] names)
+        => await Task.WhenAll(names.Select(name => store.RemoveReaderAsync(stream.GetKeyAsString()!, name, CancellationToken.None)));
+}

@@ -1,0 +1,150 @@
+using System.Collections.Concurrent;
+using Chirps.Grains.DurableStream;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
+using Chirps.Tests.Node;
+using Chirps.Tests.StreamProvider;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization;
+using Orleans.Storage;
+using Orleans.Streams;
+using static Chirps.Tests.Cluster.StoredRewindTests;
+
+namespace Chirps.Tests.Cluster;
+
+/// <summary>Subscriptions of <c>chirps-durable</c> without a token.</summary>
+[Trait("Group", "waits")]
+public sealed class TokenlessTests
+{
+    private readonly ConcurrentDictionary<string, (byte[] State, string Tag)> _subscriptions = new();
+
+    /// <summary>The grains, by key, whose answer to a pulling agent waits.</summary>
+    private readonly ConcurrentDictionary<string, (TaskCompletionSource Asked, TaskCompletionSource Answer)> _held = new();
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task Each_continues_at_its_own_position_after_a_restart()
+    {
+        await using var cluster = await StartAsync();
+        await FallBehindAsync(cluster);
+        await Archivist(cluster, "new").Subscribe(null);
+        await MeshFixture.Eventually("a crash would keep the three positions ahead, with that of the implicit subscription", async () => await CountLeadsAsync(cluster) == 3);
+
+        await RestartAsync(cluster);
+
+        await cluster.Ledger.Of("slow").AssertGetsAsync(4, 5, 6, 7);
+        await cluster.Ledger.Of("quick").AssertGetsAsync(4, 5, 6, 7);
+        await cluster.Ledger.Of("new").AssertGetsAsync(7);
+        await MeshFixture.Eventually("they share one position again", async () => await CountLeadsAsync(cluster) == 0);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_stop_right_after_a_message_repeats_nothing_for_the_quick_one()
+    {
+        await using var cluster = await StartAsync();
+        await FallBehindAsync(cluster);
+
+        await RestartAsync(cluster);
+
+        await cluster.Ledger.Of("slow").AssertGetsAsync(4, 5, 6, 7);
+        await cluster.Ledger.Of("quick").AssertGetsAsync(4, 5, 6, 7);
+    }
+
+    /// <summary>Their tokens name the silo that had the queue before.</summary>
+    [Fact]
+    [Expects("Orleans")]
+    public async Task Subscribers_from_before_a_move_of_the_queue_do_not_make_a_slow_one_skip()
+    {
+        await using var cluster = await StartAsync(silos: 2);
+        await Archivist(cluster, "n0").Subscribe(DurableToken.Behind([], "chirps.stream.n0"));
+        await Archivist(cluster, "n1").Subscribe(DurableToken.Behind([], "chirps.stream.n1"));
+        await FallBehindAsync(cluster);
+        await MeshFixture.Eventually("both are ahead", () => cluster.Ledger.Of("n0").Items.Contains(6) && cluster.Ledger.Of("n1").Items.Contains(6));
+
+        await RestartAsync(cluster);
+
+        await MeshFixture.Eventually("it has the new message", () => cluster.Ledger.Of("slow").Items.Contains(7));
+        Assert.Equal([4, 5, 6, 7], cluster.Ledger.Of("slow").Items.Distinct());
+    }
+
+    [Fact]
+    public async Task A_message_right_after_subscribing_arrives_although_the_agent_is_busy()
+    {
+        await using var cluster = await StartAsync();
+        var (other, late) = (_held["other"] = (new(), new()), _held["late"] = (new(), new()));
+
+        // While it waits for the subscribers of a new channel, the agent learns of no messages.
+        await CreateAsync(cluster, "other");
+        await other.Asked.Task.WaitAsync(MeshFixture.WaitTimeout);
+        await Archivist(cluster, "late").Subscribe(null);
+        await PublishAsync(cluster, 4);
+        await CreateAsync(cluster, "later");
+        late.Answer.SetResult();
+        await Archivist(cluster, "last").Subscribe(null);
+        other.Answer.SetResult();
+        await PublishAsync(cluster, 5);
+
+        await MeshFixture.Eventually("it has the last message", () => cluster.Ledger.Of("late").Items.Contains(5));
+        Assert.Equal([4, 5], cluster.Ledger.Of("late").Items);
+    }
+
+    /// <summary>Creates a channel, and waits until the reading silo has seen it, and so all earlier messages.</summary>
+    private static async Task CreateAsync(StreamCluster cluster, string channel)
+    {
+        var stream = ChirpsStreams.Durable(channel);
+        var silos = cluster.Orleans.Silos.Select(static silo => silo.ServiceProvider).ToArray();
+        await silos[0].GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(stream).OnNextAsync(new DurableEntry(new byte[1]));
+        await MeshFixture.Eventually("the channel is found", () => silos
+            .SelectMany(static silo => ((DurableAdapter)silo.GetRequiredKeyedService<IQueueAdapterFactory>(ChirpsStreams.DurableProvider)).Caches).Any(cache => cache.Backlogs.ContainsKey(stream)));
+    }
+
+    private static async Task FallBehindAsync(StreamCluster cluster)
+    {
+        await Archivist(cluster, "slow").Subscribe(null);
+        await Archivist(cluster, "quick").Subscribe(null);
+        await Task.WhenAll(cluster.Ledger.Of("slow").FailAt(5), PublishAsync(cluster, 4, 5));
+        await CreateAsync(cluster, "sign-1");
+        await PublishAsync(cluster, 6);
+        await cluster.Ledger.Of("quick").AssertGetsAsync(4, 5, 6);
+        await CreateAsync(cluster, "sign-2");
+    }
+
+    private static async Task RestartAsync(StreamCluster cluster)
+    {
+        await cluster.StopAsync();
+        cluster.Ledger.Of("slow").Handler = static _ => Task.CompletedTask;
+        await cluster.InitializeAsync();
+        await PublishAsync(cluster, 7);
+    }
+
+    private static Task<IReadOnlyList<ReaderRecord>> ReadersAsync(StreamCluster cluster)
+        => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IggyBackendFactory>().Reading.Source.Store!.ListReadersAsync("orders", default);
+
+    private static async Task<int> CountLeadsAsync(StreamCluster cluster) => (await ReadersAsync(cluster)).Count(static reader => DurableChannels.SubscriptionOfLead(reader.Name) is not null);
+
+    private async Task<StreamCluster> StartAsync(short silos = 1)
+    {
+        var cluster = new StreamCluster
+        {
+            Silos = silos,
+            Configure = silo => silo.AddOutgoingGrainCallFilter(HoldAsync).Services.AddKeyedSingleton<IGrainStorage>("PubSubStore", (services, _)
+                => new PersistentStorage(_subscriptions, services.GetRequiredService<Serializer>())),
+        };
+        await cluster.InitializeAsync();
+        await PublishAsync(cluster, 0, 1, 2, 3);
+        await CreateAsync(cluster, "sign-0");
+        await MeshFixture.Eventually("the channel is read", async () => (await ReadersAsync(cluster)).Any(static reader => reader.Name.StartsWith("chirps.stream.n", StringComparison.Ordinal)));
+        return cluster;
+    }
+
+    private async Task HoldAsync(IOutgoingGrainCallContext context)
+    {
+        await context.Invoke();
+        if (context.MethodName == "GetSequenceToken" && _held.TryGetValue(context.TargetId.Key.ToString(), out var held))
+        {
+            held.Asked.TrySetResult();
+            await held.Answer.Task;
+        }
+    }
+}
