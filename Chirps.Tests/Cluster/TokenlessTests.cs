@@ -5,8 +5,6 @@ using Chirps.Iggy.Channels;
 using Chirps.Tests.Node;
 using Chirps.Tests.StreamProvider;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Serialization;
-using Orleans.Storage;
 using Orleans.Streams;
 using static Chirps.Tests.Cluster.StoredRewindTests;
 
@@ -16,8 +14,6 @@ namespace Chirps.Tests.Cluster;
 [Trait("Group", "waits")]
 public sealed class TokenlessTests
 {
-    private readonly ConcurrentDictionary<string, (byte[] State, string Tag)> _subscriptions = new();
-
     /// <summary>The grains, by key, whose answer to a pulling agent waits.</summary>
     private readonly ConcurrentDictionary<string, (TaskCompletionSource Asked, TaskCompletionSource Answer)> _held = new();
 
@@ -128,8 +124,7 @@ public sealed class TokenlessTests
         var cluster = new StreamCluster
         {
             Silos = silos,
-            Configure = silo => silo.AddOutgoingGrainCallFilter(HoldAsync).Services.AddKeyedSingleton<IGrainStorage>("PubSubStore", (services, _)
-                => new PersistentStorage(_subscriptions, services.GetRequiredService<Serializer>())),
+            Configure = StreamCluster.NewPubSubStore("PubSubStore") + (silo => silo.AddOutgoingGrainCallFilter(HoldAsync)),
         };
         await cluster.InitializeAsync();
         await PublishAsync(cluster, 0, 1, 2, 3);

@@ -59,10 +59,10 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     public static void Without<TGrain>(ISiloBuilder silo) => silo.Services.PostConfigure<GrainTypeOptions>(static grains => grains.Classes.Remove(typeof(TGrain)));
 
     /// <summary>Returns what gives silos one persistent storage for subscriptions.</summary>
-    public static Action<ISiloBuilder> NewPubSubStore()
+    public static Action<ISiloBuilder> NewPubSubStore(string name = Events)
     {
         ConcurrentDictionary<string, (byte[] State, string Tag)> records = new();
-        return silo => silo.Services.AddKeyedSingleton<IGrainStorage>(Events, (services, _) => new PersistentStorage(records, services.GetRequiredService<Serializer>()));
+        return silo => silo.Services.AddKeyedSingleton<IGrainStorage>(name, (services, _) => new PersistentStorage(records, services.GetRequiredService<Serializer>()));
     }
 
     public IAuditor Auditor(string key) => Orleans.Client.GetGrain<IAuditor>(key);
