@@ -234,5 +234,20 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
         Assert.Equal(20, (await kit.AllAsync()).Count);
     }
 
+    [Fact]
+    public async Task A_publisher_does_not_wait_behind_all_readers()
+    {
+        await using var kit = await StoreKit.OpenAsync(Settings() with { ConnectionsMax = 3 });
+        var release = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var holding = kit.Store.Database.RunAsync(new Statement("select 1"), _ => release.Task, default, _none);
+        Task<List<string>>[] reads = [.. Enumerable.Range(0, 20).Select(_ => kit.AllAsync())];
+        var appending = kit.AppendAsync(0, 1);
+
+        release.SetResult(true);
+
+        await Task.WhenAll(holding, appending);
+        Assert.Single(await Task.WhenAll(reads), static read => read.Count == 0);
+    }
+
     private DatabaseSettings Settings() => StoreKit.SettingsOf(_server.ConnectionString, _schema);
 }

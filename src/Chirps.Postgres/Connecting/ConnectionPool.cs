@@ -15,15 +15,17 @@ internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<
 
     private readonly Lock _gate = new();
     private readonly List<(NpgsqlConnection Connection, long Since)> _idle = [(first, 0)];
-    private readonly LinkedList<TaskCompletionSource<NpgsqlConnection?>> _waiting = [];
+
+    /// <summary>Hundreds of readers of one channel must delay neither its publishers nor other channels. A canceled caller stays until its turn.</summary>
+    private readonly FairQueue<(string? Channel, string Sql), TaskCompletionSource<NpgsqlConnection?>> _waiting = new();
     private int _count = 1;
     private long _mayOpenAt;
     private bool _isClosed;
 
     /// <returns>A connection, which the caller returns; <see langword="null"/> if the pool was closed.</returns>
-    public async ValueTask<NpgsqlConnection?> RentAsync(CancellationToken cancellationToken)
+    public async ValueTask<NpgsqlConnection?> RentAsync(Statement statement, CancellationToken cancellationToken)
     {
-        LinkedListNode<TaskCompletionSource<NpgsqlConnection?>> place;
+        TaskCompletionSource<NpgsqlConnection?> waiter;
         lock (_gate)
         {
             if (_isClosed)
@@ -37,12 +39,13 @@ internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<
                 return newest.Connection;
             }
 
-            place = _waiting.AddLast(new TaskCompletionSource<NpgsqlConnection?>(TaskCreationOptions.RunContinuationsAsynchronously));
+            waiter = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _waiting.Add((statement.Channel, statement.Sql), waiter);
             Grow();
         }
 
-        using var canceling = cancellationToken.Register(() => Leave(place, cancellationToken));
-        return await place.Value.Task.ConfigureAwait(false);
+        using var canceling = cancellationToken.Register(() => waiter.TrySetCanceled(cancellationToken));
+        return await waiter.Task.ConfigureAwait(false);
     }
 
     public void Return(NpgsqlConnection connection)
@@ -53,12 +56,7 @@ internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<
             {
                 connection.CloseSoon();
             }
-            else if (_waiting.First is { } next)
-            {
-                _waiting.RemoveFirst();
-                next.Value.SetResult(connection);
-            }
-            else
+            else if (!TryPass(connection))
             {
                 var now = Environment.TickCount64;
                 _idle.Add((connection, now));
@@ -80,27 +78,30 @@ internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<
             _isClosed = true;
             _idle.ForEach(static idle => idle.Connection.CloseSoon());
             _idle.Clear();
-            _waiting.ToList().ForEach(static waiter => waiter.SetResult(null));
-            _waiting.Clear();
+            while (_waiting.TryTake(out var waiter))
+            {
+                waiter.TrySetResult(null);
+            }
         }
     }
 
-    private void Leave(LinkedListNode<TaskCompletionSource<NpgsqlConnection?>> place, CancellationToken cancellationToken)
+    private bool TryPass(NpgsqlConnection connection)
     {
-        lock (_gate)
+        while (_waiting.TryTake(out var waiter))
         {
-            if (place.List is not null)
+            if (waiter.TrySetResult(connection))
             {
-                _waiting.Remove(place);
-                place.Value.SetCanceled(cancellationToken);
+                return true;
             }
         }
+
+        return false;
     }
 
     /// <summary>Opens one connection at a time while callers wait. Call it with the lock held.</summary>
     private void Grow()
     {
-        if (_waiting.Count > 0 && _count < countMax && Environment.TickCount64 >= _mayOpenAt)
+        if (!_waiting.IsEmpty && _count < countMax && Environment.TickCount64 >= _mayOpenAt)
         {
             (_count, _mayOpenAt) = (_count + 1, long.MaxValue);
             _ = Task.Run(GrowAsync);

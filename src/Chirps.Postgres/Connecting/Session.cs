@@ -77,7 +77,7 @@ internal sealed class Session
     public async ValueTask<Task<T>?> StartAsync<T>(Statement statement, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
     {
         var pool = statement.IsClaim ? _claims : _others;
-        return await pool.RentAsync(cancellationToken).ConfigureAwait(false) is { } connection ? RunAsync(pool, connection, statement, read) : null;
+        return await pool.RentAsync(statement, cancellationToken).ConfigureAwait(false) is { } connection ? RunAsync(pool, connection, statement, read) : null;
     }
 
     public void End(string why)

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Chirps.Iggy.Backend;
 using Npgsql;
 
 namespace Chirps.Postgres;
@@ -10,8 +11,10 @@ internal sealed record Statement(string Sql, params object[] Arguments)
 {
     public bool IsWrite { get; init; }
 
+    public string? Channel { get; init; }
+
     /// <summary>Whether it concerns the claims of groups, which must not wait behind other statements.</summary>
-    public bool IsClaim { get; init; }
+    public bool IsClaim => Channel == DurableChannels.GroupLog;
 
     /// <summary>Runs the statement up to the end of its commit.</summary>
     /// <param name="connection">An open connection.</param>

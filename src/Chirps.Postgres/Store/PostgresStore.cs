@@ -1,5 +1,4 @@
 using System.Text;
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol.Messages;
@@ -188,7 +187,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     }
 
     /// <summary>Returns a statement whose first arguments are the cluster and a channel.</summary>
-    private Statement Read(string sql, string channel, params object[] arguments) => new(sql, [_cluster, Bytes(channel), .. arguments]) { IsClaim = channel == DurableChannels.GroupLog };
+    private Statement Read(string sql, string channel, params object[] arguments) => new(sql, [_cluster, Bytes(channel), .. arguments]) { Channel = channel };
 
     /// <inheritdoc cref="Read"/>
     private Statement Write(string sql, string channel, params object[] arguments) => Read(sql, channel, arguments) with { IsWrite = true };
