@@ -57,6 +57,10 @@ public sealed class DurableToken : StreamSequenceToken
     [Id(7), JsonProperty, JsonInclude]
     internal ulong[]? Times { get; private set; }
 
+    /// <summary>See <see cref="For"/>.</summary>
+    [field: NonSerialized]
+    internal Guid? Subscription { get; private set; }
+
     /// <summary>Whether the subscriber has chosen a reader or a group.</summary>
     internal bool IsNamed => Reader?.StartsWith(NodeReaderPrefix, StringComparison.Ordinal) == false;
 
@@ -138,8 +142,8 @@ public sealed class DurableToken : StreamSequenceToken
         return new() { Kind = DurableTokenKind.Resume, SequenceNumber = -1, Reader = reader, Positions = otherwise };
     }
 
-    internal static DurableToken Behind(ulong[] positions, string? reader)
-        => new() { Kind = DurableTokenKind.Behind, SequenceNumber = Before(positions), Positions = positions, Reader = reader };
+    internal static DurableToken Behind(ulong[] positions, string? reader, ulong[]? times = null)
+        => new() { Kind = DurableTokenKind.Behind, SequenceNumber = Before(positions), Positions = positions, Times = times, Reader = reader };
 
     internal static DurableToken Delivered(int partition, ulong offset, ulong[] positions, string? reader, ulong[]? times = null)
         => new() { Kind = DurableTokenKind.Delivered, SequenceNumber = Before(positions), EventIndex = partition, Offset = offset, Positions = positions, Times = times, Reader = reader };
@@ -147,6 +151,14 @@ public sealed class DurableToken : StreamSequenceToken
     /// <summary>Returns the same position, but behind the message.</summary>
     internal DurableToken Behind()
         => new() { Kind = DurableTokenKind.Behind, SequenceNumber = SequenceNumber, EventIndex = EventIndex, Offset = Offset, Positions = Positions, Times = Times, Reader = Reader };
+
+    /// <summary>Returns an equal token that tells the provider whose cursor Orleans requests with it.</summary>
+    internal DurableToken For(Guid subscription)
+    {
+        var copy = (DurableToken)MemberwiseClone();
+        copy.Subscription = subscription;
+        return copy;
+    }
 
     /// <summary>Returns the number of messages before the one that ends at these positions.</summary>
     private static long Before(ulong[] positions)

@@ -39,7 +39,12 @@ internal sealed partial class SubscriptionFilter(IServiceProvider services) : II
             Exception? refusal = stream.StreamId.GetNamespace() == ChirpsStreams.DurableNamespace
                 ? DurableProblem(services)
                 : new ArgumentException($"Stream {stream.StreamId} would get no events. {DurableStream.DurableEvents.Advice}");
-            return refusal is null ? context.Invoke() : Task.FromException(refusal);
+            return refusal switch
+            {
+                null when context.Argument<GrainId>().IsClient() => services.GetRequiredService<DurableStream.TokenlessStart>().RegisterClientAsync(context),
+                null => context.Invoke(),
+                _ => Task.FromException(refusal),
+            };
         }
 
         return stream.ProviderName is { } name && services.GetKeyedService<EventChannel>(name) is { } channel ? channel.Calls.InvokeAsync(context, stream) : context.Invoke();

@@ -54,6 +54,9 @@ internal sealed class DurableCall : StreamCall, IDurableDelivery
     /// <summary>Whether the message is delivered again although Orleans has given up the call.</summary>
     public bool IsRepeated { get; set; }
 
+    /// <summary>Whether the retry rule allows no further attempt.</summary>
+    public bool IsExhausted { get; set; }
+
     /// <summary>When its first attempt failed.</summary>
     public long? FailingSince { get; set; }
 

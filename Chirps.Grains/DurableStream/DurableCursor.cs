@@ -21,6 +21,8 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     /// <summary>If a call takes less than this, the next one carries more.</summary>
     private static readonly TimeSpan _quick = TimeSpan.FromMilliseconds(10);
 
+    private static readonly TimeSpan _timerError = TimeSpan.FromMilliseconds(100);
+
     // Taken from the feed. Those from _next on are not delivered yet; _current carries the first of them.
     private DurableMessage[] _messages = [];
     private int _next;
@@ -103,7 +105,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     public void Identify(Guid subscription)
     {
         IsIdentified = true;
-        cache.Leads.Attach(Stream, subscription, this);
+        cache.Attach(Stream, subscription, this);
     }
 
     public void UseOwnReader(string reader) => (Name, HasOwnReader, _isRewinding) = (reader, true, false);
@@ -124,7 +126,10 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         if (_current is { } call)
         {
             call.Fail();
-            call.IsRepeated = call.IsWithdrawn;
+
+            // Orleans also gives up when the queue moves to another silo, before it tells the provider of that.
+            var isOverdue = Stopwatch.GetElapsedTime(_begun) + _timerError >= cache.Options.DeliveryTimeMax;
+            call.IsRepeated = call.IsWithdrawn || !(call.IsExhausted || call.HasCrashedTooOften || isOverdue);
             cache.Failed(call);
         }
     }

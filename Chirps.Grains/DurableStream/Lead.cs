@@ -10,9 +10,6 @@ internal sealed class Lead(StreamId stream)
 
     public StreamId Stream => stream;
 
-    /// <summary>Where a new subscription begins, until it has a cursor.</summary>
-    public ulong[]? Begin { get; set; }
-
     public DurableCursor? Cursor { get; set; }
 
     /// <summary>What the store may have, under the <see cref="Names"/>.</summary>
@@ -24,10 +21,11 @@ internal sealed class Lead(StreamId stream)
     /// <summary>Whether the subscription may belong to another cluster, so that its lead must stay.</summary>
     public bool IsForeign { get; set; }
 
-    /// <summary>Whether the last write has not succeeded.</summary>
-    public bool IsUncertain { get; set; }
+    /// <summary>Whether the last write has not succeeded, or needs further names.</summary>
+    public bool IsIncomplete { get; set; }
 
-    public bool IsUnused => Begin is null && Cursor is null && Stored is null;
+    /// <summary>Records that the store has nothing.</summary>
+    public void Clear() => (Stored, Names, IsIncomplete) = (null, [], false);
 
     /// <summary>Returns what the store should have: <see cref="Stored"/> for no change, and <see langword="null"/> for nothing.</summary>
     /// <param name="done">Where the subscription is, if that is known.</param>
@@ -44,7 +42,7 @@ internal sealed class Lead(StreamId stream)
 
         if (done is not null && lasting is not null && shared.IsBehind(lasting))
         {
-            return Stored is null || IsUncertain || Stored.IsBehind(done) ? done : Stored;
+            return Stored is null || Stored.IsBehind(done) ? done : Stored;
         }
 
         return Stored is not null && (IsForeign || shared.IsBehind(Stored)) ? Stored : null;

@@ -21,7 +21,7 @@ internal sealed class LeadFilter(IServiceProvider services) : IOutgoingGrainCall
         }
         else
         {
-            Adapter.CacheOf(stream)?.Leads.Attach(stream, subscription, null);
+            Adapter.CacheOf(stream)?.Attach(stream, subscription, null);
         }
 
         return context.Invoke();
@@ -42,9 +42,14 @@ internal sealed class LeadFilter(IServiceProvider services) : IOutgoingGrainCall
     {
         var subscription = context.Argument<GuidId>()!.Guid;
         await context.Invoke();
-        if (Adapter.Caches.Select(cache => cache.Leads.TokenOf(subscription)).FirstOrDefault(static token => token is not null) is { } start)
+        if (context.Result is null && Adapter.Caches.Select(cache => cache.TokenOf(subscription)).FirstOrDefault(static token => token is not null) is { } start)
         {
-            context.Result ??= Orleans.HandshakeAt.Call(start);
+            context.Result = Orleans.HandshakeAt.Call(start);
+        }
+
+        if (context.Result is { } handshake && Orleans.TokenOf.Call(handshake) is DurableToken position)
+        {
+            Orleans.SetToken.Call(handshake, position.For(subscription));
         }
     }
 }

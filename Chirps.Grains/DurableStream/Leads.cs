@@ -15,7 +15,6 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
 
     private const int RequestsMax = 16;
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(3);
-    private static readonly ChannelPlace _start = new([], null);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<Guid, Lead> _leads = [];
@@ -56,19 +55,16 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
             _ = _shared.Remove(stream);
             foreach (var lead in _leads.Values.Where(lead => lead.Stored is not null && lead.Stream == stream))
             {
-                (lead.Stored, lead.Names) = (null, []);
+                lead.Clear();
             }
         }
     }
 
-    public void Add(StreamId stream, Guid subscription, ulong[] begin)
+    public bool HasCursor(Guid subscription)
     {
         lock (_gate)
         {
-            if (Find(stream, subscription) is { Cursor: null } lead)
-            {
-                lead.Begin = begin;
-            }
+            return _leads.GetValueOrDefault(subscription)?.Cursor is not null;
         }
     }
 
@@ -79,22 +75,17 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
         {
             if (Find(stream, subscription) is { } lead)
             {
-                (lead.Cursor, lead.Begin, lead.IsForeign) = (cursor, null, false);
+                (lead.Cursor, lead.IsForeign) = (cursor, false);
             }
         }
     }
 
-    /// <summary>Returns where a subscriber without a position begins; <see langword="null"/> to leave that to Orleans.</summary>
+    /// <summary>Returns where a subscription continues if it was ahead.</summary>
     public DurableToken? TokenOf(Guid subscription)
     {
         lock (_gate)
         {
-            return _leads.GetValueOrDefault(subscription) switch
-            {
-                { Begin: { } begin } => DurableToken.Behind(begin, DurableChannels.LeadOf(subscription, options.SiloReader)),
-                { Cursor: null, Stored: { } stored } lead when SharedOf(lead).IsBehind(stored) => DurableToken.Resume(lead.Names[0]),
-                _ => null,
-            };
+            return _leads.GetValueOrDefault(subscription) is { Cursor: null, Stored: { } stored } lead && SharedOf(lead).IsBehind(stored) ? DurableToken.Resume(lead.Names[0]) : null;
         }
     }
 
@@ -107,13 +98,8 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
     }
 
     /// <summary>Starts to store the changes, unless that is still running. Many leads must not delay other progress. One call at a time.</summary>
-    public void BeginStore()
-    {
-        if (_storing.IsCompleted)
-        {
-            _storing = StoreAsync(isLast: false);
-        }
-    }
+    /// <returns>A completed task, with the exception of the previous run if it had one.</returns>
+    public Task BeginStoreAsync() => _storing.IsCompleted ? Interlocked.Exchange(ref _storing, StoreAsync(isLast: false)) : Task.CompletedTask;
 
     /// <summary>Makes the last attempt, for a limited time.</summary>
     public async Task EndAsync()
@@ -127,7 +113,7 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
         }
     }
 
-    private ChannelPlace SharedOf(Lead lead) => _shared.GetValueOrDefault(lead.Stream, _start);
+    private ChannelPlace SharedOf(Lead lead) => _shared.GetValueOrDefault(lead.Stream, ChannelPlace.Start);
 
     /// <returns><see langword="null"/> if another stream has that id, which is a hash for implicit subscriptions.</returns>
     private Lead? Find(StreamId stream, Guid subscription)
@@ -136,12 +122,15 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
         return lead.Stream == stream ? lead : null;
     }
 
+    /// <summary>The lead of an implicit subscription must be found by whichever silo starts first.</summary>
+    private string[] NamesOf(Guid subscription, string[] readers) => Array.ConvertAll(isImplicit(subscription) ? readers : readers[..1], reader => DurableChannels.LeadOf(subscription, reader));
+
     private Task StoreAsync(bool isLast) => Parallel.ForEachAsync(TakeChanges(isLast), new ParallelOptions { MaxDegreeOfParallelism = RequestsMax }, async (change, _)
         => await options.Source.TryAsync(store => change.Place is null ? RemoveAsync(store, change.Lead) : WriteAsync(store, change.Id, change.Lead, change.Place), _timeout));
 
     private List<(Guid Id, Lead Lead, ChannelPlace? Place)> TakeChanges(bool isLast)
     {
-        var reader = options.SiloReader;
+        var readers = options.ClusterReaders();
         lock (_gate)
         {
             List<(Guid, Lead, ChannelPlace?)> changes = [];
@@ -150,14 +139,17 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
             {
                 var (cursor, count) = (lead.Cursor, counts.GetValueOrDefault(lead.Stream));
                 var isClosed = cursor is { IsClosed: true };
-                var place = lead.Decide(cursor?.Name == reader ? cursor.Done : null, SharedOf(lead), isLast || isClosed);
+
+                // A cursor that has not begun may still be reading the former names.
+                lead.IsIncomplete |= cursor?.Done is not null && lead.Stored is not null && isImplicit(id) && NamesOf(id, readers).Except(lead.Names).Any();
+                var place = lead.Decide(cursor?.Name == readers[0] ? cursor.Done : null, SharedOf(lead), isLast || isClosed);
                 lead.Cursor = isClosed ? null : cursor;
-                if (place != lead.Stored && (lead.Stored is not null || count < StoredMax))
+                if ((place != lead.Stored || lead.IsIncomplete) && (lead.Stored is not null || count < StoredMax))
                 {
                     counts[lead.Stream] = lead.Stored is null ? count + 1 : count;
                     changes.Add((id, lead, place));
                 }
-                else if (lead.IsUnused)
+                else if (lead is { Cursor: null, Stored: null })
                 {
                     _ = _leads.Remove(id);
                 }
@@ -169,21 +161,20 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
 
     private async Task WriteAsync(IChannelStore store, Guid subscription, Lead lead, ChannelPlace place)
     {
-        // The lead of an implicit subscription must be found by whichever silo starts first.
-        var readers = isImplicit(subscription) ? options.ClusterReaders() : [options.SiloReader];
-        string[] names = [.. readers.Select(reader => DurableChannels.LeadOf(subscription, reader))];
+        var (channel, names) = (lead.Stream.GetKeyAsString()!, NamesOf(subscription, options.ClusterReaders()));
         string[] former;
+        ChannelPlace? before;
         lock (_gate)
         {
-            former = [.. lead.Names.Except(names)];
-            (lead.Stored, lead.Names, lead.IsUncertain) = (place, [.. names, .. former], true);
+            (former, before) = ([.. lead.Names.Except(names)], lead.IsIncomplete || !lead.Names.SequenceEqual(names) ? null : lead.Stored);
+            (lead.Stored, lead.Names, lead.IsIncomplete) = (place, [.. names, .. former], true);
         }
 
-        await Task.WhenAll(names.Select(name => place.RecordAsync(store, lead.Stream.GetKeyAsString()!, name)));
+        await Task.WhenAll(names.Select(name => before is null ? place.RecordAsync(store, channel, name) : place.StoreAsync(store, channel, name, before)));
         await RemoveAsync(store, lead.Stream, former);
         lock (_gate)
         {
-            (lead.Names, lead.IsUncertain) = (names, false);
+            (lead.Names, lead.IsIncomplete) = (names, false);
         }
     }
 
@@ -192,7 +183,7 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
         await RemoveAsync(store, lead.Stream, lead.Names);
         lock (_gate)
         {
-            (lead.Stored, lead.Names) = (null, []);
+            lead.Clear();
         }
     }
 

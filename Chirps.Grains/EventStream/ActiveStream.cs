@@ -69,11 +69,11 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
     }
 
     /// <summary>Records that a subscription is owed nothing before an offset.</summary>
-    public void Pass(Pump pump, ulong offset)
+    public void Pass(Pump pump, ulong offset, PumpPlace? place = null)
     {
         lock (_gate)
         {
-            (pump.Owed, pump.IsWaiting) = (Math.Max(pump.Owed, offset), false);
+            (pump.Owed, pump.IsWaiting, pump.Place) = (Math.Max(pump.Owed, offset), false, place ?? pump.Place);
             if (offset > _head?.Message.Offset)
             {
                 Set(pump, PumpState.Passed);
@@ -163,6 +163,7 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
             {
                 head.IsStalled = true;
                 reader.Stalled[_key ??= StoredEvents.KeyOf(id)] = this;
+                reader.Places.Watch(this);
             }
         }
 
@@ -179,7 +180,7 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
                 return head.Passed;
             }
 
-            _head = null;
+            (_head, _groupNext) = (null, head.Message.Offset + 1);
             if (_key is not null)
             {
                 reader.Stalled.TryRemove(Interlocked.Exchange(ref _key, null), out _);

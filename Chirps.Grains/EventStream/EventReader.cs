@@ -18,12 +18,16 @@ internal sealed class EventReader : IPartitionHandler
         Services = services;
         History = new PartitionHistory(services, partition, next, _closed.Token);
         _streams = new PartitionStreams(this);
+        Places = new PlaceWriter(services, _streams, _closed.Token);
+        _ = services.Reading.GuardAsync("Storing the positions of subscribers", Places.RunAsync, _closed.Token);
         services.Registry.Records.Changed += OnChanged;
     }
 
     public DeliveryServices Services { get; }
 
     public PartitionHistory History { get; }
+
+    public PlaceWriter Places { get; }
 
     /// <summary>The streams whose pumps may be ahead of the group, by the key of their messages.</summary>
     public ConcurrentDictionary<string, ActiveStream> Stalled { get; } = new();
@@ -66,6 +70,8 @@ internal sealed class EventReader : IPartitionHandler
         var read = StreamMessage.Read(Services.Serializer, message);
         return _streams.Use(read.Stored.Stream).DeliverAsync(read, WorkToken(cancellationToken));
     }
+
+    public Task SaveAsync() => Places.EndAsync();
 
     public void Dispose()
     {

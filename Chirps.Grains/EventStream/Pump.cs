@@ -1,5 +1,4 @@
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.StreamSubscriptions;
 using Chirps.Node;
 
 namespace Chirps.Grains.EventStream;
@@ -24,6 +23,8 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
     /// <summary>The group must not pass this offset.</summary>
     public ulong Owed { get; set; }
 
+    public PumpPlace? Place { get; set; }
+
     public PumpState State { get; set; }
 
     public bool IsRunning { get; set; }
@@ -40,8 +41,6 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
     private DeliveryServices Services => stream.Services;
 
     private StreamCursor Cursor => _cursor ??= new StreamCursor(stream.History, stream.Id);
-
-    private Guid RewindId => DerivedId.Of($"rewind {Subscription.Lineage.Origin}");
 
     /// <summary>Runs until it has no work. Does not throw.</summary>
     public async Task RunAsync()
@@ -68,7 +67,7 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
     {
         if (!_hasBegun)
         {
-            ResumeRewind(head.Offset);
+            Resume(head);
         }
 
         // A subscription that begins after the head may have to wait for an earlier one.
@@ -84,7 +83,7 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
             else if (await AttemptAsync(rest, isRewind: false, cancellationToken) is > 0 and var done)
             {
                 _subscriber.BeginAttempt();
-                stream.Pass(this, rest[done - 1].Offset + 1);
+                stream.Pass(this, rest[done - 1].Offset + 1, PlaceAfter(rest[done - 1], rest[done - 1].Offset));
                 rest = rest[done..];
             }
         }
@@ -110,7 +109,9 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
             var page = await Cursor.ReadAsync(from, end, cancellationToken);
             for (ArraySegment<StreamMessage> rest = page.Messages; rest.Count > 0;)
             {
-                rest = rest[await AttemptAsync(rest, isRewind: true, cancellationToken)..];
+                var done = await AttemptAsync(rest, isRewind: true, cancellationToken);
+                stream.Note(this, done > 0 ? PlaceAfter(rest[done - 1], end) : null);
+                rest = rest[done..];
                 if (_subscriber.Moves != moves || IsRemoved)
                 {
                     return;
@@ -128,25 +129,25 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
         }
 
         (_subscriber.IsBehind, _cursor) = (false, null);
-        if (StoredRewind() is { } stored)
-        {
-            await Services.Registry.WriteAsync([stored.End()], cancellationToken);
-        }
     }
 
     /// <summary>Orleans keeps a token only in the activation. Most tokens need no record, because the grain has missed nothing after them.</summary>
     private Task StoreRewindAsync(ulong? start, ulong end, CancellationToken cancellationToken) => IsClient || !Cursor.MayHave(start + 1 ?? 0, end)
         ? Task.CompletedTask
-        : Services.Registry.WriteAsync([new RewindRecord(stream.Id.ToString(), RewindId, _subscriber.Next.Sequence, _subscriber.Next.Index, end)], cancellationToken);
+        : stream.StoreAsync(this, new PumpPlace(_subscriber.Next, end), cancellationToken);
 
-    private void ResumeRewind(ulong head)
+    private void Resume(StreamMessage head)
     {
         _hasBegun = true;
-        if (StoredRewind() is { } stored && head <= stored.Before)
+        if (stream.Load(this) is { } place && head.Offset <= place.Until)
         {
-            _subscriber.MoveTo(new EventPosition(stored.Sequence, stored.Index));
+            _subscriber.MoveTo(place.Next, isBehind: place.Next.FirstIndexIn(head) != EventPosition.End);
         }
     }
 
-    private RewindRecord? StoredRewind() => Services.Registry.Records.Find(stream.Id.ToString(), RewindId) as RewindRecord;
+    /// <returns><see langword="null"/> if the subscriber did not need the message, or is a client, which keeps its position itself.</returns>
+    private PumpPlace? PlaceAfter(StreamMessage message, ulong until) => !IsClient && _subscriber.Next == EventPosition.After(message) ? new PumpPlace(_subscriber.Next, until) : null;
 }
+
+/// <summary>The position of a subscriber. It matters until the group has passed the message at an offset.</summary>
+internal readonly record struct PumpPlace(EventPosition Next, ulong Until);

@@ -152,7 +152,7 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
         }
         else if (Subscription.Record is { IsRenewed: true } && !_hasPosition)
         {
-            await ReportAsync(new StreamEventDeliveryFailureException($"This client may have missed events of stream {Subscription.State.Stream} while it had no connection."), cancellationToken);
+            await ReportAsync(DurableStream.ClientSubscriptions.Missed(Subscription.State.Stream), cancellationToken);
         }
     }
 

@@ -13,6 +13,7 @@ namespace Chirps.Grains.OrleansInternals;
 /// <remarks>A <i>handshake</i> is the position that a subscriber expects. It accepts a delivery only with that handshake, and returns it otherwise.</remarks>
 internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeResolver interfaces)
 {
+    private static readonly TimeSpan _clientTime = TimeSpan.FromMilliseconds(100);
     private static readonly Type? _consumer = OrleansTypes.Find(OrleansTypes.Consumer);
     private static readonly Type? _rendezvous = OrleansTypes.Find(OrleansTypes.Rendezvous);
     private static readonly Type? _handshake = OrleansTypes.Find(OrleansTypes.Handshake);
@@ -50,7 +51,8 @@ internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeRes
             ?? new OrleansMethod<Func<object, QualifiedStreamId, GrainId, Task<List<StreamSubscription>>>>(_rendezvous, "GetAllSubscriptions").Missing;
 
     /// <summary>The same for <c>chirps-durable</c>.</summary>
-    public string? MissingForDurable => TokenOf.Missing ?? SetToken.Missing ?? IsImplicit.Missing ?? _ask.Missing ?? _addSubscriber.Missing ?? HandshakeAt.Missing;
+    public string? MissingForDurable
+        => TokenOf.Missing ?? SetToken.Missing ?? IsImplicit.Missing ?? _ask.Missing ?? _addSubscriber.Missing ?? HandshakeAt.Missing ?? _deliver.Missing ?? Report.Missing;
 
     /// <summary>Whether a handshake asks for the earliest available event, which is possible since Orleans 10.4.</summary>
     public static bool WantsEarliest(object handshake) => handshake.GetType().GetProperty("StartPosition")?.GetValue(handshake)?.ToString() == "EarliestAvailable";
@@ -61,6 +63,16 @@ internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeRes
         var table = ActivatorUtilities.CreateInstance(services, OrleansTypes.Get(OrleansTypes.ImplicitTable), new GrainBindingsResolver(classes));
         return (IStreamPubSub)ActivatorUtilities.CreateInstance(services, OrleansTypes.Get(OrleansTypes.ImplicitPubSub), table);
     }
+
+    /// <summary>Waits a moment for a call to a client, and ignores its failure. A client runs one handler at a time, which may be the one that waits for this silo.</summary>
+    public static async Task WaitForClientAsync(Task call)
+    {
+        call.Ignore();
+        await call.WaitAsync(_clientTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Returns the subscriber's side of an activation, for direct calls on its scheduler.</summary>
+    public static IAddressable? ConsumerIn(IGrainContext grain) => grain.GetComponent(_consumer!) as IAddressable;
 
     public IAddressable ConsumerOf(GrainId grain) => grains.GetGrain(grain, _consumerInterface.Value);
 
@@ -83,7 +95,7 @@ internal sealed class OrleansStreams(IGrainFactory grains, GrainInterfaceTypeRes
     /// <summary>Returns the token with which an activation of this silo is subscribing. It makes no grain call, which would wait for the activation.</summary>
     public async Task<StreamSequenceToken?> StartOfAsync(IGrainContext grain, GuidId subscription)
     {
-        if (grain.GetComponent(_consumer!) is not IAddressable consumer || await AskAsync(consumer, subscription) is not { } handshake)
+        if (ConsumerIn(grain) is not { } consumer || await AskAsync(consumer, subscription) is not { } handshake)
         {
             return null;
         }

@@ -45,8 +45,9 @@ internal sealed class EventBatch : IBatchContainer, IDurableDelivery, IOnDeseria
 
     object IDurableDelivery.Identity => _mark;
 
-    /// <summary>Returns a batch without events. It has no mark, so it does not change the position of its subscriber.</summary>
-    public static EventBatch Empty(StreamId stream, Serializer serializer) => new(new StoredEvents(stream, 0, serializer.SerializeToArray<object?[]>([]), null), null!, 0, serializer);
+    /// <summary>Returns a batch without events. Its mark, if it has one, becomes the position of its subscriber.</summary>
+    public static EventBatch Empty(StreamId stream, Serializer serializer, DeliveryMark? mark = null)
+        => new(new StoredEvents(stream, 0, serializer.SerializeToArray<object?[]>([]), null), mark!, 0, serializer);
 
     /// <summary>Returns new copies of the events of a type. Their tokens are of Orleans' own type, which every grain storage can keep.</summary>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()

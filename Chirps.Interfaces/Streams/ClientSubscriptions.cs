@@ -37,6 +37,9 @@ internal sealed partial class ClientSubscriptions(IServiceProvider services, ILo
         services.AddSingleton(new Provider(provider));
     }
 
+    /// <summary>Returns the error for a client that has no position when it subscribes again.</summary>
+    public static Exception Missed(QualifiedStreamId stream) => new StreamEventDeliveryFailureException($"This client may have missed events of stream {stream} while it had no connection.");
+
     public async Task Invoke(IOutgoingGrainCallContext context)
     {
         if (context.MethodName == RendezvousCalls.Unregister && context.Argument<GuidId>() is { } ended)

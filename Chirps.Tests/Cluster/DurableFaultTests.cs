@@ -242,6 +242,7 @@ public sealed class DurableFaultTests
     }
 
     [Fact]
+    [Expects(LogEvent.StartUnknown)]
     public async Task A_silo_without_a_server_starts_but_refuses_to_publish_until_one_is_found()
     {
         await using var cluster = await DurableCluster.StartAsync(isServerKnown: false);

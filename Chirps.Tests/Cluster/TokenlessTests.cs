@@ -5,6 +5,8 @@ using Chirps.Iggy.Channels;
 using Chirps.Tests.Node;
 using Chirps.Tests.StreamProvider;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Providers;
+using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 using static Chirps.Tests.Cluster.StoredRewindTests;
 
@@ -85,6 +87,99 @@ public sealed class TokenlessTests
         Assert.Equal([4, 5], cluster.Ledger.Of("late").Items);
     }
 
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_subscriber_that_was_too_busy_to_begin_gets_its_messages_after_a_restart()
+    {
+        await using var cluster = await StartAsync();
+        var busy = _held["busy"] = (new(), new());
+        await Archivist(cluster, "quick").Subscribe(null);
+        await Archivist(cluster, "busy").Subscribe(null);
+        await PublishAsync(cluster, 4);
+        await cluster.Ledger.Of("quick").AssertGetsAsync(4);
+        await CreateAsync(cluster, "sign-1");
+        _held.Clear();
+        cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<Chirps.Grains.StreamStop>().Add(busy.Answer.SetResult);
+
+        await RestartAsync(cluster);
+
+        await MeshFixture.Eventually("it has the new message", () => cluster.Ledger.Of("busy").Items.Contains(7));
+        Assert.Equal([4, 7], cluster.Ledger.Of("busy").Items);
+    }
+
+    [Theory]
+    [InlineData("orders")]
+    [InlineData("not-created-yet")]
+    public async Task A_client_that_loses_its_subscription_before_the_first_message_misses_none(string channel)
+    {
+        await using var cluster = await StartAsync();
+        var (stream, inbox) = (cluster.Stream<DurableEntry>(ChirpsStreams.Durable(channel), ChirpsStreams.DurableProvider), new Inbox<int>());
+        await cluster.DropAsync(await stream.SubscribeAsync((entry, token) => inbox.OnNextAsync(entry.Payload.Span[0], token), inbox.OnErrorAsync));
+        await stream.OnNextAsync(new DurableEntry(new byte[] { 4 }));
+        await CreateAsync(cluster, "sign-1");
+
+        cluster.Reconnect();
+
+        await inbox.AssertGetsAsync(4);
+        Assert.Empty(inbox.Errors);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_subscription_of_a_startup_task_does_not_get_the_backlog_of_an_older_one()
+    {
+        await using var cluster = await StartAsync();
+        await FallBehindAsync(cluster);
+        cluster.Configure += static silo => silo.AddStartupTask(
+            static (services, _) => services.GetRequiredService<IGrainFactory>().GetGrain<IArchivist>("new").Subscribe(null), ServiceLifecycleStage.Active);
+
+        await RestartAsync(cluster);
+
+        await cluster.Ledger.Of("new").AssertGetsAsync(7);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task The_position_of_an_idle_implicit_subscription_is_stored_for_a_silo_that_joins()
+    {
+        await using var cluster = await StartAsync();
+        await FallBehindAsync(cluster);
+        await MeshFixture.Eventually("the quick and the implicit one have a position", async () => await CountLeadsAsync(cluster) == 2);
+
+        await cluster.Orleans.StartAdditionalSiloAsync();
+
+        await MeshFixture.Eventually("the implicit one has a position for each silo", async () => await CountLeadsAsync(cluster) == 3);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_message_that_is_being_retried_becomes_no_dead_letter_when_its_queue_moves()
+    {
+        await using var cluster = await StartAsync();
+        await FallBehindAsync(cluster);
+        var provider = (IControllable)cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IStreamProvider>(ChirpsStreams.DurableProvider);
+
+        await provider.ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null);
+        cluster.Ledger.Of("slow").Handler = static _ => Task.CompletedTask;
+        await provider.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null);
+
+        await cluster.Ledger.Of("slow").AssertGetsAsync(4, 5, 6);
+        Assert.Empty(cluster.Ledger.Of("slow").Errors);
+    }
+
+    [Fact]
+    public async Task A_client_that_subscribed_before_there_was_a_store_is_told_when_it_has_lost_its_subscription()
+    {
+        await using var cluster = new StreamCluster { Silos = 1, HasEvents = false };
+        await cluster.InitializeAsync();
+        var inbox = new Inbox<DurableEntry>();
+
+        await cluster.DropAsync(await cluster.Stream<DurableEntry>(ChirpsStreams.Durable("orders"), ChirpsStreams.DurableProvider).SubscribeAsync(inbox));
+        cluster.Reconnect();
+
+        await MeshFixture.Eventually("it is told", () => inbox.Errors.Count == 1);
+    }
+
     /// <summary>Creates a channel, and waits until the reading silo has seen it, and so all earlier messages.</summary>
     private static async Task CreateAsync(StreamCluster cluster, string channel)
     {
@@ -108,9 +203,7 @@ public sealed class TokenlessTests
 
     private static async Task RestartAsync(StreamCluster cluster)
     {
-        await cluster.StopAsync();
-        cluster.Ledger.Of("slow").Handler = static _ => Task.CompletedTask;
-        await cluster.InitializeAsync();
+        await cluster.RestartAsync(repaired: cluster.Ledger.Of("slow"));
         await PublishAsync(cluster, 7);
     }
 

@@ -77,23 +77,23 @@ public sealed class ProviderInterruptionTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.RewindRetried)]
-    public async Task A_rewind_begins_again_after_a_restart_if_the_grain_resumes_without_a_token()
+    public async Task A_rewind_continues_after_a_restart_if_the_grain_resumes_without_a_token()
     {
         ConcurrentDictionary<string, (byte[] State, string Tag)> records = new();
         _cluster.Configure = silo => silo.Services.AddKeyedSingleton<IGrainStorage>("PubSubStore", (services, _) => new PersistentStorage(records, services.GetRequiredService<Serializer>()));
         await _cluster.InitializeAsync();
         await _cluster.PublishAsync(_prices, 1, 2, 3);
         await _cluster.DrainAsync();
-        var (inbox, first) = (_cluster.Ledger.Of("ann"), _cluster.Orleans);
-        inbox.Handler = number => number == 2 && _cluster.Orleans == first ? throw new IOException("The database is away.") : Task.CompletedTask;
+        var inbox = _cluster.Ledger.Of("ann");
+        var failed = inbox.FailAt(2);
         await Auditor.SubscribeFrom(_prices, new EventSequenceToken(0), deactivates: false);
-        await inbox.AssertGetsAsync(1);
+        await failed;
 
-        await _cluster.RestartAsync();
+        await _cluster.RestartAsync(repaired: inbox);
         await _cluster.PublishAsync(_prices, 4);
 
         await _cluster.DrainAsync();
-        Assert.Equal([1, 1, 2, 3, 4], inbox.Items);
+        Assert.Equal([1, 2, 3, 4], inbox.Items);
     }
 
     [Fact]

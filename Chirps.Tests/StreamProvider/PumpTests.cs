@@ -1,7 +1,7 @@
-using Chirps.Grains.OrleansInternals;
+using Chirps.Grains.EventStream;
+using Chirps.Iggy.StreamSubscriptions;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Streams;
 
 namespace Chirps.Tests.StreamProvider;
 
@@ -61,27 +61,52 @@ public sealed class PumpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_that_has_lost_its_subscriptions_continues_after_its_last_event_or_is_told()
+    public async Task A_client_that_has_lost_its_subscriptions_continues_at_its_position_or_is_told()
     {
+        var isCutOff = false;
+        _cluster.Configure = silo => silo.AddOutgoingGrainCallFilter(call => isCutOff && call.MethodName == "DeliverBatch" ? throw new TimeoutException() : call.Invoke());
         await _cluster.InitializeAsync();
         var known = await _cluster.SubscribeAsync<int>(_prices);
         await _cluster.PublishAsync(_prices, 1);
         var fresh = await _cluster.SubscribeAsync<int>(_prices);
         await _cluster.DrainAsync();
-        var registry = OrleansTypes.PubSub(_cluster.Orleans.Silos[0].ServiceProvider, StreamPubSubType.ExplicitGrainBasedOnly);
-        await Task.WhenAll(new[] { known, fresh }.Select(inbox => registry.UnregisterConsumer(GuidId.GetGuidId(inbox.Handle.HandleId), new(StreamCluster.Events, _prices))));
+        isCutOff = true;
+        var unplaced = await _cluster.SubscribeAsync<int>(_prices);
+        isCutOff = false;
+        await _cluster.DrainAsync();
+        await Task.WhenAll(new[] { known.Handle, fresh.Handle, unplaced.Handle }.Select(_cluster.DropAsync));
         await _cluster.PublishAsync(_prices, 2);
         await _cluster.DrainAsync();
 
-        var observer = _cluster.Orleans.Client.ServiceProvider.GetRequiredService<Chirps.Grains.DurableStream.ClientSubscriptions>();
-        observer.NotifyClusterConnectionLost();
-        observer.NotifyGatewayCountChanged(1, 0, connectionRecovered: true);
+        _cluster.Reconnect();
 
-        await known.AssertGetsAsync(1, 2);
-        await MeshFixture.Eventually("it is told", () => fresh.Errors.Count == 1);
+        await Task.WhenAll(known.AssertGetsAsync(1, 2), fresh.AssertGetsAsync(2));
+        await MeshFixture.Eventually("it is told", () => unplaced.Errors.Count == 1);
         await _cluster.PublishAsync(_prices, 3);
-        await Task.WhenAll(known.AssertGetsAsync(1, 2, 3), fresh.AssertGetsAsync(3));
-        Assert.Empty(known.Errors);
+        await Task.WhenAll(known.AssertGetsAsync(1, 2, 3), fresh.AssertGetsAsync(2, 3), unplaced.AssertGetsAsync(3));
+        Assert.Empty(known.Errors.Concat(fresh.Errors));
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task A_quick_subscriber_does_not_get_the_backlog_of_a_slow_one_after_restarts()
+    {
+        await _cluster.InitializeAsync();
+        var (slow, quick) = (_cluster.Ledger.Of("slow"), _cluster.Ledger.Of("quick"));
+        await Task.WhenAll(_cluster.Auditor("slow").Subscribe(_prices), _cluster.Auditor("quick").Subscribe(_prices));
+        await Task.WhenAll(slow.FailAt(2), _cluster.PublishAsync(_prices, 1, 2, 3), quick.FailAt(3));
+
+        await _cluster.RestartAsync(repaired: quick);
+        await quick.AssertGetsAsync(1, 2, 3);
+        await MeshFixture.Eventually("a crash would keep its position", () => Positions().Any(one => one.Sequence == quick.Tokens[^1].SequenceNumber));
+        await _cluster.RestartAsync(repaired: slow);
+        await _cluster.PublishAsync(_prices, 4);
+
+        await Task.WhenAll(slow.AssertGetsAsync(1, 2, 3, 4), quick.AssertGetsAsync(1, 2, 3, 4));
+        await MeshFixture.Eventually("the progress of the group is enough again", () => Positions().Length == 0);
+
+        PositionRecord[] Positions()
+            => _cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<EventChannel>(StreamCluster.Events).Delivery.Registry.Records.Of<PositionRecord>(_prices.ToString());
     }
 
     [Fact]

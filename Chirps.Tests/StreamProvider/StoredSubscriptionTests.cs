@@ -121,15 +121,15 @@ public sealed class StoredSubscriptionTests : IAsyncLifetime
         await _cluster.PublishAsync(_prices, 1, 2);
         await _cluster.Auditor("ann").Subscribe(_prices);
         await _cluster.DrainAsync();
-        var (inbox, first) = (_cluster.Ledger.Of("ann"), _cluster.Orleans);
-        inbox.Handler = number => number == 2 && _cluster.Orleans == first ? throw new IOException("The database is away.") : Task.CompletedTask;
+        var inbox = _cluster.Ledger.Of("ann");
+        var failed = inbox.FailAt(2);
         await _cluster.Auditor("ann").ResumeAll(_prices, new EventSequenceToken(0));
         await _cluster.PublishAsync(_prices, 3);
-        await inbox.AssertGetsAsync(1);
+        await failed;
 
-        await _cluster.RestartAsync();
+        await _cluster.RestartAsync(repaired: inbox);
 
-        await inbox.AssertGetsAsync(1, 1, 2, 3);
+        await inbox.AssertGetsAsync(1, 2, 3);
     }
 
     private async Task<IReadOnlyList<SubscriberClassReport>> ClassesAsync() => (await _cluster.Channels.SubscriptionsAsync(_cluster.Channel)).Classes;

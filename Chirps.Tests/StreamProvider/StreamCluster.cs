@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Chirps.Grains;
+using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Durable;
 using Chirps.Tests.Cluster;
 using Chirps.Tests.Node;
@@ -84,6 +85,19 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
         return inbox;
     }
 
+    /// <summary>Ends a subscription of the client without its knowledge.</summary>
+    public Task DropAsync<T>(StreamSubscriptionHandle<T> handle)
+        => OrleansTypes.PubSub(Orleans.Silos[0].ServiceProvider, StreamPubSubType.ExplicitGrainBasedOnly)
+            .UnregisterConsumer(GuidId.GetGuidId(handle.HandleId), new(handle.ProviderName, handle.StreamId));
+
+    /// <summary>Tells the client that it has lost its connection, and has one again.</summary>
+    public void Reconnect()
+    {
+        var observer = Orleans.Client.ServiceProvider.GetRequiredService<Chirps.Grains.DurableStream.ClientSubscriptions>();
+        observer.NotifyClusterConnectionLost();
+        observer.NotifyGatewayCountChanged(1, 0, connectionRecovered: true);
+    }
+
     /// <summary>Waits until the provider has stored its progress behind all events.</summary>
     public Task DrainAsync() => MeshFixture.Eventually("the provider has no lag", async ()
         => (await Channels.LagAsync(Channel)).Any(static reader => reader is { Consumer: "orleans", Lag: 0 }));
@@ -106,9 +120,11 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     }
 
     /// <summary>Stops all silos, the host of the server last, and starts new ones on their disks.</summary>
-    public async Task RestartAsync()
+    /// <param name="repaired">A subscriber that no longer fails afterwards.</param>
+    public async Task RestartAsync(Inbox<int>? repaired = null)
     {
         await StopAsync();
+        repaired?.Handler = static _ => Task.CompletedTask;
         await InitializeAsync();
     }
 
@@ -141,7 +157,7 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
         }
     }
 
-    protected virtual void AddProviders(IClientBuilder client) => client.AddChirpsStreams(Events).AddChirpsStreams(Others);
+    protected virtual void AddProviders(IClientBuilder client) => client.AddChirpsStreams().AddChirpsStreams(Events).AddChirpsStreams(Others);
 
     public async Task StopAsync()
     {

@@ -32,7 +32,7 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
     private async Task SubscribeAsync(IIncomingGrainCallContext context, PubSubSubscriptionState state)
     {
         var (start, isRenewed, stream) = (SubscriptionStart.Take(), RequestContext.Remove(ClientSubscriptions.RenewedKey), state.Stream.StreamId);
-        (long, long) after = default;
+        (long Sequence, long Ticks)? after = null;
         await WaitAsync(stream, isWrite: false, async stop =>
         {
             await Registry.Loaded.WaitAsync(stop);
@@ -40,8 +40,15 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
             after = await FindEndAsync(stream, stop);
         });
 
+        if (state.Consumer.IsExternalClient() && !isRenewed && after is var (sequence, ticks))
+        {
+            // A client without a token continues there if it loses its subscription before its first event.
+            var position = EventBatch.Empty(stream, services.Serializer, new DeliveryMark(sequence, ticks, false));
+            await OrleansStreams.WaitForClientAsync(services.Orleans.DeliverAsync(services.Orleans.ConsumerOf(state.Consumer), state, position, handshake: null));
+        }
+
         var runs = services.Explicit.Runs;
-        var record = state.ToRecord(runs.Own, runs.Run) with { After = after, IsRenewed = isRenewed, IsInOwnStore = services.Explicit.HasOwnStore };
+        var record = state.ToRecord(runs.Own, runs.Run) with { After = after ?? default, IsRenewed = isRenewed, IsInOwnStore = services.Explicit.HasOwnStore };
         var replaced = Replaced(record, runs);
         var former = Registry.Records.Find(record.Stream, record.Id) as ExplicitRecord ?? (start is null ? runs.Applying(replaced).FirstOrDefault() : null);
         if (former is not null && !isRenewed)
@@ -120,8 +127,8 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
         services.Explicit.Stored(record.StreamId()),
         one => one.Id != record.Id && services.Explicit.LogDecides(one) && runs.IsInherited(one) && ClusterRuns.PurposeOf(one) == ClusterRuns.PurposeOf(record));
 
-    /// <summary>Returns the newest message in the partition of a stream.</summary>
-    private async Task<(long Sequence, long Ticks)> FindEndAsync(StreamId stream, CancellationToken cancellationToken)
+    /// <summary>Returns the newest message in the partition of a stream: zeros if there is none, and <see langword="null"/> if it is damaged.</summary>
+    private async Task<(long Sequence, long Ticks)?> FindEndAsync(StreamId stream, CancellationToken cancellationToken)
     {
         for (var source = services.Reading.Source; ; await Task.Delay(_storePause, cancellationToken))
         {
@@ -129,11 +136,11 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
             {
                 var partition = DurableChannels.PartitionOf(services.Channel, StoredEvents.KeyOf(stream), await source.PartitionsAsync(services.Channel, cancellationToken));
                 var newest = await source.Required().FindOneAsync(services.Channel, partition, Seek.Newest, cancellationToken);
-                return newest is var (offset, time) ? (EventPosition.SequenceOf(offset, time), time.UtcTicks) : default;
+                return newest is var (offset, time) ? (EventPosition.SequenceOf(offset, time), time.UtcTicks) : (0, 0);
             }
             catch (StoreException exception) when (exception.IsMissing || exception.Fault == StoreFault.Damaged)
             {
-                return default;
+                return exception.IsMissing ? (0, 0) : null;
             }
             catch (StoreException)
             {

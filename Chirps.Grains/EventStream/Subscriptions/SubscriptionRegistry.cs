@@ -12,8 +12,8 @@ internal sealed class SubscriptionRegistry
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _sweepPeriod = TimeSpan.FromMinutes(30);
 
-    /// <summary>A rewind is left behind if its subscription ends, or an older silo completes it.</summary>
-    private static readonly TimeSpan _rewindRetention = TimeSpan.FromDays(30);
+    /// <summary>A position is left behind if its silo crashes just after the group has passed it, or an older silo passes it.</summary>
+    private static readonly TimeSpan _positionRetention = TimeSpan.FromDays(30);
 
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly DeliveryServices _services;
@@ -113,14 +113,14 @@ internal sealed class SubscriptionRegistry
             return Task.CompletedTask;
         }
 
-        var (runs, before, oldest) = (_services.Explicit.Runs, _unused, (_services.Time.GetUtcNow() - _rewindRetention).UtcTicks);
+        var (runs, before, oldest) = (_services.Explicit.Runs, _unused, (_services.Time.GetUtcNow() - _positionRetention).UtcTicks);
         (_sweptAt, _unused) = (_services.Time.GetTimestamp(), [.. Records.All().Where(IsUnused)]);
         return WriteAsync([.. _unused.Intersect(before).Select(static record => record.End())], stopping);
 
         bool IsUnused(SubscriptionRecord record) => record switch
         {
             ExplicitRecord one => !_services.Explicit.HasOwnStore && runs.IsInherited(one) && one.Grain().IsClient(),
-            _ => record is RewindRecord && record.Version < oldest,
+            _ => record is PositionRecord && record.Version < oldest,
         };
     }
 }

@@ -133,6 +133,9 @@ internal sealed class ChannelBackend(
 
     private bool MayHost => !link.IsConfigured && Options.Host;
 
+    /// <summary>Whether this node has only just started, and may be about to connect to a store.</summary>
+    private bool IsConnecting => IsOpen ? link.AwaitsFirstConnection : time.GetElapsedTime(_startedAt) < StoreLink.StartTimeout && IsDiscovering;
+
     /// <summary>Whether this node is about to learn of a server, or that the mesh uses none.</summary>
     private bool IsDiscovering => IsOpen
         ? link.Store is null && (link.IsBeginning || time.GetElapsedTime(_startedAt) < StoreLink.StartTimeout)
@@ -239,6 +242,15 @@ internal sealed class ChannelBackend(
         {
             await changed.WaitAsync(RequestTimeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    /// <summary>Waits for the first connection after a start. Starts no server, and does not wait for one that was lost.</summary>
+    internal async Task WaitWhileConnectingAsync(CancellationToken cancellationToken)
+    {
+        while (!IsStopping && IsConnecting && !link.IsConnected)
+        {
+            await Task.Delay(_discoveryPause, cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -9,4 +9,7 @@ internal interface IPartitionHandler : IDisposable
     /// <summary>Handles a message, or defers it. A deferred message has not failed, and neither takes a place nor delays a handover.</summary>
     /// <returns><see langword="null"/> if the message is processed. Otherwise it is passed again when the returned task has ended.</returns>
     ValueTask<Task?> HandleAsync(ConsumedMessage message, CancellationToken cancellationToken);
+
+    /// <summary>Stores what the next owner needs. Called after the disposal, before the partition is released. Does not throw.</summary>
+    Task SaveAsync();
 }

@@ -62,7 +62,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         var storing = StoreAsync(stopping);
         await Services.GuardAsync("Reading a partition", () => KeepReadingAsync(stopping), stopping).ConfigureAwait(false);
         _handler?.Dispose();
-        await storing.ConfigureAwait(false);
+        await Task.WhenAll(storing, _handler?.SaveAsync() ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     /// <summary>Returns the next message that can be handled, if the claim allows it.</summary>

@@ -65,7 +65,10 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     public virtual TimeSpan PendingAge => TimeSpan.Zero;
 
     /// <summary>Whether this node has only just started to use durable messages. The store may have to start first, so messages wait for it instead of going to the outbox.</summary>
-    public bool IsBeginning => (_isLate || IsOnFirstAttempt) && _begunAt is { } begun && !_hasConnected && !IsStopped && time.GetElapsedTime(begun) < StartTimeout;
+    public bool IsBeginning => (_isLate || IsOnFirstAttempt) && AwaitsFirstConnection;
+
+    /// <summary>The same, but also after a restart of this node.</summary>
+    public bool AwaitsFirstConnection => _begunAt is { } begun && !_hasConnected && !IsStopped && time.GetElapsedTime(begun) < StartTimeout;
 
     /// <summary>Whether a hosted server has only just been needed, and has not stored a message of this node yet. Its start and its first channels can take longer than a send may.</summary>
     public bool AwaitsFirstMessage => !_hasStored && !IsConfigured && _begunAt is { } begun && time.GetElapsedTime(begun) < StartTimeout;

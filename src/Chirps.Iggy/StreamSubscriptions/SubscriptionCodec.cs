@@ -13,7 +13,7 @@ internal static class SubscriptionCodec
         Ended,
         Explicit,
         Class,
-        Rewind,
+        Position,
     }
 
     /// <summary>Packs records into messages.</summary>
@@ -85,11 +85,11 @@ internal static class SubscriptionCodec
                 writer.Write(one.Cluster);
                 writer.Write(one.AbsentSince?.UtcTicks ?? 0);
                 return Kind.Class;
-            case RewindRecord one:
+            case PositionRecord one:
                 writer.Write(one.Sequence);
                 writer.Write(one.Index);
-                writer.Write(one.Before);
-                return Kind.Rewind;
+                writer.Write(one.Until);
+                return Kind.Position;
             case UnknownRecord one:
                 writer.Write(one.Body);
                 return (Kind)one.Kind;
@@ -119,7 +119,7 @@ internal static class SubscriptionCodec
             {
                 AbsentSince = reader.ReadInt64() is > 0 and var ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : null,
             },
-            Kind.Rewind => new RewindRecord(stream, id, reader.ReadInt64(), reader.ReadInt32(), reader.ReadUInt64()),
+            Kind.Position => new PositionRecord(stream, id, reader.ReadInt64(), reader.ReadInt32(), reader.ReadUInt64()),
             _ => new UnknownRecord(stream, id, kind, reader.ReadBytes(length)),
         };
         reader.BaseStream.Position = reader.BaseStream.Position <= end ? end : throw new EndOfStreamException();

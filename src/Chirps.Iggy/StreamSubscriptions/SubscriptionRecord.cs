@@ -46,8 +46,8 @@ internal sealed record ClassRecord(Guid Id, string Class, string Bindings, strin
     public DateTimeOffset? AbsentSince { get; init; }
 }
 
-/// <summary>A subscriber has asked for the events from a sequence number and index on, and needs them before the message at an offset.</summary>
-internal sealed record RewindRecord(string Stream, Guid Id, long Sequence, int Index, ulong Before) : SubscriptionRecord(Stream, Id);
+/// <summary>A subscriber needs the events from a sequence number and index on, unless the group has passed the message at an offset. It has rewound, or is ahead.</summary>
+internal sealed record PositionRecord(string Stream, Guid Id, long Sequence, int Index, ulong Until) : SubscriptionRecord(Stream, Id);
 
 /// <summary>A record of a later release, which is kept for it.</summary>
 internal sealed record UnknownRecord(string Stream, Guid Id, byte Kind, byte[] Body) : SubscriptionRecord(Stream, Id);

@@ -142,6 +142,7 @@ internal static class LogEvent
     public const int ImplicitClassDoesNotFit = 4115;
     public const int DurableProviderUnsupported = 4114;
     public const int RewindInterrupted = 4116;
+    public const int StartUnknown = 4117;
     public const int SiloWithoutNode = 4127;
     public const int SilosInOtherMesh = 4129;
     public const int ClusterNameInUse = 4133;
