@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Chirps.Grains;
-using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Durable;
 using Chirps.Tests.Cluster;
 using Chirps.Tests.Node;
@@ -83,19 +82,6 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
         var inbox = new Inbox<T>();
         inbox.Handle = await Stream<T>(id).SubscribeAsync(inbox, token, filter);
         return inbox;
-    }
-
-    /// <summary>Ends a subscription of the client without its knowledge.</summary>
-    public Task DropAsync<T>(StreamSubscriptionHandle<T> handle)
-        => OrleansTypes.PubSub(Orleans.Silos[0].ServiceProvider, StreamPubSubType.ExplicitGrainBasedOnly)
-            .UnregisterConsumer(GuidId.GetGuidId(handle.HandleId), new(handle.ProviderName, handle.StreamId));
-
-    /// <summary>Tells the client that it has lost its connection, and has one again.</summary>
-    public void Reconnect()
-    {
-        var observer = Orleans.Client.ServiceProvider.GetRequiredService<Chirps.Grains.DurableStream.ClientSubscriptions>();
-        observer.NotifyClusterConnectionLost();
-        observer.NotifyGatewayCountChanged(1, 0, connectionRecovered: true);
     }
 
     /// <summary>Waits until the provider has stored its progress behind all events.</summary>
