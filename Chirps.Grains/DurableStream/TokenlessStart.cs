@@ -19,7 +19,7 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
     private ReadServices Reading => ServerSource.ServicesOf(Options.Server);
 
     /// <summary>For a store that is starting or slow. The application's call must not time out.</summary>
-    private TimeSpan Timeout => services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ResponseTimeout / 3;
+    private TimeSpan Timeout => TimeSpan.FromSeconds(Math.Clamp(services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ResponseTimeout.TotalSeconds / 3, 0.1, 10));
 
     /// <summary>Handles a grain on its own silo. It answers no call while it subscribes.</summary>
     public async Task Invoke(IOutgoingGrainCallContext context)
