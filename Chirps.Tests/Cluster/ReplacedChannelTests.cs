@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Tests.Iggy.Embedded;
@@ -63,6 +64,33 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
         await (restarts ? _reader.InitializeAsync() : Task.CompletedTask);
 
         await GetsAsync(100, 120);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_busy_reader_skips_nothing_if_its_silo_stops_before_it_has_checked_the_recreated_channel()
+    {
+        await Task.WhenAll(Grain.Subscribe(DurableToken.Beginning), StoredRewindTests.Archivist(_reader, "quick").Subscribe(null));
+        await PublishAsync(10, 30);
+        await MeshFixture.Eventually("its progress is stored", async ()
+            => (await Store.ListProgressAsync("orders", 8, [.. (await Store.ListReadersAsync("orders", default)).Select(static one => one.Name).Where(IsOfSubscription)], default))
+            .Any(static done => done.Sum(static next => (long?)next) == 30));
+        var options = _reader.Orleans.Silos[0].ServiceProvider.GetRequiredService<DurableStreamOptions>();
+        typeof(DurableStreamOptions).GetProperty(nameof(options.LookInterval))!.SetValue(options, TimeSpan.FromMinutes(5));
+        await Task.WhenAll(Inbox.FailAt(40), PublishAsync(40, 1));
+
+        // The check that was already due ends during two retries.
+        await Inbox.FailAt(40);
+        await Inbox.FailAt(40);
+
+        await _publisher.Channels.DeleteAsync("orders");
+        await PublishAsync(100, 120);
+        await MeshFixture.Eventually("the other one reads it", () => _reader.Ledger.Of("quick").Items.Count(static number => number >= 100) > 1);
+        await _reader.RestartAsync(repaired: Inbox);
+
+        await GetsAsync(100, 120);
+
+        static bool IsOfSubscription(string reader) => DurableChannels.SubscriptionOfReader(reader) is not null;
     }
 
     [Theory]
