@@ -17,7 +17,7 @@ internal sealed class LeadFilter(IServiceProvider services) : IOutgoingGrainCall
         var (stream, subscription) = (context.Argument<QualifiedStreamId>().StreamId, context.Argument<GuidId>()!.Guid);
         if (context.MethodName == "AddSubscriber")
         {
-            Adapter.CacheOf(stream)?.Subscribed(stream, subscription);
+            Adapter.CacheOf(stream)?.Subscribed(stream, subscription, TokenlessStart.TakeLead());
         }
         else
         {

@@ -11,7 +11,7 @@ namespace Chirps.Grains.DurableStream;
 internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImplicit)
 {
     /// <summary>For each channel. Iggy stores at most 4,096 offsets in a partition.</summary>
-    private const int StoredMax = 1000;
+    public const int StoredMax = 1000;
 
     private const int RequestsMax = 16;
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(3);
@@ -38,7 +38,7 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
                 var id = DurableChannels.SubscriptionOfLead(name)!.Value;
                 if (Find(stream, id) is { } lead)
                 {
-                    lead.Stored = new ChannelPlace([.. done.Select(static next => next ?? 0)], null);
+                    lead.Stored = ChannelPlace.Of(done);
                     (lead.Names, lead.IsForeign) = ([name, .. lead.Names], !IsOwn(id, name));
                 }
             }
@@ -56,6 +56,18 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
             foreach (var lead in _leads.Values.Where(lead => lead.Stored is not null && lead.Stream == stream))
             {
                 lead.Clear();
+            }
+        }
+    }
+
+    /// <summary>Takes over a lead that the silo of a new subscriber has stored.</summary>
+    public void Adopt(StreamId stream, Guid subscription, DurableToken stored)
+    {
+        lock (_gate)
+        {
+            if (Find(stream, subscription) is { Stored: null } lead)
+            {
+                (lead.Stored, lead.Names) = (new ChannelPlace(stored.Positions, null), [stored.Reader!]);
             }
         }
     }

@@ -12,6 +12,8 @@ namespace Chirps.Grains.DurableStream;
 /// <summary>Gives a subscriber without a token the end of its channel as its position, while it subscribes. So its start does not depend on when a silo begins to read. Thread-safe.</summary>
 internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgoingGrainCallFilter
 {
+    private const string LeadKey = "chirps.lead";
+
     private OrleansStreams Orleans => field ??= services.GetRequiredService<OrleansStreams>();
 
     private DurableStreamOptions Options => field ??= services.GetRequiredService<DurableStreamOptions>();
@@ -21,6 +23,14 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
     /// <summary>For a store that is starting or slow. The application's call must not time out.</summary>
     private TimeSpan Timeout => TimeSpan.FromSeconds(Math.Clamp(services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ResponseTimeout.TotalSeconds / 3, 0.1, 10));
 
+    /// <summary>Returns the lead of the subscription that the current call adds, and removes it from the context of further calls.</summary>
+    public static DurableToken? TakeLead()
+    {
+        var lead = RequestContext.Get(LeadKey) as DurableToken;
+        _ = RequestContext.Remove(LeadKey);
+        return lead;
+    }
+
     /// <summary>Handles a grain on its own silo. It answers no call while it subscribes.</summary>
     public async Task Invoke(IOutgoingGrainCallContext context)
     {
@@ -28,7 +38,12 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
             && context.Subscription() is { Stream.ProviderName: ChirpsStreams.DurableProvider } subscription
             && subscription.Stream.StreamId.GetNamespace() == ChirpsStreams.DurableNamespace && !subscription.Consumer.IsClient() && Orleans.MissingForDurable is null)
         {
-            await BeginGrainAsync(source, subscription);
+            var hasToken = await Orleans.StartOfAsync(source, subscription.SubscriptionId) is not null;
+            var lead = hasToken ? null : await BeginGrainAsync(source, subscription);
+            if (lead is not null)
+            {
+                RequestContext.Set(LeadKey, lead);
+            }
         }
 
         await context.Invoke();
@@ -43,14 +58,14 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
         await OrleansStreams.WaitForClientAsync(asking);
         if (asking is not { IsCompletedSuccessfully: true, Result: not null })
         {
-            await OrleansStreams.WaitForClientAsync(BeginClientAsync(await FindAsync(subscription)));
+            await OrleansStreams.WaitForClientAsync(BeginClientAsync(await FindEndAsync(subscription)));
         }
 
         await context.Invoke();
 
-        async Task BeginClientAsync(DurableBatch? start)
+        async Task BeginClientAsync(ChannelPlace? start)
         {
-            var hadPosition = await (start is null ? asking : Orleans.DeliverAsync(client, subscription, start, handshake: null)) is not null;
+            var hadPosition = await (start is null ? asking : PlaceAsync(client, subscription, start)) is not null;
             if (!hadPosition && isRenewed)
             {
                 await Orleans.Report.Call(client, subscription.SubscriptionId, ClientSubscriptions.Missed(subscription.Stream));
@@ -62,63 +77,72 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
         }
     }
 
-    private async Task BeginGrainAsync(IGrainContext source, PubSubSubscriptionState subscription)
+    /// <returns>The lead that was stored for the subscription, if any.</returns>
+    private async Task<DurableToken?> BeginGrainAsync(IGrainContext source, PubSubSubscriptionState subscription)
     {
-        if (await Orleans.StartOfAsync(source, subscription.SubscriptionId) is not null)
+        var service = ServicePosition.IsPersistent(services) ? Options.ServiceReader : null;
+        if (service is not null)
         {
-            return;
+            // Starts the store if the mesh has none, so that this silo records which channels are older.
+            Reading.Backend()?.Use();
         }
 
-        if (await FindAsync(subscription) is not { } start)
+        if (await FindEndAsync(subscription) is not { } end)
         {
             Warn(subscription);
+            return null;
         }
-        else if (source.GrainId == subscription.Consumer && OrleansStreams.ConsumerIn(source) is { } consumer)
+
+        if (source.GrainId == subscription.Consumer && OrleansStreams.ConsumerIn(source) is { } consumer)
         {
-            await Orleans.DeliverAsync(consumer, subscription, start, handshake: null);
+            await PlaceAsync(consumer, subscription, end);
         }
+
+        return end == ChannelPlace.Start ? null : await RequestAsync(store => RecordAsync(store, subscription, service, end));
     }
 
-    /// <returns>A batch without messages, which only a subscriber without a position accepts; <see langword="null"/> without a store.</returns>
-    private async Task<DurableBatch?> FindAsync(PubSubSubscriptionState subscription)
-    {
-        var service = !subscription.Consumer.IsClient() && ServicePosition.IsPersistent(services) ? Options.ServiceReader : null;
-        ChannelPlace? end = null;
-        using var limit = new CancellationTokenSource(Timeout);
-        await Task.Run(RequestAsync).WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        return end is null ? null : DurableBatch.News(subscription.Stream, DurableToken.Behind(end.Positions, Options.SiloReader, end.Times));
+    /// <summary>Delivers a batch without messages, which only a subscriber without a position accepts.</summary>
+    /// <returns>The position that it already had.</returns>
+    private Task<object?> PlaceAsync(IAddressable consumer, PubSubSubscriptionState subscription, ChannelPlace end)
+        => Orleans.DeliverAsync(consumer, subscription, DurableBatch.News(subscription.Stream, DurableToken.Behind(end.Positions, Options.SiloReader, end.Times)), handshake: null);
 
-        async Task RequestAsync()
-        {
-            if (service is not null)
-            {
-                // Starts the store if the mesh has none, so that this silo records which channels are older.
-                Reading.Backend()?.Use();
-            }
+    private Task<ChannelPlace?> FindEndAsync(PubSubSubscriptionState subscription)
+        => RequestAsync<ChannelPlace>(async store => await ChannelPlace.FindEndAsync(store, subscription.Stream.StreamId.GetKeyAsString()!) ?? ChannelPlace.Start);
 
-            await (Reading.Backend()?.WaitWhileConnectingAsync(limit.Token) ?? Task.CompletedTask);
-            await Options.Source.TryAsync(ReadAsync, Timeout);
-        }
-
-        async Task ReadAsync(IChannelStore store)
-        {
-            end = await ChannelPlace.FindEndAsync(store, subscription.Stream.StreamId.GetKeyAsString()!) ?? ChannelPlace.Start;
-            if (service is not null && end != ChannelPlace.Start && !limit.IsCancellationRequested)
-            {
-                await RecordAsync(store, subscription, service, end);
-            }
-        }
-    }
-
-    /// <summary>A grain's persistent subscription outlasts the activation that has its position.</summary>
-    private async Task RecordAsync(IChannelStore store, PubSubSubscriptionState subscription, string service, ChannelPlace end)
+    /// <summary>A grain's subscription outlasts the activation that has its position. A lead keeps older messages from it then.</summary>
+    private async Task<DurableToken?> RecordAsync(IChannelStore store, PubSubSubscriptionState subscription, string? service, ChannelPlace end)
     {
         var channel = subscription.Stream.StreamId.GetKeyAsString()!;
         var records = await store.ListReadersAsync(channel, CancellationToken.None);
+        if (service is not null && !records.Any(record => record.Name == service))
+        {
+            await end.RecordAsync(store, channel, service);
+        }
 
-        // After a crash, a channel that no silo has read may begin at its start. The lead keeps that history from this subscription.
-        string[] needed = Options.HasRead(records) ? [service] : [service, DurableChannels.LeadOf(subscription.SubscriptionId.Guid, Options.SiloReader)];
-        await Task.WhenAll(needed.Except(records.Select(static record => record.Name)).Select(name => end.RecordAsync(store, channel, name)));
+        var shared = await store.ListProgressAsync(channel, end.Positions.Length, [Options.SiloReader], CancellationToken.None);
+        if (!ChannelPlace.Of(shared[0]).IsBehind(end) || records.Count(static record => DurableChannels.SubscriptionOfLead(record.Name) is not null) >= Leads.StoredMax)
+        {
+            return null;
+        }
+
+        var lead = DurableChannels.LeadOf(subscription.SubscriptionId.Guid, Options.SiloReader);
+        await end.RecordAsync(store, channel, lead);
+        return DurableToken.Behind(end.Positions, lead);
+    }
+
+    /// <returns><see langword="null"/> if there is no store, or it has not answered in time.</returns>
+    private async Task<T?> RequestAsync<T>(Func<IChannelStore, Task<T?>> request)
+        where T : class
+    {
+        T? result = null;
+        await Task.Run(RunAsync).WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return result;
+
+        async Task RunAsync()
+        {
+            await (Reading.Backend()?.WaitWhileConnectingAsync() ?? Task.CompletedTask);
+            await Options.Source.TryAsync(async store => result = await request(store), Timeout);
+        }
     }
 
     private void Warn(PubSubSubscriptionState subscription)

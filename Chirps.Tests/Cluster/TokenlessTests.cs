@@ -157,11 +157,10 @@ public sealed class TokenlessTests
     {
         await using var cluster = await StartAsync();
         await FallBehindAsync(cluster);
-        var provider = (IControllable)cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IStreamProvider>(ChirpsStreams.DurableProvider);
 
-        await provider.ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null);
+        await CommandAsync(cluster, PersistentStreamProviderCommand.StopAgents);
         cluster.Ledger.Of("slow").Handler = static _ => Task.CompletedTask;
-        await provider.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null);
+        await CommandAsync(cluster, PersistentStreamProviderCommand.StartAgents);
 
         await cluster.Ledger.Of("slow").AssertGetsAsync(4, 5, 6);
         Assert.Empty(cluster.Ledger.Of("slow").Errors);
@@ -179,6 +178,38 @@ public sealed class TokenlessTests
 
         await MeshFixture.Eventually("it is told", () => inbox.Errors.Count == 1);
     }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_grain_that_ends_before_any_silo_has_asked_for_its_position_gets_no_backlog()
+    {
+        await using var cluster = await StartAsync();
+        await FallBehindAsync(cluster);
+        await CommandAsync(cluster, PersistentStreamProviderCommand.StopAgents);
+        await Archivist(cluster, "new").Subscribe(null);
+
+        await RestartAsync(cluster);
+
+        await cluster.Ledger.Of("new").AssertGetsAsync(7);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task The_stored_start_of_a_short_subscription_is_removed()
+    {
+        await using var cluster = await StartAsync();
+        await FallBehindAsync(cluster);
+        await Archivist(cluster, "short").Subscribe(null);
+        await Archivist(cluster, "short").Unsubscribe();
+        Assert.NotEqual(0, await CountLeadsAsync(cluster));
+
+        cluster.Ledger.Of("slow").Handler = static _ => Task.CompletedTask;
+
+        await MeshFixture.Eventually("all share one position", async () => await CountLeadsAsync(cluster) == 0);
+    }
+
+    private static async Task CommandAsync(StreamCluster cluster, PersistentStreamProviderCommand command)
+        => await ((IControllable)cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IStreamProvider>(ChirpsStreams.DurableProvider)).ExecuteCommand((int)command, null);
 
     /// <summary>Creates a channel, and waits until the reading silo has seen it, and so all earlier messages.</summary>
     private static async Task CreateAsync(StreamCluster cluster, string channel)

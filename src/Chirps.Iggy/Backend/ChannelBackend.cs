@@ -246,11 +246,11 @@ internal sealed class ChannelBackend(
     }
 
     /// <summary>Waits for the first connection after a start. Starts no server, and does not wait for one that was lost.</summary>
-    internal async Task WaitWhileConnectingAsync(CancellationToken cancellationToken)
+    internal async Task WaitWhileConnectingAsync()
     {
         while (!IsStopping && IsConnecting && !link.IsConnected)
         {
-            await Task.Delay(_discoveryPause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(_discoveryPause).ConfigureAwait(false);
         }
     }
 

@@ -12,6 +12,9 @@ internal sealed class ChannelPlace(ulong[] positions, ulong[]? times)
     /// <summary>The start of the partition, if it is not included.</summary>
     public PartitionPlace this[int partition] => new(positions.ElementAtOrDefault(partition), times?.ElementAtOrDefault(partition) ?? 0);
 
+    /// <summary>Converts the stored progress of a reader.</summary>
+    public static ChannelPlace Of(ulong?[] progress) => new(Array.ConvertAll(progress, static next => next ?? 0), null);
+
     /// <summary>Returns what two readers have both passed.</summary>
     public static ChannelPlace Least(ChannelPlace left, ChannelPlace right)
     {
