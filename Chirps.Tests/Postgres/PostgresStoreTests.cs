@@ -99,6 +99,19 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_newest_entries_of_the_group_log_stay_while_no_consumer_runs()
+    {
+        await Store.EnsureAsync(DurableChannels.GroupLog, new ChannelLayout(1, TimeSpan.FromMicroseconds(1)), _none);
+        var writer = new ChannelWriter(new FixedSource(Store));
+        await writer.WriteAsync(DurableChannels.GroupLog, 0, new IggyMessage[] { new("old"u8.ToArray()) { Id = 1 } });
+        await writer.WriteAsync(DurableChannels.GroupLog, 0, new IggyMessage[] { new("new"u8.ToArray()) { Id = 2 } });
+
+        await Store.TrimAsync(_none);
+
+        Assert.Equal(1ul, (await Store.FindOneAsync(DurableChannels.GroupLog, 0, Seek.Oldest, _none))?.Offset);
+    }
+
+    [Fact]
     public async Task The_rows_of_an_emptied_or_deleted_channel_are_removed()
     {
         await _kit.AppendAsync(0, 2);

@@ -2,7 +2,9 @@ using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
+using Chirps.Iggy.Protocol.Records;
 using Chirps.Node;
+using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Iggy.Backend;
@@ -97,6 +99,21 @@ public sealed class RetentionTests : IAsyncLifetime
         await MeshFixture.Eventually("both use one server", () => _mesh.Link(late).Host == _mesh.Link(first).Host && _mesh.Link(late).IsConnected && _mesh.Link(first).IsConnected);
         await MeshFixture.Eventually("the inbox is at the other server", async () => await _mesh.Link(first).Client!.GetTopicAsync(Cluster, DurableChannels.Inbox(MemberId.Parse("c"))) is not null);
         Assert.Equal(Microseconds(7), await ExpiryAsync(first, DurableChannels.Inbox(MemberId.Parse("c"))));
+    }
+
+    [Theory]
+    [InlineData("t", 1)]
+    [InlineData("another", 0)]
+    public async Task The_newest_entries_of_the_group_log_stay_while_no_consumer_runs(string groupLog, ulong kept)
+    {
+        await using var kit = await ServerKit.StartAsync(options => options with { RenewalTopic = groupLog });
+        var client = await kit.ConnectWithTopicAsync();
+        await client.SendAsync("s", "t", Partitioning.To(0), ServerKit.Message(1));
+        await client.UpdateTopicAsync("s", "t", "t", new TopicSettings { ExpiryMicroseconds = 1 });
+
+        await kit.Server.Storage.MaintainAsync();
+
+        Assert.Equal(kept, (await client.GetTopicAsync("s", "t"))!.Topic.Messages);
     }
 
     [Fact]

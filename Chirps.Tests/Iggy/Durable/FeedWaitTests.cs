@@ -17,7 +17,7 @@ public sealed class FeedWaitTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _server = await ServerKit.StartAsync(static options => options with { UnwatchedTopic = "t" });
+        _server = await ServerKit.StartAsync(static options => options with { RenewalTopic = "t" });
         _sender = await _server.ConnectWithTopicAsync();
         await SendAsync(0);
     }

@@ -39,8 +39,8 @@ public sealed record EmbeddedIggyOptions
     /// <summary>What belongs to single nodes of a mesh; <see langword="null"/> if every client may change everything.</summary>
     internal IOwnership? Ownership { get; init; }
 
-    /// <summary>A topic whose messages do not wake the clients that wait for any change, because it gets some all the time.</summary>
-    internal string? UnwatchedTopic { get; init; }
+    /// <summary>A topic in which running clients keep renewing a state. Its messages do not wake the clients that wait for any change, and expire only while newer ones arrive.</summary>
+    internal string? RenewalTopic { get; init; }
 
     /// <summary>
     /// Maximum number of connections with a login; further ones are closed immediately. Connections without a login have a

@@ -364,9 +364,10 @@ internal sealed partial class Storage : IAsyncDisposable
 
     public static string PathOf(TopicState topic, uint partition) => $"{PathOf(topic)}/{partition}";
 
-    private static LogSettings Retention(TopicState topic, LogSettings settings) => settings with
+    private LogSettings Retention(TopicState topic, LogSettings settings) => settings with
     {
         ExpiryMicroseconds = topic.ExpiryMicroseconds,
+        AgesOnlyInUse = topic.Name == _options.RenewalTopic,
         SizeBytesMax = topic.SizeBytesMax == IggyLimits.Unlimited ? IggyLimits.Unlimited : topic.SizeBytesMax / (ulong)Math.Max(1, topic.Partitions.Length),
     };
 

@@ -294,7 +294,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
             DeduplicationWindow = iggy.DeduplicationWindow,
             Password = IggyStoreLink.HostedPassword,
             Ownership = new MeshOwnership(_node.Self.ToString()),
-            UnwatchedTopic = DurableChannels.GroupLog,
+            RenewalTopic = DurableChannels.GroupLog,
             Tls = () => StreamTls.ForServer(_node.Material),
         };
     }

@@ -8,7 +8,7 @@ namespace Chirps.Iggy.Channels;
 /// <param name="ReplacesRetention">Whether an existing channel gets this retention too.</param>
 internal sealed record ChannelLayout(int Partitions, TimeSpan Retention, bool ReplacesRetention = false)
 {
-    /// <summary>The counts of attempts are forgotten if no group has a member for this long.</summary>
+    /// <summary>The embedded server and PostgreSQL count it from the newest entry, so that the progress of groups outlasts a time without consumers.</summary>
     private static readonly TimeSpan _groupLogRetention = TimeSpan.FromDays(1);
 
     /// <summary>Returns the layout for configured values. Inboxes and the channels of groups have their own.</summary>

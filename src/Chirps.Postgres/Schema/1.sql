@@ -430,6 +430,16 @@ begin
   end loop;
 end $$;
 
+-- Returns the time before which the messages of a partition have expired.
+-- The group log ages only while it is written, so that the progress of groups outlasts a time without consumers.
+create function chirps.expired_before(_channel chirps.channels, _partition bigint) returns bigint language plpgsql @indexes as $$
+begin
+  if _channel.name = convert_to('chirps' || '.groups', 'UTF8') then -- in two parts, or it would get the name of the schema
+    return least(chirps.now(), (select stored from chirps.ends where id = _partition)) - _channel.retention;
+  end if;
+  return chirps.now() - _channel.retention;
+end $$;
+
 -- Returns the partitions that have something to remove.
 create function chirps.find_expired(_cluster bytea) returns bigint[] language plpgsql @indexes as $$
 begin
@@ -438,7 +448,7 @@ begin
     union all
     select p.id from chirps.channels c join chirps.partitions p on p.channel = c.id
     where c.cluster = _cluster and c.retention > 0
-      and (select m.stored from chirps.messages m where m.partition = p.id and m.pos >= p.first order by m.pos limit 1) < chirps.now() - c.retention);
+      and (select m.stored from chirps.messages m where m.partition = p.id and m.pos >= p.first order by m.pos limit 1) < chirps.expired_before(c, p.id));
 end $$;
 
 -- Removes some expired messages from the start of a partition. Returns whether there were any.
@@ -448,12 +458,13 @@ declare
   _last record;
   _before bigint;
 begin
-  select p.first, p.channel, c.retention into _partition from chirps.partitions p left join chirps.channels c on c.id = p.channel where p.id = _id;
+  select p.first, c.retention, chirps.expired_before(c, p.id) as before into _partition
+  from chirps.partitions p left join chirps.channels c on c.id = p.channel where p.id = _id;
   if not found or _partition.retention <= 0 then
     return false;
   end if;
 
-  _before := coalesce(chirps.now() - _partition.retention, 9223372036854775807);
+  _before := coalesce(_partition.before, 9223372036854775807);
   select pos, stored, total into _last from (
     select pos, stored, total, min(total) over () as first_total
     from (select pos, stored, total from chirps.messages where partition = _id and pos >= _partition.first order by pos limit 2000) oldest) counted

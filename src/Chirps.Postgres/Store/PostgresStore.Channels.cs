@@ -66,7 +66,7 @@ internal sealed partial record PostgresStore
         var find = Read(
             """
             select exists (select from chirps.channels c join chirps.partitions p on p.channel = c.id where c.cluster = $1 and c.name = $2 and c.retention > 0
-              and (select m.stored from chirps.messages m where m.partition = p.id and m.pos >= p.first order by m.pos limit 1) < chirps.now() - c.retention - $3)
+              and (select m.stored from chirps.messages m where m.partition = p.id and m.pos >= p.first order by m.pos limit 1) < chirps.expired_before(c, p.id) - $3)
             """,
             channel,
             Microseconds(_expiryDelay));

@@ -21,4 +21,7 @@ internal sealed record LogSettings
 
     /// <summary>Age at which whole segments are deleted, in microseconds. 2^64-1 for never.</summary>
     public ulong ExpiryMicroseconds { get; init; } = ulong.MaxValue;
+
+    /// <summary>Whether ages are counted up to the newest message, so that nothing expires in an idle log.</summary>
+    public bool AgesOnlyInUse { get; init; }
 }

@@ -15,7 +15,9 @@ internal sealed partial class PartitionLog
             RestartRetention(now.Microseconds);
         }
 
-        var limit = now.Microseconds - Math.Min(now.Microseconds, Settings.ExpiryMicroseconds);
+        var end = Settings.AgesOnlyInUse ? Math.Min(now.Microseconds, _lastTimestamp) : now.Microseconds;
+        var limit = end - Math.Min(end, Settings.ExpiryMicroseconds);
+
         // Only closed segments are deleted, so an active one whose messages have all expired is closed first.
         if (_view.Last.EndPosition > 0 && _view.Last.LastTimestamp < limit)
         {

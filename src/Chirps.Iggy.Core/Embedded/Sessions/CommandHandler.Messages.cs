@@ -26,7 +26,7 @@ internal sealed partial class CommandHandler
         var result = await send.Partition.Log.AppendAsync(send.Messages, send.Count, request.Client.IsAlone).ConfigureAwait(false);
         // Raised after the append: waiting polls check again and must find the message.
         send.Open.Arrivals.Raise();
-        if (send.Topic.Name != server.Options.UnwatchedTopic)
+        if (send.Topic.Name != server.Options.RenewalTopic)
         {
             Storage.Changes.Raise();
         }
