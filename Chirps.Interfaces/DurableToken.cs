@@ -62,7 +62,7 @@ public sealed class DurableToken : StreamSequenceToken
     internal Guid? Subscription { get; private set; }
 
     /// <summary>Whether the subscriber has chosen a reader or a group.</summary>
-    internal bool IsNamed => Reader?.StartsWith(NodeReaderPrefix, StringComparison.Ordinal) == false;
+    internal bool IsNamed => IsName(Reader);
 
     /// <summary>When this message was stored; 0 if unknown. Equality needs it, because Orleans skips a message whose token equals the previous one.</summary>
     private ulong Time => EventIndex < Times?.Length ? Times[EventIndex] : 0;
@@ -135,6 +135,9 @@ public sealed class DurableToken : StreamSequenceToken
     /// <summary>Returns the group that a reader's name stands for; <see langword="null"/> for a single reader.</summary>
     internal static string? GroupOf(string? reader)
         => reader?.StartsWith(GroupPrefix, StringComparison.Ordinal) == true ? reader[GroupPrefix.Length..] : null;
+
+    /// <inheritdoc cref="IsNamed"/>
+    internal static bool IsName(string? reader) => reader?.StartsWith(NodeReaderPrefix, StringComparison.Ordinal) == false;
 
     internal static DurableToken Resume(string reader, ulong[] otherwise)
     {

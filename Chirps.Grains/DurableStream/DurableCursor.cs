@@ -29,7 +29,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     private ChannelFeed? _feed = inherited; // from the cursor before a gap
     private bool _hasMoved;
     private bool _hasPassedFeedOn;
-    private ChannelItem? _gap; // found behind the messages taken, and reported once these are delivered
+    private ChannelItem? _held; // a gap or a message for another subscriber, which is passed once the messages taken are delivered
     private DurableCall? _current;
     private long _begun;
     private int _most = 1; // messages that the next call may carry
@@ -52,7 +52,8 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
 
     public bool IsClosed => _isDisposed;
 
-    public bool IsIdentified { get; private set; }
+    /// <summary>See <see cref="Identify"/>.</summary>
+    public Guid? Subscription { get; private set; }
 
     /// <summary>Whether the name is from <see cref="SubscriptionReaders"/>.</summary>
     public bool HasOwnReader { get; private set; }
@@ -64,7 +65,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     public BacklogGuard? Backlog => cache.Backlogs.GetValueOrDefault(Stream);
 
     /// <summary>Whether there is something to deliver.</summary>
-    public bool IsReady => Taken > 0 || _feed is { Waiting: > 0 };
+    public bool IsReady => Taken > 0 || _held is not null || _feed is { Waiting: > 0 };
 
     /// <summary>Messages that are stored and not delivered yet.</summary>
     public long Lag => (_feed?.Lag ?? 0) + Taken;
@@ -104,7 +105,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     /// <summary>Records whose cursor this is, which only a call filter knows.</summary>
     public void Identify(Guid subscription)
     {
-        IsIdentified = true;
+        Subscription = subscription;
         cache.Attach(Stream, subscription, this);
     }
 
@@ -175,17 +176,24 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
             return;
         }
 
-        var revoked = _messages.Skip(_next).Select(static message => message.Item).Where(static item => item.Share is { Claim.Revoked.IsCompleted: true }).ToArray();
+        // Each claim is read once, so that no partition keeps an item behind one that was dropped.
+        var items = _messages.Skip(_next).Select(static message => message.Item).Append(_held).OfType<ChannelItem>();
+        var revoked = items.GroupBy(static item => item.Share).Where(static taken => taken.Key is { Claim.Revoked.IsCompleted: true }).SelectMany(static taken => taken).ToArray();
         if (revoked.Length == 0)
         {
             return;
         }
 
         (_messages, _next) = ([.. _messages.Skip(_next).Where(message => !revoked.Contains(message.Item))], 0);
+        if (revoked.Contains(_held))
+        {
+            _held = null;
+        }
+
         foreach (var item in revoked)
         {
             item.Share!.Return();
-            _gap?.Forget(item.Partition);
+            _held?.Forget(item.Partition);
             Array.ForEach(_messages, message => message.Item.Forget(item.Partition));
         }
     }
@@ -205,39 +213,56 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         _most = Stopwatch.GetElapsedTime(_begun) < _quick ? Math.Min(_most * 2, CallMax) : Math.Max(_most / 2, 1);
     }
 
-    /// <summary>Takes the available messages, up to the next gap.</summary>
+    /// <summary>Takes the available messages, up to the next item that is not delivered.</summary>
     /// <returns>Whether there was a message.</returns>
     /// <exception cref="DurableGapException">The next item is a gap.</exception>
     private bool Take(ChannelFeed feed)
     {
         List<DurableMessage> taken = [];
         var bytes = 0;
-        while (_gap is null && taken.Count < CallMax && bytes < TakenBytesMax && feed.TryTake(out var item))
+        while (taken.Count < CallMax && bytes < TakenBytesMax && (_held is not null || feed.TryTake(out _held)))
         {
-            if (item.Gap is not null)
+            if (_held.Gap is null && !IsForOther(_held))
             {
-                _gap = item;
+                taken.Add(DurableMessage.Of(_held, name));
+                bytes += _held.Bytes;
+            }
+            else if (taken.Count == 0)
+            {
+                Pass(_held, feed);
+            }
+            else
+            {
                 break;
             }
 
-            taken.Add(DurableMessage.Of(item, name));
-            bytes += item.Bytes;
-        }
-
-        if (taken.Count == 0 && _gap is { Gap: { } gap } found)
-        {
-            // Orleans disposes this cursor and in the same turn requests another one, which continues here; then it notifies the subscriber.
-            found.Share?.Finish(found);
-            cache.Reading.Losses?.Report(LossCause.Gap, Stream.GetKeyAsString()!, Losses.Between(gap.Wanted, gap.First));
-
-            // This feed knows best what was read in the other partitions.
-            (_done, _hasPassedFeedOn) = (found.ToPlace(), found.Share is null);
-            cache.ResumeAt(Stream, ChannelStart.At(found.ToPlace()), name, _hasPassedFeedOn ? feed : null);
-            throw new DurableGapException(gap.Partition, gap.Wanted, gap.First, gap.End);
+            _held = null;
         }
 
         (_messages, _next) = ([.. taken], 0);
         return _messages.Length > 0;
+    }
+
+    private bool IsForOther(ChannelItem item) => item.Header.Group is { } target && ResendTarget.IsOther(target, name, Subscription, cache.Leads);
+
+    /// <summary>Moves past an item without delivering it. All earlier ones are finished.</summary>
+    /// <exception cref="DurableGapException">It is a gap.</exception>
+    private void Pass(ChannelItem item, ChannelFeed feed)
+    {
+        item.Share?.Finish(item);
+        _done = item.ToPlace();
+        if (item.Gap is not { } gap)
+        {
+            return;
+        }
+
+        cache.Reading.Losses?.Report(LossCause.Gap, Stream.GetKeyAsString()!, Losses.Between(gap.Wanted, gap.First));
+
+        // Orleans disposes this cursor and in the same turn requests another one, which continues here; then it notifies the subscriber.
+        // This feed knows best what was read in the other partitions.
+        _hasPassedFeedOn = item.Share is null;
+        cache.ResumeAt(Stream, ChannelStart.At(item.ToPlace()), name, _hasPassedFeedOn ? feed : null);
+        throw new DurableGapException(gap.Partition, gap.Wanted, gap.First, gap.End);
     }
 
     /// <summary>

@@ -53,7 +53,10 @@ internal sealed partial class DurableFailureHandler(
             return;
         }
 
-        var dead = new DeadLetterHeaders(DurableStreamMetrics.NameOf(reason), channel, token.EventIndex, token.Offset, subscriptionId.Guid.ToString());
+        var dead = new DeadLetterHeaders(DurableStreamMetrics.NameOf(reason), channel, token.EventIndex, token.Offset, subscriptionId.Guid.ToString())
+        {
+            Reader = ResendTarget.Of(token, subscriptionId.Guid),
+        };
         var exists = true;
         call.IsRepeated = !await DeadLetterWriter.WriteAsync(dead, TryStoreAsync, () => call.IsWithdrawn, present.Reading.Health, log);
         if (call.IsRepeated)

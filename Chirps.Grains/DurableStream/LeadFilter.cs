@@ -29,7 +29,7 @@ internal sealed class LeadFilter(IServiceProvider services) : IOutgoingGrainCall
 
     public Task Invoke(IOutgoingGrainCallContext context)
     {
-        if (DurableCall.Of(context) is { Cursor: { IsIdentified: false } cursor })
+        if (DurableCall.Of(context) is { Cursor: { Subscription: null } cursor })
         {
             cursor.Identify(context.Argument<GuidId>()!.Guid);
         }

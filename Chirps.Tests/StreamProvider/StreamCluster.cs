@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Chirps.Grains;
 using Chirps.Iggy.Durable;
+using Chirps.Node;
 using Chirps.Tests.Cluster;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
@@ -46,6 +47,8 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
     public string ServerUrl { get; set; } = "";
 
     public Action<ISiloBuilder>? Configure { get; set; }
+
+    public Action<MeshOptions>? Node { get; init; }
 
     public Ledger Ledger { get; } = new();
 
@@ -136,6 +139,7 @@ public class StreamCluster : IAsyncLifetime, IAsyncDisposable
             (options.Mesh.ListenAddress, options.Mesh.Seeds.Nodes) = (_seed, []);
         }
 
+        Node?.Invoke(options);
         silo.AddChirps(options);
         if (HasEvents)
         {

@@ -53,6 +53,7 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
     /// <summary>The partition value for a message that was sent to a node instead of published to a channel.</summary>
     internal const int NoPartition = -1;
 
+    private const string ReaderKey = "chirps.dead.reader";
     private const int TextBytesMax = 255;
 
     /// <summary>The type and the text of the exception, up to 255 bytes; <see langword="null"/> if unknown.</summary>
@@ -63,6 +64,12 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
 
     /// <summary>The number of attempts; <see langword="null"/> if unknown.</summary>
     public int? Attempts { get; init; }
+
+    /// <summary>The subscriber of <c>chirps-durable</c> that failed, by the name that finds it again.</summary>
+    internal string? Reader { get; init; }
+
+    /// <summary>The only group or reader of its channel that gets the resent message; <see langword="null"/> if an older version has not recorded that.</summary>
+    internal string? Target => Consumer is null ? Reader : Subscription;
 
     /// <summary>Creates the dead letter for a message, with the same payload and headers plus these.</summary>
     public IggyMessage ToIggy(MessageView message)
@@ -96,6 +103,7 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
             Error = UserHeaders.TryFind(userHeaders, "chirps.dead.error"u8, out var error) ? error.Text : null,
             Consumer = UserHeaders.TryFind(userHeaders, "chirps.dead.consumer"u8, out var consumer) ? consumer.Text : null,
             Attempts = UserHeaders.TryFind(userHeaders, "chirps.dead.attempts"u8, out var attempts) ? attempts.Signed32 : null,
+            Reader = UserHeaders.TryFind(userHeaders, "chirps.dead.reader"u8, out var reader) ? reader.Text : null,
         };
         return true;
     }
@@ -120,6 +128,11 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
         if (Attempts is { } attempts)
         {
             headers.Add(AttemptsKey, attempts);
+        }
+
+        if (Reader is { } reader)
+        {
+            headers.Add(ReaderKey, reader);
         }
     }
 

@@ -5,7 +5,7 @@ using Chirps.Node;
 
 namespace Chirps.Iggy.Durable;
 
-/// <summary>Resends dead letters to the consumer group or the node that could not handle them. The progress is stored at the server.</summary>
+/// <summary>Resends dead letters to the group, reader or node that could not handle them. The progress is stored at the server.</summary>
 internal static class DeadLetterSender
 {
     /// <summary>How many dead letters of earlier calls are read again to recognize a second copy. Iggy stores one if a consumer fails between its dead letter and its progress.</summary>
@@ -38,7 +38,7 @@ internal static class DeadLetterSender
             await replay.StartAsync(cancellationToken).ConfigureAwait(false);
             await foreach (var item in replay.ReadAsync(cancellationToken).ConfigureAwait(false))
             {
-                if (item.Gap is null && item.Header is { } header)
+                if (item.Gap is null && HeaderOf(item, backend) is { } header)
                 {
                     var id = IdOf(header, item);
                     var isFirstCopy = seen.Add(id);
@@ -73,6 +73,10 @@ internal static class DeadLetterSender
         return sent;
     }
 
+    /// <summary>A dead letter of <c>chirps-durable</c> has no header of Chirps if another program has stored its message.</summary>
+    private static DurableHeader? HeaderOf(ReplayItem item, ChannelBackend backend)
+        => item is { Header: null, Dead: { } dead } ? new DurableHeader(DurableCodec.MessageIdOf(dead.IdOf(0)), backend.Self, dead.Channel, default) : item.Header;
+
     /// <summary>Returns the id of the resent message. It is derived from the dead letter, so that it is the same for each copy and each call.</summary>
     private static Guid IdOf(DurableHeader header, ReplayItem item) => item.Dead is { } dead ? DurableCodec.MessageIdOf(dead.IdOf(DurableCodec.IdOf(header.StoredId))) : Guid.NewGuid();
 
@@ -82,7 +86,7 @@ internal static class DeadLetterSender
         var next = header with { ResentId = id, OrderingKey = hasNoKey ? DurableChannels.SingleKey(id) : header.OrderingKey };
         if (item.Dead is { Partition: not DeadLetterHeaders.NoPartition } from)
         {
-            return backend.StoreAsync(from.Channel, next with { Group = from.Consumer is null ? null : from.Subscription }, item.Payload);
+            return backend.StoreAsync(from.Channel, next with { Group = from.Target }, item.Payload);
         }
 
         // Versions before 0.3 store the node of the subscriber as the sender.

@@ -130,7 +130,8 @@ public static class DurableCodec
         fault = DurableFault.None;
         header = new DurableHeader(new Guid(known.Id.Value, bigEndian: true), from, name, new HybridTimestamp(known.Timestamp.Unsigned64), target, key, trace)
         {
-            Group = TryReadText(known.Group, out var only) ? only : null,
+            // A resent message that fails again keeps this header in its dead letter, which is for every reader of the dead letters.
+            Group = TryReadText(known.Group, out var only) && !UserHeaders.TryFind(userHeaders, "chirps.dead.reason"u8, out _) ? only : null,
             Headers = StoredHeaders.Read(userHeaders),
         };
         if (known.OriginalId is { Value.Length: IdBytes } original && original.Value.ContainsAnyExcept((byte)0))

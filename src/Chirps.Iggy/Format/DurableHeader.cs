@@ -30,7 +30,7 @@ public readonly record struct DurableHeader(
     /// <summary>The id by which the server detects duplicates.</summary>
     internal Guid StoredId => ResentId ?? MessageId;
 
-    /// <summary>The only group that should handle the message; <see langword="null"/> for all groups.</summary>
+    /// <summary>The only group or reader that should handle the message; <see langword="null"/> for all.</summary>
     internal string? Group { get; init; }
 
     /// <summary>The headers that the sender has set, as a valid <see cref="HeaderBlock"/>; <see langword="null"/> for none.</summary>
