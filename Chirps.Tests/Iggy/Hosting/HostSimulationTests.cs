@@ -14,6 +14,10 @@ public sealed class HostSimulationTests
     [Fact]
     public void Under_faults_no_message_vanishes_without_a_report_and_one_host_remains() => Each(2000, WithFaults);
 
+    /// <summary>A take-over makes a second copy of the store. Its move is interrupted, and then the host of the first copy returns.</summary>
+    [Fact]
+    public void An_interrupted_move_after_a_take_over_loses_no_message() => WithFaults(new HostWorld(16342));
+
     [Fact]
     public void Graceful_events_lose_and_repeat_nothing() => Each(1000, Gracefully);
 

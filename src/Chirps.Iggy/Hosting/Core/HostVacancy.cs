@@ -28,7 +28,7 @@ internal sealed class HostVacancy(HostingRecord former, TimeSpan timeout, bool i
         }
 
         // The mesh has gone on with another store, and the target of the move may never have got this one.
-        _mayBeOnlyCopy &= !others.Servers.Any(server => server.Store == former.Store);
+        _mayBeOnlyCopy &= !others.Servers.Any(ContinuesMove);
         if (_mayBeOnlyCopy && !others.HasServerOn(former.Host) && others.Servers.Any(static server => server.IsAnnounced))
         {
             return mayHost;
@@ -47,5 +47,12 @@ internal sealed class HostVacancy(HostingRecord former, TimeSpan timeout, bool i
         // When a store moves, the withdrawal of one host can arrive before the offer of the next.
         var hasHadHost = !_host.IsDefault || others.Users.Any(static user => !user.Host.IsDefault);
         return now - _since >= timeout && (!hasHadHost || now - _since >= HostElection.Timeout);
+    }
+
+    /// <summary>Whether a server has what this node has sent. After a take-over, the former host can return with another copy of the same store, which lacks the rank of that take-over.</summary>
+    private bool ContinuesMove(AnnouncedServer server)
+    {
+        var wasGivenUp = server.HasCurrentRules && former.Rank is { } rank && HostRanking.IsOfTakeOver(rank) && server.Since > rank;
+        return server.Store == former.Store && (server.Host == former.Host || !wasGivenUp);
     }
 }
