@@ -84,7 +84,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
             _feed ??= cache.Open(Stream, start with { Name = name, Group = DurableToken.GroupOf(name), MovesBetween = cache.Options.Others });
             if (IsReady)
             {
-                cache.Announce(Stream);
+                cache.Announcements.Add(Stream);
             }
 
             return false;
