@@ -59,7 +59,7 @@ public sealed class DurableToken : StreamSequenceToken
 
     /// <summary>See <see cref="For"/>.</summary>
     [field: NonSerialized]
-    internal Guid? Subscription { get; private set; }
+    internal DurableSubscriber? Subscriber { get; private set; }
 
     /// <summary>Whether the subscriber has chosen a reader or a group.</summary>
     internal bool IsNamed => IsName(Reader);
@@ -156,10 +156,10 @@ public sealed class DurableToken : StreamSequenceToken
         => new() { Kind = DurableTokenKind.Behind, SequenceNumber = SequenceNumber, EventIndex = EventIndex, Offset = Offset, Positions = Positions, Times = Times, Reader = Reader };
 
     /// <summary>Returns an equal token that tells the provider whose cursor Orleans requests with it.</summary>
-    internal DurableToken For(Guid subscription)
+    internal DurableToken For(DurableSubscriber subscriber)
     {
         var copy = (DurableToken)MemberwiseClone();
-        copy.Subscription = subscription;
+        copy.Subscriber = subscriber;
         return copy;
     }
 
@@ -175,3 +175,6 @@ public sealed class DurableToken : StreamSequenceToken
         return before;
     }
 }
+
+/// <summary>A subscription of <c>chirps-durable</c>, and the grain or client that has it.</summary>
+internal readonly record struct DurableSubscriber(Guid Subscription, GrainId Consumer);

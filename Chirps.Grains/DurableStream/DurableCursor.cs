@@ -53,7 +53,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     public bool IsClosed => _isDisposed;
 
     /// <summary>See <see cref="Identify"/>.</summary>
-    public Guid? Subscription { get; private set; }
+    public DurableSubscriber? Subscriber { get; private set; }
 
     /// <summary>Whether the name is from <see cref="SubscriptionReaders"/>.</summary>
     public bool HasOwnReader { get; private set; }
@@ -103,11 +103,14 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     }
 
     /// <summary>Records whose cursor this is, which only a call filter knows.</summary>
-    public void Identify(Guid subscription)
+    public void Identify(DurableSubscriber subscriber)
     {
-        Subscription = subscription;
-        cache.Attach(Stream, subscription, this);
+        Subscriber = subscriber;
+        cache.Attach(Stream, subscriber.Subscription, this);
     }
+
+    /// <summary>Returns whether a message was resent for another subscriber.</summary>
+    public bool IsForOther(ChannelItem item) => item.Header.Group is { } target && ResendTarget.IsOther(target, name, Subscriber, cache.Leads);
 
     public void UseOwnReader(string reader) => (Name, HasOwnReader, _isRewinding) = (reader, true, false);
 
@@ -220,7 +223,10 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     {
         List<DurableMessage> taken = [];
         var bytes = 0;
-        while (taken.Count < CallMax && bytes < TakenBytesMax && (_held is not null || feed.TryTake(out _held)))
+
+        // The first call may have to show whose cursor this is, which decides about resent messages.
+        var most = Subscriber is null ? 1 : CallMax;
+        while (taken.Count < most && bytes < TakenBytesMax && (_held is not null || feed.TryTake(out _held)))
         {
             if (_held.Gap is null && !IsForOther(_held))
             {
@@ -242,8 +248,6 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
         (_messages, _next) = ([.. taken], 0);
         return _messages.Length > 0;
     }
-
-    private bool IsForOther(ChannelItem item) => item.Header.Group is { } target && ResendTarget.IsOther(target, name, Subscription, cache.Leads);
 
     /// <summary>Moves past an item without delivering it. All earlier ones are finished.</summary>
     /// <exception cref="DurableGapException">It is a gap.</exception>

@@ -55,7 +55,7 @@ internal sealed partial class DurableFailureHandler(
 
         var dead = new DeadLetterHeaders(DurableStreamMetrics.NameOf(reason), channel, token.EventIndex, token.Offset, subscriptionId.Guid.ToString())
         {
-            Reader = ResendTarget.Of(token, subscriptionId.Guid),
+            Reader = call.Cursor?.Subscriber is { } subscriber ? ResendTarget.Of(token.Reader, subscriber) : null,
         };
         var exists = true;
         call.IsRepeated = !await DeadLetterWriter.WriteAsync(dead, TryStoreAsync, () => call.IsWithdrawn, present.Reading.Health, log);

@@ -18,7 +18,7 @@ internal sealed partial class ImplicitChannels(IServiceProvider services, ILogge
     public async Task<bool> MayAnnounceAsync(StreamId channel)
     {
         var stream = new QualifiedStreamId(ChirpsStreams.DurableProvider, channel);
-        var isReserved = DurableChannels.IsReserved(channel.GetKeyAsString()!);
+        var isReserved = IsOfChirps(channel.GetKeyAsString()!);
         try
         {
             var subscribers = await _implicit.Value.GetAllSubscriptions(stream);
@@ -53,6 +53,10 @@ internal sealed partial class ImplicitChannels(IServiceProvider services, ILogge
             return true;
         }
     }
+
+    /// <summary>Only the provider can read the events of <c>AddChirpsStreams</c>. An application may want to count their dead letters.</summary>
+    private static bool IsOfChirps(string channel)
+        => DurableChannels.IsReserved(channel) || (DurableChannels.IsOfProvider(channel) && !channel.EndsWith(DurableChannels.DeadLetterSuffix, StringComparison.Ordinal));
 
     [LoggerMessage(
         4113,

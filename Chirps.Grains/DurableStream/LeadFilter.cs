@@ -12,44 +12,52 @@ internal sealed class LeadFilter(IServiceProvider services) : IOutgoingGrainCall
     private DurableAdapter Adapter => field ??= (DurableAdapter)services.GetRequiredKeyedService<IQueueAdapterFactory>(ChirpsStreams.DurableProvider);
 
     /// <summary>Handles a call to an agent. The application's <c>SubscribeAsync</c> or <c>UnsubscribeAsync</c> still waits for it.</summary>
-    public Task CallAgentAsync(IIncomingGrainCallContext context)
+    public async Task CallAgentAsync(IIncomingGrainCallContext context)
     {
         var (stream, subscription) = (context.Argument<QualifiedStreamId>().StreamId, context.Argument<GuidId>()!.Guid);
         if (context.MethodName == "AddSubscriber")
         {
             Adapter.CacheOf(stream)?.Subscribed(stream, subscription, TokenlessStart.TakeLead());
+            await context.Invoke();
         }
         else
         {
+            // The agent closes the cursor first, which would otherwise hold its place.
+            await context.Invoke();
             Adapter.CacheOf(stream)?.Attach(stream, subscription, null);
         }
-
-        return context.Invoke();
     }
 
     public Task Invoke(IOutgoingGrainCallContext context)
     {
-        if (DurableCall.Of(context) is { Cursor: { Subscription: null } cursor })
+        if (DurableCall.Of(context) is { Cursor: { Subscriber: null } cursor } call)
         {
-            cursor.Identify(context.Argument<GuidId>()!.Guid);
+            cursor.Identify(SubscriberOf(context));
+            if (cursor.IsForOther(call.Item))
+            {
+                context.Result = null;
+                return Task.CompletedTask;
+            }
         }
 
         return context.MethodName == "GetSequenceToken" && LateClients.IsAgent(context.SourceId) && Orleans.MissingForDurable is null ? AskAsync(context) : context.Invoke();
     }
 
+    private static DurableSubscriber SubscriberOf(IOutgoingGrainCallContext context) => new(context.Argument<GuidId>()!.Guid, context.TargetId);
+
     /// <summary>A subscriber without a position accepts deliveries from any.</summary>
     private async Task AskAsync(IOutgoingGrainCallContext context)
     {
-        var subscription = context.Argument<GuidId>()!.Guid;
+        var subscriber = SubscriberOf(context); // the call clears its arguments
         await context.Invoke();
-        if (context.Result is null && Adapter.Caches.Select(cache => cache.TokenOf(subscription)).FirstOrDefault(static token => token is not null) is { } start)
+        if (context.Result is null && Adapter.Caches.Select(cache => cache.TokenOf(subscriber.Subscription)).FirstOrDefault(static token => token is not null) is { } start)
         {
             context.Result = Orleans.HandshakeAt.Call(start);
         }
 
         if (context.Result is { } handshake && Orleans.TokenOf.Call(handshake) is DurableToken position)
         {
-            Orleans.SetToken.Call(handshake, position.For(subscription));
+            Orleans.SetToken.Call(handshake, position.For(subscriber));
         }
     }
 }

@@ -14,17 +14,24 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
     public const int StoredMax = 1000;
 
     private const int RequestsMax = 16;
+
+    /// <summary>The period is this many times the duration of a run, so that hundreds of leads do not keep the store busy.</summary>
+    private const int PeriodPerRunTime = 10;
+    private const int PeriodMillisecondsMax = 15_000;
+
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<Guid, Lead> _leads = [];
     private readonly Dictionary<StreamId, ChannelPlace> _shared = [];
     private Task _storing = Task.CompletedTask;
+    private long _dueAt;
 
     /// <summary>Takes the leads of a channel that this silo begins to read, and where its other subscriptions begin at the earliest.</summary>
     public async Task LoadAsync(IChannelStore store, ChannelSummary channel, IReadOnlyList<ReaderRecord> records, ulong[] begin, CancellationToken cancellationToken)
     {
-        var (stream, readers) = (ChirpsStreams.Durable(channel.Name), options.ClusterReaders());
+        // A cluster that has not read the channel continues another one of its service.
+        var (stream, readers) = (ChirpsStreams.Durable(channel.Name), options.HasRead(records) ? options.ClusterReaders() : AllReaders());
         Forget(stream);
 
         // An implicit subscription has the same id in every cluster.
@@ -72,11 +79,11 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
         }
     }
 
-    public bool HasCursor(Guid subscription)
+    public DurableCursor? CursorOf(Guid subscription)
     {
         lock (_gate)
         {
-            return _leads.GetValueOrDefault(subscription)?.Cursor is not null;
+            return _leads.GetValueOrDefault(subscription)?.Cursor;
         }
     }
 
@@ -97,7 +104,9 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
     {
         lock (_gate)
         {
-            return _leads.GetValueOrDefault(subscription) is { Cursor: null, Stored: { } stored } lead && SharedOf(lead).IsBehind(stored) ? DurableToken.Resume(lead.Names[0]) : null;
+            return _leads.GetValueOrDefault(subscription) is { Cursor: null, Stored: { } stored } lead && SharedOf(lead).IsBehind(stored)
+                ? DurableToken.Resume(lead.Names[0], otherwise: SharedOf(lead).Positions)
+                : null;
         }
     }
 
@@ -111,7 +120,7 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
 
     /// <summary>Starts to store the changes, unless that is still running. Many leads must not delay other progress. One call at a time.</summary>
     /// <returns>A completed task, with the exception of the previous run if it had one.</returns>
-    public Task BeginStoreAsync() => _storing.IsCompleted ? Interlocked.Exchange(ref _storing, StoreAsync(isLast: false)) : Task.CompletedTask;
+    public Task BeginStoreAsync() => _storing.IsCompleted && Environment.TickCount64 >= _dueAt ? Interlocked.Exchange(ref _storing, StoreAndPauseAsync()) : Task.CompletedTask;
 
     /// <summary>Makes the last attempt, for a limited time.</summary>
     public async Task EndAsync()
@@ -134,15 +143,24 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
         return lead.Stream == stream ? lead : null;
     }
 
-    /// <summary>The lead of an implicit subscription must be found by whichever silo starts first.</summary>
+    private string[] AllReaders() => options.ServiceReader is { } service ? [.. options.ClusterReaders(), service] : options.ClusterReaders();
+
+    /// <summary>The lead of an implicit subscription must be found by whichever silo starts first, also one of the next cluster.</summary>
     private string[] NamesOf(Guid subscription, string[] readers) => Array.ConvertAll(isImplicit(subscription) ? readers : readers[..1], reader => DurableChannels.LeadOf(subscription, reader));
 
+    private async Task StoreAndPauseAsync()
+    {
+        var started = Environment.TickCount64;
+        await StoreAsync(isLast: false);
+        _dueAt = started + Math.Min(PeriodPerRunTime * (Environment.TickCount64 - started), PeriodMillisecondsMax);
+    }
+
     private Task StoreAsync(bool isLast) => Parallel.ForEachAsync(TakeChanges(isLast), new ParallelOptions { MaxDegreeOfParallelism = RequestsMax }, async (change, _)
-        => await options.Source.TryAsync(store => change.Place is null ? RemoveAsync(store, change.Lead) : WriteAsync(store, change.Id, change.Lead, change.Place), _timeout));
+        => await options.Source.TryAsync(store => change.Place is null ? RemoveAsync(store, change.Id, change.Lead) : WriteAsync(store, change.Id, change.Lead, change.Place), _timeout));
 
     private List<(Guid Id, Lead Lead, ChannelPlace? Place)> TakeChanges(bool isLast)
     {
-        var readers = options.ClusterReaders();
+        var readers = AllReaders();
         lock (_gate)
         {
             List<(Guid, Lead, ChannelPlace?)> changes = [];
@@ -173,7 +191,7 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
 
     private async Task WriteAsync(IChannelStore store, Guid subscription, Lead lead, ChannelPlace place)
     {
-        var (channel, names) = (lead.Stream.GetKeyAsString()!, NamesOf(subscription, options.ClusterReaders()));
+        var (channel, names) = (lead.Stream.GetKeyAsString()!, NamesOf(subscription, AllReaders()));
         string[] former;
         ChannelPlace? before;
         lock (_gate)
@@ -190,9 +208,10 @@ internal sealed class Leads(DurableStreamOptions options, Func<Guid, bool> isImp
         }
     }
 
-    private async Task RemoveAsync(IChannelStore store, Lead lead)
+    private async Task RemoveAsync(IChannelStore store, Guid subscription, Lead lead)
     {
-        await RemoveAsync(store, lead.Stream, lead.Names);
+        // A cluster that has its own lead has not loaded that of its service.
+        await RemoveAsync(store, lead.Stream, [.. lead.Names.Union(isImplicit(subscription) ? NamesOf(subscription, AllReaders()) : [])]);
         lock (_gate)
         {
             lead.Clear();

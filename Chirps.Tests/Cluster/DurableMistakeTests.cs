@@ -44,9 +44,10 @@ public sealed class DurableMistakeTests
 
     [Fact]
     [Trait("Group", "waits")]
-    public async Task An_implicit_subscriber_continues_after_its_token_and_is_not_activated_for_reserved_channels()
+    public async Task An_implicit_subscriber_continues_after_its_token_and_is_not_activated_for_the_channels_of_Chirps()
     {
         await using var cluster = await StartAsync<ShortLivedListener>();
+        await cluster.PublishAsync(StreamId.Create("deposits", "ann"), 1);
 
         foreach (var number in Enumerable.Range(0, 5))
         {
@@ -56,6 +57,7 @@ public sealed class DurableMistakeTests
 
         Assert.NotNull(await cluster.Channels.FindAsync(DurableChannels.Broadcast));
         Assert.DoesNotContain(_activated, DurableChannels.IsReserved);
+        Assert.DoesNotContain(cluster.Channel, _activated);
     }
 
     [Fact]

@@ -1,9 +1,12 @@
 using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Tests.Node;
 using Chirps.Tests.StreamProvider;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
+using Orleans.Streams;
 using static Chirps.Tests.Cluster.StoredRewindTests;
 
 namespace Chirps.Tests.Cluster;
@@ -12,7 +15,7 @@ namespace Chirps.Tests.Cluster;
 [Trait("Group", "waits")]
 public sealed class ResendTests : IAsyncLifetime
 {
-    private static readonly string[] _readers = ["consume", "share", "resume", "none", "beginning"];
+    private static readonly string[] _readers = ["consume", "share", "resume", "none", "beginning", "client", "client-2"];
 
     private readonly StreamCluster _cluster;
     private readonly List<IAsyncDisposable> _consumers = [];
@@ -25,7 +28,7 @@ public sealed class ResendTests : IAsyncLifetime
         Silos = 1,
         HasEvents = false,
         Node = static options => options.Backends.Iggy.StreamRetry.AttemptsMax = 1,
-        Configure = silo => silo.AddOutgoingGrainCallFilter(HoldAsync),
+        Configure = silo => StreamCluster.Without<DurableListener>(silo.AddOutgoingGrainCallFilter(HoldAsync)),
     };
 
     private IServiceProvider Silo => _cluster.Orleans.Silos[0].ServiceProvider;
@@ -44,6 +47,7 @@ public sealed class ResendTests : IAsyncLifetime
     [InlineData("resume")]
     [InlineData("none")]
     [InlineData("beginning")]
+    [InlineData("client")]
     [Expects(LogEvent.StreamDeadLetter, LogEvent.ConsumerGaveUp, "Orleans.Streams")]
     public async Task A_resent_message_reaches_only_the_reader_that_failed(string failing)
     {
@@ -93,16 +97,92 @@ public sealed class ResendTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.StreamDeadLetter, "Orleans.Streams")]
-    public async Task A_subscription_without_a_name_gets_the_dead_letter_of_one_that_has_ended()
+    public async Task A_grain_that_has_subscribed_again_gets_its_message_and_other_grains_do_not()
     {
-        await ReadAsync("none");
+        await Task.WhenAll(ReadAsync("none"), ReadAsync("other"));
         await FailAsync("none", () => PublishAsync(_cluster, 1));
         await Archivist(_cluster, "none").Unsubscribe();
-        await Archivist(_cluster, "successor").Subscribe(null);
+        await ReadAsync("none");
 
         await _cluster.Channels.ResendAsync("orders.dead");
+        await PublishAsync(_cluster, 2);
 
-        await _cluster.Ledger.Of("successor").AssertGetsAsync(1);
+        await _cluster.Ledger.Of("none").AssertGetsAsync(1, 2);
+        await _cluster.Ledger.Of("other").AssertGetsAsync(1, 2);
+    }
+
+    [Fact]
+    [Expects(LogEvent.StreamDeadLetter, "Orleans.Streams")]
+    public async Task The_message_of_a_client_that_has_ended_goes_to_the_other_clients_and_to_no_grain()
+    {
+        await ReadAsync("none");
+        var ended = await SubscribeClientAsync("client");
+        await FailAsync("client", () => PublishAsync(_cluster, 1));
+        await ended.UnsubscribeAsync();
+        await SubscribeClientAsync("successor");
+
+        await _cluster.Channels.ResendAsync("orders.dead");
+        await PublishAsync(_cluster, 2);
+
+        await _cluster.Ledger.Of("successor").AssertGetsAsync(1, 2);
+        await _cluster.Ledger.Of("none").AssertGetsAsync(1, 2);
+    }
+
+    [Fact]
+    [Expects(LogEvent.StreamDeadLetter, "Orleans.Streams")]
+    public async Task A_resend_for_a_grain_is_refused_while_its_silos_are_stopped()
+    {
+        await using var silos = new StreamCluster { Silos = 1, Beside = _cluster, HasEvents = false, Node = _cluster.Node };
+        await Stream("other").OnNextAsync(DurableCluster.Entry(0));
+        await silos.InitializeAsync();
+        await Archivist(silos, "none").Subscribe(null);
+        await Task.WhenAll(silos.Ledger.Of("none").FailAt(1), PublishAsync(silos, 1));
+        await MeshFixture.Eventually("it is a dead letter", async () => (await _cluster.Channels.FindAsync("orders.dead"))?.Messages == 1);
+        await silos.StopAsync();
+        await MeshFixture.Eventually("the silo has left", () => Silo.GetRequiredService<IMesh>().Members.Any(static member => member.State == MemberState.Left));
+
+        var refusal = await Assert.ThrowsAsync<ChannelException>(() => _cluster.Channels.ResendAsync("orders.dead"));
+
+        Assert.Contains("Start the silos", refusal.Message, StringComparison.Ordinal);
+        silos.Ledger.Of("none").Handler = static _ => Task.CompletedTask;
+        await silos.InitializeAsync();
+        await Archivist(silos, "none").Subscribe(null);
+        Assert.Equal(1, await silos.Channels.ResendAsync("orders.dead"));
+        await silos.Ledger.Of("none").AssertGetsAsync(1);
+    }
+
+    [Fact]
+    [Expects(LogEvent.StreamDeadLetter, "Orleans")]
+    public async Task An_implicit_subscriber_passes_over_the_message_of_another_grain_right_after_a_restart()
+    {
+        await using var silos = new StreamCluster { Silos = 1, Beside = _cluster, HasEvents = false, Node = _cluster.Node };
+        silos.Configure = static silo => silo.Services.AddSingleton<IGrainPropertiesProvider, ImplicitBinding<ChannelArchivist>>();
+        await Stream("other").OnNextAsync(DurableCluster.Entry(0));
+        await silos.InitializeAsync();
+        await ReadAsync("none");
+        await FailAsync("none", () => PublishAsync(silos, 1));
+        await silos.Ledger.Of("orders").AssertGetsAsync(1);
+        await silos.StopAsync();
+
+        await _cluster.Channels.ResendAsync("orders.dead");
+        await PublishAsync(_cluster, 2);
+        await silos.InitializeAsync();
+
+        await silos.Ledger.Of("orders").AssertGetsAsync(1, 2);
+    }
+
+    [Fact]
+    public async Task A_reader_that_has_become_a_group_is_listed_once()
+    {
+        await Archivist(_cluster, "billing").Subscribe(DurableToken.Resume("billing"));
+        await PublishAsync(_cluster, 1);
+        await MeshFixture.Eventually("the reader has finished", async () => await _cluster.Channels.LagAsync("orders") is [{ Lag: 0 }]);
+        await Archivist(_cluster, "billing").Unsubscribe();
+
+        await Archivist(_cluster, "billing").Subscribe(DurableToken.Share("billing"));
+        await PublishAsync(_cluster, 2);
+
+        await MeshFixture.Eventually("only the group is listed", async () => await _cluster.Channels.LagAsync("orders") is [{ IsGroup: true, Lag: 0 }]);
     }
 
     [Fact]
@@ -144,12 +224,22 @@ public sealed class ResendTests : IAsyncLifetime
         await context.Invoke();
     }
 
+    private IAsyncStream<DurableEntry> Stream(string channel) => _cluster.Stream<DurableEntry>(ChirpsStreams.Durable(channel), ChirpsStreams.DurableProvider);
+
+    private Task<StreamSubscriptionHandle<DurableEntry>> SubscribeClientAsync(string name)
+        => Stream("orders").SubscribeAsync((order, token) => _cluster.Ledger.Of(name).OnNextAsync(order.Payload.Span[0], token));
+
     private Task ReadAsync(string reader)
     {
         if (reader == "consume")
         {
             Consume("orders", reader);
             return Task.CompletedTask;
+        }
+
+        if (reader.StartsWith("client", StringComparison.Ordinal))
+        {
+            return SubscribeClientAsync(reader);
         }
 
         return Archivist(_cluster, reader).Subscribe(reader switch

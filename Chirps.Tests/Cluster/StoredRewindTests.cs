@@ -148,3 +148,10 @@ public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscri
 
     private Task HandleAsync(DurableEntry order, StreamSequenceToken? token) => ledger.Of(this.GetPrimaryKeyString()).OnNextAsync(order.Payload.Span[0], token);
 }
+
+/// <summary>With an <see cref="ImplicitBinding{TGrain}"/>, it gets every channel, and passes no token.</summary>
+public sealed class ChannelArchivist(Ledger ledger) : Grain, IGrainWithStringKey, IStreamSubscriptionObserver
+{
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory)
+        => handleFactory.Create<DurableEntry>().ResumeAsync((order, token) => ledger.Of(handleFactory.StreamId).OnNextAsync(order.Payload.Span[0], token));
+}

@@ -5,6 +5,7 @@ using Chirps.Iggy.Channels;
 using Chirps.Tests.Node;
 using Chirps.Tests.StreamProvider;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
 using Orleans.Providers;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
@@ -19,6 +20,9 @@ public sealed class TokenlessTests
     /// <summary>The grains, by key, whose answer to a pulling agent waits.</summary>
     private readonly ConcurrentDictionary<string, (TaskCompletionSource Asked, TaskCompletionSource Answer)> _held = new();
 
+    /// <summary>The cursor of the last delivery to each grain.</summary>
+    private readonly ConcurrentDictionary<string, DurableCursor> _cursors = new();
+
     [Fact]
     [Expects("Orleans")]
     public async Task Each_continues_at_its_own_position_after_a_restart()
@@ -26,7 +30,7 @@ public sealed class TokenlessTests
         await using var cluster = await StartAsync();
         await FallBehindAsync(cluster);
         await Archivist(cluster, "new").Subscribe(null);
-        await MeshFixture.Eventually("a crash would keep the three positions ahead, with that of the implicit subscription", async () => await CountLeadsAsync(cluster) == 3);
+        await MeshFixture.Eventually("a crash would keep both positions ahead, and the implicit one for silo and service", async () => await CountLeadsAsync(cluster) == 4);
 
         await RestartAsync(cluster);
 
@@ -144,11 +148,11 @@ public sealed class TokenlessTests
     {
         await using var cluster = await StartAsync();
         await FallBehindAsync(cluster);
-        await MeshFixture.Eventually("the quick and the implicit one have a position", async () => await CountLeadsAsync(cluster) == 2);
+        await MeshFixture.Eventually("the quick one has a position, and the implicit one has it for silo and service", async () => await CountLeadsAsync(cluster) == 3);
 
         await cluster.Orleans.StartAdditionalSiloAsync();
 
-        await MeshFixture.Eventually("the implicit one has a position for each silo", async () => await CountLeadsAsync(cluster) == 3);
+        await MeshFixture.Eventually("the implicit one has a position for each silo", async () => await CountLeadsAsync(cluster) == 4);
     }
 
     [Fact]
@@ -208,6 +212,51 @@ public sealed class TokenlessTests
         await MeshFixture.Eventually("all share one position", async () => await CountLeadsAsync(cluster) == 0);
     }
 
+    /// <summary>A stopping agent closes hundreds of cursors in a loop, which no test can interrupt, while progress is still stored.</summary>
+    [Fact]
+    [Expects("Orleans")]
+    public async Task The_slowest_misses_nothing_if_its_cursor_is_closed_long_before_the_others()
+    {
+        await using var cluster = await StartAsync();
+        await FallBehindAsync(cluster);
+
+        CachesOf(cluster).Single(static cache => cache.Backlogs.ContainsKey(ChirpsStreams.Durable("orders"))).Forget(_cursors["slow"]);
+        foreach (var check in Enumerable.Range(3, 4))
+        {
+            await CreateAsync(cluster, $"sign-{check}");
+        }
+
+        await RestartAsync(cluster);
+
+        await MeshFixture.Eventually("it has the new message", () => cluster.Ledger.Of("slow").Items.Contains(7));
+        Assert.Equal([4, 5, 6, 7], cluster.Ledger.Of("slow").Items);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task An_implicit_subscriber_keeps_its_own_position_in_a_cluster_with_new_names()
+    {
+        await using var store = new StreamCluster { Silos = 1, ServiceId = "shop", Configure = StreamCluster.Without<DurableListener> };
+        await using var cluster = new StreamCluster
+        {
+            Silos = 1,
+            Beside = store,
+            Configure = StreamCluster.NewPubSubStore("PubSubStore") + (static silo => silo.Services.AddSingleton<IGrainPropertiesProvider, ImplicitBinding<ChannelArchivist>>()),
+        };
+        await store.InitializeAsync();
+        await CreateAsync(store, "sign-0");
+        await cluster.InitializeAsync();
+        await FallBehindAsync(cluster);
+        await cluster.Ledger.Of("orders").AssertGetsAsync(4, 5, 6);
+
+        cluster.Prefix = "green";
+        await RestartAsync(cluster);
+
+        await MeshFixture.Eventually("both have the new message", () => cluster.Ledger.Of("slow").Items.Contains(7) && cluster.Ledger.Of("orders").Items.Contains(7));
+        Assert.Equal([4, 5, 6, 7], cluster.Ledger.Of("orders").Items);
+        await MeshFixture.Eventually("the former silo counts for no lag", async () => (await store.Channels.LagAsync("orders")) is [{ Consumer: "chirps.stream.green0", Lag: 0 }]);
+    }
+
     private static async Task CommandAsync(StreamCluster cluster, PersistentStreamProviderCommand command)
         => await ((IControllable)cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IStreamProvider>(ChirpsStreams.DurableProvider)).ExecuteCommand((int)command, null);
 
@@ -215,11 +264,13 @@ public sealed class TokenlessTests
     private static async Task CreateAsync(StreamCluster cluster, string channel)
     {
         var stream = ChirpsStreams.Durable(channel);
-        var silos = cluster.Orleans.Silos.Select(static silo => silo.ServiceProvider).ToArray();
-        await silos[0].GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(stream).OnNextAsync(new DurableEntry(new byte[1]));
-        await MeshFixture.Eventually("the channel is found", () => silos
-            .SelectMany(static silo => ((DurableAdapter)silo.GetRequiredKeyedService<IQueueAdapterFactory>(ChirpsStreams.DurableProvider)).Caches).Any(cache => cache.Backlogs.ContainsKey(stream)));
+        var client = cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>();
+        await client.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(stream).OnNextAsync(new DurableEntry(new byte[1]));
+        await MeshFixture.Eventually("the channel is found", () => CachesOf(cluster).Any(cache => cache.Backlogs.ContainsKey(stream)));
     }
+
+    private static IEnumerable<DurableCache> CachesOf(StreamCluster cluster)
+        => cluster.Orleans.Silos.SelectMany(static silo => ((DurableAdapter)silo.ServiceProvider.GetRequiredKeyedService<IQueueAdapterFactory>(ChirpsStreams.DurableProvider)).Caches);
 
     private static async Task FallBehindAsync(StreamCluster cluster)
     {
@@ -259,6 +310,11 @@ public sealed class TokenlessTests
 
     private async Task HoldAsync(IOutgoingGrainCallContext context)
     {
+        if (DurableCall.Of(context)?.Cursor is { } cursor)
+        {
+            _cursors[context.TargetId.Key.ToString()] = cursor;
+        }
+
         await context.Invoke();
         if (context.MethodName == "GetSequenceToken" && _held.TryGetValue(context.TargetId.Key.ToString(), out var held))
         {

@@ -3,16 +3,36 @@ using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
+using Chirps.Tests.Fakes;
 using Chirps.Tests.Iggy;
+using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests.Hosting;
 
 [Trait("Group", "waits")]
 [Trait(TestServer.Trait, "Iggy")]
-public sealed class IggySteeringTests : SteeringTests;
+public sealed class IggySteeringTests : SteeringTests
+{
+    [Fact]
+    [Expects(LogEvent.GroupStartNotStored, LogEvent.ServerConnectFailed)]
+    public async Task A_member_warns_if_it_stops_before_it_could_store_that_its_group_begins_at_the_end()
+    {
+        await using var hosts = new MeshHosts();
+        var log = new WarningLog();
+        var host = await hosts.StartHostAsync(
+            "job",
+            services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(log)),
+            static options => options.Backends.Iggy.Url = $"iggy://user:secret@{MeshFixture.ReservedAddress()}");
+
+        await host.Services.GetRequiredService<IMesh>().Consume<int>("jobs", "nightly", static (_, _, _) => default, new ConsumeOptions { Start = ConsumeStart.End }).DisposeAsync();
+
+        Assert.Equal(1, log.Count(LogEvent.GroupStartNotStored));
+    }
+}
 
 /// <summary>The start, pause and move of a group, and added partitions. The commands run on another node than the consumer.</summary>
 public abstract class SteeringTests : IAsyncLifetime

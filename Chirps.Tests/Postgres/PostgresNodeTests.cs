@@ -80,6 +80,24 @@ public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_subscription_of_a_stream_needs_no_polls_to_learn_of_messages_in_idle_partitions()
+    {
+        var silo = _hosts.Build("a", HostKind.Silo);
+        await silo.StartAsync();
+        var (mesh, server) = (silo.Services.GetRequiredService<IMesh>(), silo.Services.GetRequiredService<Chirps.Grains.DurableStream.DurableStreamOptions>().Server);
+        await MeshFixture.Eventually("the channel exists", async () => (await mesh.PublishAsync("orders", 0, new SendOptions(OrderingKey: "0"))).Outcome == SendOutcome.Persisted);
+        await using var feed = new ChannelFeed(server, "orders", new ChannelStart(), new ChannelFeedOptions { PollInterval = TimeSpan.FromHours(1) });
+
+        foreach (var number in Enumerable.Range(1, 20))
+        {
+            Assert.Equal($"{number - 1}", (await feed.TakeAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout)).Header.OrderingKey);
+            await mesh.PublishAsync("orders", number, new SendOptions(OrderingKey: $"{number}"));
+        }
+
+        await silo.StopAsync();
+    }
+
+    [Fact]
     [Expects(LogEvent.PostgresUnavailable)]
     public async Task The_publish_of_a_stream_outlasts_an_ended_session()
     {

@@ -1,5 +1,6 @@
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
+using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Postgres;
 using Chirps.Tests.Iggy.Embedded;
@@ -253,13 +254,36 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
         await using var kit = await StoreKit.OpenAsync(Settings() with { ConnectionsMax = 3 });
         var release = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         var holding = kit.Store.Database.RunAsync(new Statement("select 1"), _ => release.Task, default, _none);
-        Task<List<string>>[] reads = [.. Enumerable.Range(0, 20).Select(_ => kit.AllAsync())];
+        Task<PolledMessages>[] reads = [.. Enumerable.Range(1, 20).Select(count => kit.Store.FindAsync(Channel, 0, Seek.Oldest, count, _none))];
         var appending = kit.AppendAsync(0, 1);
 
         release.SetResult(true);
 
         await Task.WhenAll(holding, appending);
         Assert.Single(await Task.WhenAll(reads), static read => read.Count == 0);
+    }
+
+    [Fact]
+    public async Task Equal_reads_that_wait_share_one_statement_and_each_gets_its_own_messages()
+    {
+        await using var kit = await StoreKit.OpenAsync(Settings() with { ConnectionsMax = 3 });
+        await kit.AppendAsync(0, 2);
+        await _server.ScalarAsync<bool>($"""
+            create sequence {_schema}.calls;
+            alter function {_schema}.end_of rename to uncounted_end_of;
+            create function {_schema}.end_of(bytea, bytea, int) returns {_schema}.ends language plpgsql
+            as 'begin perform nextval(''{_schema}.calls''); return {_schema}.uncounted_end_of($1, $2, $3); end';
+            select true
+            """);
+        var release = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var holding = kit.Store.Database.RunAsync(new Statement("select 1"), _ => release.Task, default, _none);
+        Task<List<string>>[] reads = [.. Enumerable.Range(0, 100).Select(_ => kit.AllAsync())];
+
+        release.SetResult(true);
+
+        await holding;
+        Assert.All(await Task.WhenAll(reads), static read => Assert.Equal(2, read.Count));
+        Assert.Equal(2, await _server.ScalarAsync<long>($"select last_value from {_schema}.calls"));
     }
 
     private DatabaseSettings Settings() => StoreKit.SettingsOf(_server.ConnectionString, _schema);

@@ -1,3 +1,4 @@
+using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Iggy.Client;
@@ -54,6 +55,15 @@ public sealed class PolledMessages : IDisposable
 
     /// <summary>Returns an empty result that did not come from a server.</summary>
     internal static PolledMessages None(uint partition) => new(partition);
+
+    /// <summary>Returns the same messages in another buffer.</summary>
+    internal PolledMessages Copy()
+    {
+        var bytes = FramePool.Rent(Bytes);
+        _response.Payload.CopyTo(bytes);
+        var reply = new PollReply { Partition = Partition, CurrentOffset = CurrentOffset, Count = (uint)Count, Layout = _layout };
+        return new PolledMessages(new ResponseLease(_response.Dialect, _response.Status, bytes, 0, Bytes), reply);
+    }
 
     /// <summary>Returns the receive buffer to the pool.</summary>
     public void Dispose()

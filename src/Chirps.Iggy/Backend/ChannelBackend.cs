@@ -100,6 +100,9 @@ internal sealed class ChannelBackend(
     /// <summary>The known members, including this node.</summary>
     internal IEnumerable<MemberId> Members => node.Membership.Members.Select(member => member.Id);
 
+    /// <summary>The members that have died or left.</summary>
+    internal IEnumerable<MemberId> GoneMembers => node.Membership.Members.Where(static member => member.Status is MemberStatus.Dead or MemberStatus.Left).Select(static member => member.Id);
+
     /// <summary>The current status of the server and the outbox.</summary>
     internal DurableStatus Status
     {

@@ -32,12 +32,15 @@ internal sealed class ChannelReports(IChannelStore store, ChannelState channel)
     public async Task<IReadOnlyList<ConsumerLag>> LagOfNamedAsync(IReadOnlyList<string> names, CancellationToken cancellationToken)
     {
         var lags = await LagAsync(names, cancellationToken).ConfigureAwait(false);
-        var recorded = lags.All(HasProgress) ? [] : await LagOfAllAsync([], cancellationToken).ConfigureAwait(false);
+        var recorded = lags.All(HasProgress) ? [] : await LagOfAllAsync([], [], cancellationToken).ConfigureAwait(false);
         return [.. lags.Select(lag => recorded.FirstOrDefault(one => one.IsGroup && one.Consumer == lag.Consumer && !HasProgress(lag), lag))];
     }
 
     /// <summary>Returns the lag of the members' readers that have progress or own this inbox, and of all recorded readers and groups.</summary>
-    public async Task<IReadOnlyList<ConsumerLag>> LagOfAllAsync(IEnumerable<MemberId> members, CancellationToken cancellationToken)
+    /// <param name="members">All members.</param>
+    /// <param name="gone">Those that have died or left.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public async Task<IReadOnlyList<ConsumerLag>> LagOfAllAsync(IEnumerable<MemberId> members, IEnumerable<MemberId> gone, CancellationToken cancellationToken)
     {
         string[] ofMembers = [.. members.SelectMany(static member => new[] { DurableChannels.ReaderOf(member), DurableChannels.SiloPrefix + member })];
         var records = (await store.ListReadersAsync(Name, cancellationToken).ConfigureAwait(false)).Where(static record => record.Kind != ReaderKind.Unlisted).ToArray();
@@ -51,8 +54,15 @@ internal sealed class ChannelReports(IChannelStore store, ChannelState channel)
             lags.Add(lag with { Consumer = record.Name, IsGroup = isGroup });
         }
 
-        return lags;
+        var formerSilos = gone.Select(static member => DurableChannels.SiloPrefix + member).ToHashSet();
+        var liveSilos = lags.FindAll(lag => lag.Consumer.StartsWith(DurableChannels.SiloPrefix, StringComparison.Ordinal) && !formerSilos.Contains(lag.Consumer));
+        var groups = lags.Where(static lag => lag.IsGroup).ToLookup(static group => group.Consumer);
+        return lags.FindAll(lag => lag.IsGroup || !IsContinued(lag, formerSilos.Contains(lag.Consumer) ? liveSilos : groups[lag.Consumer]));
     }
+
+    /// <summary>A silo continues the reader of a former one, and a group the reader with its name. The progress that stays behind is no lag.</summary>
+    private static bool IsContinued(ConsumerLag reader, IEnumerable<ConsumerLag> successors)
+        => successors.Any(successor => HasProgress(successor) && successor.Partitions.Zip(reader.Partitions).All(static pair => pair.First.Lag <= pair.Second.Lag));
 
     private static bool HasProgress(ConsumerLag lag) => lag.Partitions.Any(static partition => partition.StoredOffset is not null);
 

@@ -56,7 +56,8 @@ internal sealed partial class MeshChannels
         return DiscoverAndRequestAsync(async (backend, store) =>
         {
             var reports = new ChannelReports(store, await store.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel));
-            return await (consumers is { Count: > 0 } ? reports.LagOfNamedAsync(consumers, cancellationToken) : reports.LagOfAllAsync(backend.Members, cancellationToken)).ConfigureAwait(false);
+            var measuring = consumers is { Count: > 0 } ? reports.LagOfNamedAsync(consumers, cancellationToken) : reports.LagOfAllAsync(backend.Members, backend.GoneMembers, cancellationToken);
+            return await measuring.ConfigureAwait(false);
         }, cancellationToken);
     }
 

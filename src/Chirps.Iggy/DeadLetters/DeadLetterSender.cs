@@ -23,6 +23,7 @@ internal static class DeadLetterSender
     {
         var state = await store.DescribeAsync(channel, ExactEnds.All, cancellationToken).ConfigureAwait(false) ?? throw MeshChannels.UnknownChannel(channel);
         var sent = 0;
+        var hasSilos = new Lazy<Task<bool>>(() => MayHaveSilosAsync(backend, store, channel[..^DurableChannels.DeadLetterSuffix.Length], cancellationToken));
         foreach (var partition in state.Partitions)
         {
             var stored = await store.LoadProgressAsync(channel, partition.Id, DurableChannels.Resender, cancellationToken).ConfigureAwait(false) ?? 0;
@@ -53,6 +54,14 @@ internal static class DeadLetterSender
                         continue;
                     }
 
+                    if (item.Dead is { } dead && dead.Target?.StartsWith(DurableChannels.UnnamedPrefix, StringComparison.Ordinal) == true && !await hasSilos.Value.ConfigureAwait(false))
+                    {
+                        throw new ChannelException(
+                            ChannelFault.Refused,
+                            $"{sent} messages were resent. The next one is for a stream subscription without a name, which would miss it, because the silos that read {dead.Channel} have stopped. "
+                                + "Start the silos and their subscribers first");
+                    }
+
                     var result = await SendAsync(backend, header, item, id).ConfigureAwait(false);
                     if (result.Outcome is not (Outcome.Persisted or Outcome.Queued))
                     {
@@ -71,6 +80,14 @@ internal static class DeadLetterSender
         }
 
         return sent;
+    }
+
+    /// <summary>Returns <see langword="false"/> if members have read a channel for subscriptions without a token, and all of them are gone.</summary>
+    private static async Task<bool> MayHaveSilosAsync(ChannelBackend backend, IChannelStore store, string channel, CancellationToken cancellationToken)
+    {
+        var records = await store.ListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
+        var silos = backend.Members.IntersectBy(records.Select(static record => record.Name), static member => DurableChannels.SiloPrefix + member).ToArray();
+        return silos.Length == 0 || silos.Except(backend.GoneMembers).Any();
     }
 
     /// <summary>A dead letter of <c>chirps-durable</c> has no header of Chirps if another program has stored its message.</summary>

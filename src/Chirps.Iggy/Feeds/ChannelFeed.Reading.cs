@@ -9,6 +9,8 @@ namespace Chirps.Iggy.Channels;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ChannelFeed
 {
+    private static readonly TimeSpan _freeWaitTime = TimeSpan.FromMinutes(2);
+
     private readonly List<FeedPartition> _partitions = [];
     private volatile ChannelPlace? _begin;
     private ulong[] _next = []; // the next offset to request in each partition
@@ -57,13 +59,24 @@ public sealed partial class ChannelFeed
     /// <summary>Waits until the channel may have changed. Polls instead while a partition is behind or has failed, and where that is quicker and cheap.</summary>
     private Task WaitAsync(IChannelStore? store, long version, Task sharesChanged)
     {
-        var isPolled = store is null || (!store.Traits.ReportsChanges && _services.Channels.HasFewReaders(store)) || _hasFailed || Interlocked.Read(ref _behind) > 0;
+        var hasFreeWaits = store?.Traits.HasFreeWaits == true;
+        var isPolled = store is null || (!store.Traits.ReportsChanges && !hasFreeWaits && _services.Channels.HasFewReaders(store)) || _hasFailed || Interlocked.Read(ref _behind) > 0;
         List<Task> events = [sharesChanged];
         foreach (var (index, partition) in _partitions.Index())
         {
-            // The server answers a held poll with the next message itself, without a notice before.
-            if (store is not null && partition.Cursor is { IsBusy: true, IsDue: true } cursor && partition.End == _next[index] && cursor.HoldPoll(store, _next[index]) is { } held)
+            if (store is null || partition.Cursor is not { IsDue: true } cursor || partition.End != _next[index])
             {
+                continue;
+            }
+
+            if (hasFreeWaits && cursor.IsPollOverdue(store))
+            {
+                // Another wait would end at once, again and again if the channel was deleted.
+                isPolled = true;
+            }
+            else if ((hasFreeWaits || cursor.IsBusy) && cursor.HoldPoll(store, _next[index]) is { } held)
+            {
+                // The server answers a held poll with the next message itself, without a notice before.
                 events.Add(held);
             }
         }
@@ -125,7 +138,7 @@ public sealed partial class ChannelFeed
 
         while (_partitions.Count < _next.Length)
         {
-            _partitions.Add(new FeedPartition(_start.Group is null ? new PartitionCursor(_services, _channel, (uint)_partitions.Count) : null));
+            _partitions.Add(new FeedPartition(_start.Group is null ? new PartitionCursor(_services, _channel, (uint)_partitions.Count) { FreeWaitTime = _freeWaitTime } : null));
         }
 
         for (var index = 0; index < partitions.Count; index++)

@@ -169,6 +169,9 @@ public sealed partial class ChannelFeed : IAsyncDisposable
                 _items.Enqueue(item);
                 _ = Interlocked.Add(ref _waitingBytes, item.Bytes);
             }
+
+            // Or the lag would count these twice until the other partitions are read.
+            Count();
         }
 
         if (wasEmpty)

@@ -50,6 +50,9 @@ public static class DurableChannels
     /// <summary>The prefix of the consumer of a silo's subscriptions without a token, followed by the name of the node.</summary>
     internal const string SiloPrefix = "chirps.stream.";
 
+    /// <summary>The prefix of the names by which a resent dead letter finds a subscriber of <c>chirps-durable</c> that has no reader or group.</summary>
+    internal const string UnnamedPrefix = "chirps.unnamed/";
+
     /// <summary>The prefix of the names with which readers without a group count crashes.</summary>
     internal const string AttemptPrefix = "chirps.attempt/";
 

@@ -49,6 +49,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             OnIdle = (idle, partitions) => LogIdle(log, idle, settings.Group, settings.Channel, partitions),
             OldestRunning = OldestRunning,
             BeginsAt = settings.Start > now ? now : settings.Start,
+            BeginsNow = settings.Start > now,
         };
         _member.Start();
     }

@@ -53,6 +53,9 @@ internal sealed partial class GroupMember : IAsyncDisposable
     /// <summary>The time at which the group begins if it is new; <see langword="null"/> for the oldest message.</summary>
     public DateTimeOffset? BeginsAt { get; init; }
 
+    /// <summary>Whether that is the start of this member, so that a later one would choose another time.</summary>
+    public bool BeginsNow { get; init; }
+
     public string Channel => _member.Channel;
 
     /// <summary>Whether it creates the channel if that is missing.</summary>
@@ -96,7 +99,10 @@ internal sealed partial class GroupMember : IAsyncDisposable
         await _leaving.CancelAsync().ConfigureAwait(false);
         _changed.Raise();
         await _running.ConfigureAwait(false);
-        _services.Members.TryRemove(this, out _);
+        if (_services.Members.TryRemove(this, out _) && BeginsNow && !_hasRegistered && _services.Connection is null)
+        {
+            LogStartNotStored(_services.Log, _member.Group, _member.Channel);
+        }
     }
 
     private Task StartFollowing() => Task.Run(() => _services.GuardAsync("Following the grants of a group", FollowGrantsAsync, CancellationToken.None));
@@ -268,6 +274,9 @@ internal sealed partial class GroupMember : IAsyncDisposable
 
     [LoggerMessage(3285, LogLevel.Warning, "Group {Group} of channel {Channel} is paused, but its member on {Node} has an older version, and handles its messages")]
     private static partial void LogPauseIgnored(ILogger logger, string group, string channel, string node);
+
+    [LoggerMessage(3306, LogLevel.Warning, "This member of group {Group} of channel {Channel} stops before it has reached the store. If the group is new, it skips the messages until its next start")]
+    private static partial void LogStartNotStored(ILogger logger, string group, string channel);
 
     [LoggerMessage(3281, LogLevel.Information, "Group {Group} of channel {Channel} is paused. It gets no messages until you run chirps groups resume")]
     private static partial void LogPaused(ILogger logger, string group, string channel);

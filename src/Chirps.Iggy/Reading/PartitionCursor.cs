@@ -32,9 +32,13 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     private long _listVersion;
     private bool _hasLost; // whether the server has counted messages but returned none of them
     private bool _isCounted;
+    private volatile bool _hasWaitEnded; // since the last poll
 
     /// <summary>If set, the partition always counts as busy, and servers that hold no polls are polled at this interval.</summary>
     public TimeSpan? BusyPollInterval { get; init; }
+
+    /// <summary>If set, limits a free wait. It outlasts its cursor, which matters for readers that come and go.</summary>
+    public TimeSpan? FreeWaitTime { get; init; }
 
     /// <inheritdoc cref="ReadHistory.End"/>
     public ulong End => _history.End;
@@ -59,9 +63,10 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <summary>Whether the partition was checked on the current connection.</summary>
     public bool IsChecked(IChannelStore store) => _history.IsCheckedOn(store.Connection);
 
-    /// <summary>Whether to poll although the counts of the channel show nothing new. They may come from a replica that stays behind, and only a read begins a <see cref="ReadTrail"/>.</summary>
+    /// <summary>Whether to poll although the counts of the channel show nothing new. They may come from a replica that stays behind.</summary>
+    /// <remarks>A free wait begins at the last read, and only a read begins a <see cref="ReadTrail"/>.</remarks>
     public bool IsPollOverdue(IChannelStore store)
-        => (store.Traits.HasReplicas && Clock.GetElapsedTime(_answeredAt) >= _unpolledMax) || (store.Traits.ChecksEachRead && _answeredAt == 0 && Newest is not null);
+        => (store.Traits.HasReplicas && Clock.GetElapsedTime(_answeredAt) >= _unpolledMax) || (store.Traits.HasFreeWaits && (_answeredAt == 0 || _hasWaitEnded));
 
     /// <summary>Sets an end that is known from elsewhere, so that an empty answer before it is not believed.</summary>
     public void Expect(ulong end) => _history.End = end;
@@ -134,7 +139,7 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <exception cref="StoreException">The store failed, or can read nothing from the offset on.</exception>
     public async Task<PartitionAnswer> PollAsync(IChannelStore store, ulong from, int count, CancellationToken cancellationToken)
     {
-        _listVersion = services.Channels.Version;
+        (_listVersion, _hasWaitEnded) = (services.Channels.Version, false);
         var answer = await store.ReadAsync(_history, from, count, TakeHeld(store, from), cancellationToken).ConfigureAwait(false);
         _answeredAt = Clock.GetTimestamp();
         if (answer.IsRestart)
@@ -265,7 +270,8 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     {
         try
         {
-            return await store.WaitForMessageAsync(channel, partition, from, store.Traits.WaitTime ?? ChannelWatch.HoldTime).ConfigureAwait(false);
+            var time = store.Traits.HasFreeWaits ? FreeWaitTime ?? store.Traits.WaitTime : store.Traits.WaitTime;
+            return await store.WaitForMessageAsync(channel, partition, from, time ?? ChannelWatch.HoldTime).ConfigureAwait(false);
         }
         catch (Exception exception)
         {
@@ -284,6 +290,7 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
         }
         finally
         {
+            _hasWaitEnded = true;
             services.Channels.ReleasePoll();
         }
     }

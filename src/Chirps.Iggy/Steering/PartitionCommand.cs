@@ -54,7 +54,7 @@ internal sealed partial class PartitionCommand(ChannelBackend backend, IChannelS
 
     private async Task<string?> FindWaitingAsync(ChannelState state, CancellationToken cancellationToken)
     {
-        var readers = await new ChannelReports(store, state).LagOfAllAsync(backend.Members, cancellationToken).ConfigureAwait(false);
+        var readers = await new ChannelReports(store, state).LagOfAllAsync(backend.Members, backend.GoneMembers, cancellationToken).ConfigureAwait(false);
         return readers.MaxBy(static reader => reader.Lag) switch
         {
             { Lag: > 0 } slowest => $"'{slowest.Consumer}' has a lag of {slowest.Lag}",

@@ -28,4 +28,7 @@ internal readonly record struct StoreTraits
     public bool SortsIds { get; init; }
 
     public bool CanWait => WaitsMax > 0;
+
+    /// <summary>Whether a wait costs the store nothing, so that idle partitions need no polls.</summary>
+    public bool HasFreeWaits => WaitsMax == int.MaxValue;
 }

@@ -23,7 +23,7 @@ internal sealed partial record PostgresStore
             from chirps.channels c join chirps.ends e on e.cluster = c.cluster and e.channel = c.name where c.cluster = $1 and c.name = $2 order by e.number
             """,
             channel);
-        var rows = await RunAsync(describe, Rows.Each(ReadPartition), cancellationToken).ConfigureAwait(false);
+        var rows = await ShareAsync(_channelReads, describe, Rows.Each(ReadPartition), cancellationToken).ConfigureAwait(false);
         if (rows is not [var (created, retention, _), ..])
         {
             return null;
@@ -32,8 +32,8 @@ internal sealed partial record PostgresStore
         var (messages, bytes) = ((ulong)rows.Sum(static row => (long)row.Partition.Messages), (ulong)rows.Sum(static row => (long)row.Partition.SizeBytes));
         return new ChannelState(new ChannelSummary(channel, created, rows.Count, messages, bytes, retention), [.. rows.Select(static row => row.Partition)]);
 
-        static (ulong Created, TimeSpan Retention, PartitionSummary Partition) ReadPartition(NpgsqlDataReader row)
-            => (Number(row, 0), RetentionOf(row, 1), new PartitionSummary((uint)row.GetInt32(2), Number(row, 3), Number(row, 4), Number(row, 5)));
+        static ChannelRow ReadPartition(NpgsqlDataReader row)
+            => new(Number(row, 0), RetentionOf(row, 1), new PartitionSummary((uint)row.GetInt32(2), Number(row, 3), Number(row, 4), Number(row, 5)));
     }
 
     public async Task<IReadOnlyList<ChannelSummary>> ListAsync(CancellationToken cancellationToken)
@@ -93,4 +93,6 @@ internal sealed partial record PostgresStore
     private static ulong Number(NpgsqlDataReader row, int column) => (ulong)row.GetInt64(column);
 
     private static TimeSpan RetentionOf(NpgsqlDataReader row, int column) => row.GetInt64(column) is >= 0 and var microseconds ? TimeSpan.FromMicroseconds(microseconds) : TimeSpan.MaxValue;
+
+    private readonly record struct ChannelRow(ulong Created, TimeSpan Retention, PartitionSummary Partition);
 }

@@ -16,7 +16,7 @@ internal sealed partial record PostgresStore
             channel,
             (int)partition,
             Bytes(reader));
-        return await RunAsync(load, Rows.ValueAsync<long>, cancellationToken).ConfigureAwait(false) is > 0 and var done ? (ulong)done : null;
+        return await ShareAsync(_progressReads, load, Rows.ValueAsync<long>, cancellationToken).ConfigureAwait(false) is > 0 and var done ? (ulong)done : null;
     }
 
     public Task StoreProgressAsync(string channel, uint partition, string reader, ulong done, ReadMark? read, CancellationToken cancellationToken)

@@ -15,6 +15,9 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     private static readonly TimeSpan _waitTime = TimeSpan.FromMinutes(30);
 
     private readonly byte[] _cluster = Bytes(Database.Settings.Cluster);
+    private readonly SharedReads<ReadRows> _messageReads = new(static rows => rows with { Messages = rows.Messages.Copy() });
+    private readonly SharedReads<List<ChannelRow>> _channelReads = new(static rows => rows);
+    private readonly SharedReads<long> _progressReads = new(static done => done);
 
     public PartitionWaits Waits { get; } = new();
 
@@ -109,7 +112,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
             ? "select * from chirps.read($1, $2, $3, chirps.find_time($1, $2, $3, $4), $5, -1, 0, false)"
             : "select * from chirps.read($1, $2, $3, $4, $5, -1, 0, false)";
         var find = Read(sql, channel, (int)partition, seek.Kind == SeekKind.Newest ? -1 : Signed(seek.Value), count);
-        return (await RunAsync(find, rows => ReadRows.ReadAsync(rows, partition), cancellationToken).ConfigureAwait(false)).Messages;
+        return (await ShareAsync(_messageReads, find, rows => ReadRows.ReadAsync(rows, partition), cancellationToken).ConfigureAwait(false)).Messages;
     }
 
     public async Task<PolledMessages?> WaitForMessageAsync(string channel, uint partition, ulong from, TimeSpan time)
@@ -195,6 +198,10 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     private Task<T> RunAsync<T>(Statement statement, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
         => Database.RunAsync(statement, read, new AppendWait(Timeout, AwaitsConnection: true), cancellationToken);
 
+    /// <summary>A caller with its own timeout must not wait for that of another one.</summary>
+    private Task<T> ShareAsync<T>(SharedReads<T> shared, Statement statement, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
+        => Timeout is null ? shared.ReadAsync(statement, () => RunAsync(statement, read, CancellationToken.None), cancellationToken) : RunAsync(statement, read, cancellationToken);
+
     private void Changed(PartitionName partition, bool isQuiet = false)
     {
         Waits.Wake(partition);
@@ -207,7 +214,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     private Task<ReadRows> ReadAsync(string channel, uint partition, long from, int count, ReadMark? mark, bool withTrail, CancellationToken cancellationToken)
     {
         var read = Read("select * from chirps.read($1, $2, $3, $4, $5, $6, $7, $8)", channel, (int)partition, from, count, (long?)mark?.Offset ?? -1, (long?)mark?.StoredAt ?? 0, withTrail);
-        return RunAsync(read, rows => ReadRows.ReadAsync(rows, partition), cancellationToken);
+        return ShareAsync(_messageReads, read, rows => ReadRows.ReadAsync(rows, partition), cancellationToken);
     }
 
     /// <summary>Finds where a partition stops being the one that was read. Times cannot tell, because the clock of a new primary can be behind.</summary>
