@@ -149,7 +149,7 @@ public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscri
     private Task HandleAsync(DurableEntry order, StreamSequenceToken? token) => ledger.Of(this.GetPrimaryKeyString()).OnNextAsync(order.Payload.Span[0], token);
 }
 
-/// <summary>With an <see cref="ImplicitBinding{TGrain}"/>, it gets every channel, and passes no token.</summary>
+/// <summary>With an implicit binding, it gets every channel, and passes no token.</summary>
 public sealed class ChannelArchivist(Ledger ledger) : Grain, IGrainWithStringKey, IStreamSubscriptionObserver
 {
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory)

@@ -117,13 +117,17 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
     {
         await _kit.AppendAsync(0, 2);
         await Store.StoreProgressAsync(Channel, 0, "audit", 1, _none);
+        await Store.RegisterAsync(Channel, new ReaderRecord(ReaderKind.Named, "audit"), _none);
         await Store.EmptyAsync(Channel, _none);
         await _kit.AppendAsync(2, 1);
         await Store.DeleteAsync(Channel, _none);
 
         await Store.TrimAsync(_none);
 
-        Assert.Equal(0, await _server.ScalarAsync<long>($"select (select count(*) from {_schema}.messages) + (select count(*) from {_schema}.partitions)"));
+        foreach (var table in (string[])["messages", "partitions", "progress", "readers"])
+        {
+            Assert.Equal((table, 0), (table, await _server.ScalarAsync<long>($"select count(*) from {_schema}.{table}")));
+        }
     }
 
     [Theory]
@@ -214,6 +218,34 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
 
         Assert.Equal(["0", "1", "10", "11", "12"], await _kit.AllAsync());
         Assert.Equal(PartitionAnswer.Restart(0), await _kit.ReadAsync(history, 4));
+    }
+
+    [Theory]
+    [InlineData("partitions", "progress")]
+    [InlineData("channels", "readers")]
+    public async Task A_restore_beside_running_nodes_does_not_deadlock_with_their_statements(string first, string second)
+    {
+        var (dump, database) = (_server.PathOf(_schema), _server.Source);
+        await _server.RunProgramAsync("pg_dump", "--dbname", database, "--schema", _schema, "--format", "custom", "--file", dump);
+        await using var node = await _server.OpenAsync();
+        await node.ExecuteAsync($"begin; select from {_schema}.{first}", _none);
+
+        var restore = _server.RunProgramAsync("pg_restore", "--dbname", database, "--clean", "--exit-on-error", dump);
+        await _server.UntilAsync($"select exists (select from pg_locks where relation = '{_schema}.{first}'::regclass and mode = 'AccessExclusiveLock' and not granted)");
+        await node.ExecuteAsync($"select from {_schema}.{second}; commit", _none);
+
+        Assert.Null(await Record.ExceptionAsync(() => restore));
+    }
+
+    [Fact]
+    public async Task A_schema_is_not_used_until_its_restore_has_loaded_every_table()
+    {
+        await _server.ExecuteAsync($"alter table {_schema}.messages drop constraint messages_pkey");
+        await using var other = new StoreKit(Settings());
+
+        var failure = await Assert.ThrowsAsync<StoreException>(() => other.Store.Database.FirstAsync(_none));
+
+        Assert.Contains("is incomplete", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 -- Version 1 of the schema of Chirps.
 -- Names are UTF-8 in bytea, because text refuses NUL. Times are microseconds since 1970.
 -- Ids are random, because a move by logical replication leaves sequences behind.
+-- There are no foreign keys: pg_restore locks two tables to drop one, and can then deadlock with a running node.
 
 -- oldest is the lowest version whose nodes may use this schema.
 create table chirps.version (version int primary key, oldest int not null);
@@ -22,7 +23,7 @@ create table chirps.channels (
 -- A partition without a channel was emptied or deleted, and its messages are being removed.
 create table chirps.partitions (
   id bigint primary key default uuid_hash_extended(gen_random_uuid(), 0),
-  channel bigint references chirps.channels,
+  channel bigint,
   number int not null,
   created bigint not null,
   first bigint not null default 0,
@@ -44,13 +45,13 @@ create table chirps.messages (
 create index on chirps.messages (id);
 
 create table chirps.progress (
-  partition bigint references chirps.partitions on delete cascade,
+  partition bigint,
   reader bytea,
   done bigint not null,
   primary key (partition, reader)) with (fillfactor = 50);
 
 create table chirps.readers (
-  channel bigint references chirps.channels on delete cascade,
+  channel bigint,
   kind int,
   name bytea,
   primary key (channel, kind, name));
@@ -374,6 +375,7 @@ begin
     return false;
   end if;
   update chirps.partitions set channel = null where channel = _id;
+  delete from chirps.readers where channel = _id;
   delete from chirps.channels where id = _id;
   return true;
 end $$;
@@ -470,7 +472,8 @@ begin
     from (select pos, stored, total from chirps.messages where partition = _id and pos >= _partition.first order by pos limit 2000) oldest) counted
   where stored < _before and total <= first_total + 33554432 order by pos desc limit 1;
   if not found then
-    delete from chirps.partitions where id = _id and channel is null;
+    with removed as (delete from chirps.partitions where id = _id and channel is null returning id)
+    delete from chirps.progress where partition = (select id from removed);
     return false;
   end if;
 

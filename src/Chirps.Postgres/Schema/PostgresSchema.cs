@@ -11,8 +11,8 @@ internal sealed partial class PostgresSchema(string name)
     /// <summary>The version that this release creates and needs.</summary>
     public const int Version = 1;
 
-    /// <summary><c>pg_restore</c> drops the foreign keys first and adds them last.</summary>
-    private const int ForeignKeys = 3;
+    /// <summary>The number of primary and unique keys. <c>pg_restore</c> adds those of a table after it has loaded its rows.</summary>
+    private const int Keys = 11;
 
     private const string PlannerSettings = "set enable_seqscan = off set enable_bitmapscan = off set jit = off set plan_cache_mode = force_generic_plan";
 
@@ -55,7 +55,7 @@ internal sealed partial class PostgresSchema(string name)
     public async Task<SchemaProblem?> FindProblemAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         var (exists, keys) = await DescribeAsync(connection, cancellationToken).ConfigureAwait(false);
-        if (!exists || keys < ForeignKeys)
+        if (!exists || keys < Keys)
         {
             return new SchemaProblem(!exists, exists ? $"the schema {name} is incomplete, as during pg_restore" : $"the schema {name} has no tables of Chirps");
         }
@@ -85,14 +85,15 @@ internal sealed partial class PostgresSchema(string name)
     [GeneratedRegex(@"\bchirps\.(?=[a-z])")]
     private static partial Regex Prefix();
 
-    private async Task<(bool Exists, long ForeignKeys)> DescribeAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    private async Task<(bool Exists, long Keys)> DescribeAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         // to_regclass could answer from a cache that is older than the wait for the lock.
         var counts = await connection.ScalarAsync<long[]>(
             $"""
             select array[
               (select count(*) from pg_class c join pg_namespace n on n.oid = c.relnamespace where n.nspname = '{name}' and c.relname in ('version', 'partitions', 'handled')),
-              (select count(*) from pg_constraint c join pg_namespace n on n.oid = c.connamespace where n.nspname = '{name}' and c.contype = 'f')]
+              (select count(*) from pg_constraint k join pg_class c on c.oid = k.conrelid join pg_namespace n on n.oid = c.relnamespace where n.nspname = '{name}' and k.contype in ('p', 'u')
+                and c.relname in ('version', 'clusters', 'channels', 'partitions', 'messages', 'progress', 'readers', 'pending', 'handled'))]
             """,
             cancellationToken).ConfigureAwait(false);
         return (counts[0] > 0, counts[1]);
