@@ -17,6 +17,7 @@ public sealed partial class ChannelFeed
     private ulong[] _times = []; // see PartitionPlace.Time
     private long _behind;
     private bool _hasFailed; // whether a partition is waiting for its next attempt
+    private bool _isMissing; // whether the last round has found no channel
     private StoreConnection _recorded; // the connection on which the reader's name was recorded last
 
     private async Task ReadAsync()
@@ -71,7 +72,12 @@ public sealed partial class ChannelFeed
 
             if (hasFreeWaits && cursor.IsPollOverdue(store))
             {
-                // Another wait would end at once, again and again if the channel was deleted.
+                // Its wait has ended since the last round. A deleted channel is polled, because no round can read it.
+                if (!_isMissing)
+                {
+                    return Task.CompletedTask;
+                }
+
                 isPolled = true;
             }
             else if ((hasFreeWaits || cursor.IsBusy) && cursor.HoldPoll(store, _next[index]) is { } held)
@@ -95,9 +101,11 @@ public sealed partial class ChannelFeed
         if (await store.DescribeAsync(_channel, _begin is null ? ExactEnds.All : ExactEnds.None, cancellationToken).ConfigureAwait(false) is not { } channel)
         {
             // A deleted channel has no messages, and has lost the record of this reader.
-            (_recorded, _hasFailed, _behind) = (default, false, 0);
+            (_recorded, _hasFailed, _behind, _isMissing) = (default, false, 0, true);
             return false;
         }
+
+        _isMissing = false;
 
         // Only once: after a change of the connection or the host, reading continues at _next.
         if (_begin is null)
