@@ -1,5 +1,6 @@
 using Chirps.Grains.Cluster;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Storage;
 
 namespace Chirps.Grains;
 
@@ -36,6 +37,11 @@ internal sealed class MeshNodeService(MeshNodeHost host, StopPlan stop, IService
     private async Task StartPublishers(CancellationToken cancellationToken)
     {
         _link = services.GetRequiredService<ClusterLink>();
+        foreach (var provider in (string[])[ChirpsStreams.Provider, ChirpsStreams.DurableProvider])
+        {
+            (services.GetKeyedService<IGrainStorage>(provider) as SubscriptionStore)?.Prepare();
+        }
+
         await _link.StartAsync();
 
         // Started last, because their streams need an active silo, and they need the node.

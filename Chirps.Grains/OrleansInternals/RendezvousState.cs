@@ -28,6 +28,9 @@ internal static class RendezvousState
     /// <summary>The reverse of <see cref="Deserialize"/>.</summary>
     public static byte[]? Serialize(Serializer serializer, PubSubSubscriptionState[] subscriptions) => subscriptions.Length == 0 ? null : _codec.Value.Write(serializer, subscriptions);
 
+    /// <summary>Makes the serializer create the codecs of the state, for which it needs the services.</summary>
+    public static void Prepare(Serializer serializer) => _codec.Value.Write(serializer, []);
+
     /// <summary>Removes the producers on silos that do not respond. The grain notifies all producers of a new subscriber, and would wait for them.</summary>
     public static void RemoveSources(object state, IReadOnlyCollection<SiloAddress> silos)
     {
