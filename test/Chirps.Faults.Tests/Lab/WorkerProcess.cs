@@ -12,7 +12,9 @@ internal sealed class WorkerProcess : IDisposable
         var journal = Path.Combine(directory, $"{name}.journal");
         _journal = new JournalReader(journal, name);
         Record = new ProcessRecord(name, Clock.Now);
-        Child = new ChildProcess([.. command, $"--Process={name}", $"--Journal={journal}"], Path.Combine(directory, $"{name}.log"));
+
+        // Linux can divide processor time by session, and each process of PostgreSQL starts its own. In one session, all workers together would get the share of one such process.
+        Child = new ChildProcess(["setsid", .. command, $"--Process={name}", $"--Journal={journal}"], Path.Combine(directory, $"{name}.log"));
     }
 
     public ProcessRecord Record { get; }
