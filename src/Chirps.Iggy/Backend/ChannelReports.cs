@@ -42,7 +42,7 @@ internal sealed class ChannelReports(IChannelStore store, ChannelState channel)
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<IReadOnlyList<ConsumerLag>> LagOfAllAsync(IEnumerable<MemberId> members, IEnumerable<MemberId> gone, CancellationToken cancellationToken)
     {
-        string[] ofMembers = [.. members.SelectMany(static member => new[] { DurableChannels.ReaderOf(member), DurableChannels.SiloPrefix + member })];
+        string[] ofMembers = [.. members.SelectMany(static member => new[] { DurableChannels.ReaderOf(member), DurableChannels.ReaderOfSilo(member) })];
         var records = (await store.ListReadersAsync(Name, cancellationToken).ConfigureAwait(false)).Where(static record => record.Kind != ReaderKind.Unlisted).ToArray();
         var all = await LagAsync([.. ofMembers, .. records.Select(static record => record.ProgressName)], cancellationToken).ConfigureAwait(false);
         var ofInbox = DurableChannels.NodeOf(Name) is { } owner ? DurableChannels.ReaderOf(owner) : null;
@@ -54,7 +54,7 @@ internal sealed class ChannelReports(IChannelStore store, ChannelState channel)
             lags.Add(lag with { Consumer = record.Name, IsGroup = isGroup });
         }
 
-        var formerSilos = gone.Select(static member => DurableChannels.SiloPrefix + member).ToHashSet();
+        var formerSilos = gone.Select(DurableChannels.ReaderOfSilo).ToHashSet();
         var liveSilos = lags.FindAll(lag => lag.Consumer.StartsWith(DurableChannels.SiloPrefix, StringComparison.Ordinal) && !formerSilos.Contains(lag.Consumer));
         var groups = lags.Where(static lag => lag.IsGroup).ToLookup(static group => group.Consumer);
         return lags.FindAll(lag => lag.IsGroup || !IsContinued(lag, formerSilos.Contains(lag.Consumer) ? liveSilos : groups[lag.Consumer]));

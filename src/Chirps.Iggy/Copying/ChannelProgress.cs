@@ -42,7 +42,7 @@ internal sealed class ChannelProgress
     {
         var records = await source.ListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
         var progress = new ChannelProgress([.. records.Where(static record => record.Kind != ReaderKind.Unlisted)]);
-        HashSet<string> readers = [.. named, .. records.SelectMany(ReadersOf), DurableChannels.Resender, .. nodes.Select(static node => DurableChannels.SiloPrefix + node)];
+        HashSet<string> readers = [.. named, .. records.SelectMany(ReadersOf), DurableChannels.Resender, .. nodes.Select(DurableChannels.ReaderOfSilo)];
         var subscribers = nodes.Where(node => channel == DurableChannels.Broadcast || channel == DurableChannels.Inbox(node)).ToArray();
         var ofTopics = new BroadcastOffsets(source);
         foreach (var node in subscribers)

@@ -86,7 +86,7 @@ internal static class DeadLetterSender
     private static async Task<bool> MayHaveSilosAsync(ChannelBackend backend, IChannelStore store, string channel, CancellationToken cancellationToken)
     {
         var records = await store.ListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
-        var silos = backend.Members.IntersectBy(records.Select(static record => record.Name), static member => DurableChannels.SiloPrefix + member).ToArray();
+        var silos = backend.Members.IntersectBy(records.Select(static record => record.Name), DurableChannels.ReaderOfSilo).ToArray();
         return silos.Length == 0 || silos.Except(backend.GoneMembers).Any();
     }
 

@@ -110,6 +110,9 @@ public static class DurableChannels
     /// <summary>Returns the start of the record that says which channels a silo's reader has seen.</summary>
     internal static string SeenPrefixOf(string reader) => $"chirps.seen/{HashOf(reader):x16}/";
 
+    /// <summary>Returns the reader that the subscriptions without a token share on a node's silo.</summary>
+    internal static string ReaderOfSilo(MemberId node) => SiloPrefix + node;
+
     /// <summary>Returns the reader that the silos of an Orleans service share.</summary>
     internal static string ReaderOfService(string service) => $"{SiloPrefix}/{HashOf(service):x16}";
 

@@ -77,7 +77,7 @@ internal sealed partial class OffsetReleaser : IAsyncDisposable
         var age = new ChannelAge(store, topic, _time.GetUtcNow());
         var offsets = new StoredOffsets(store.Client, stream, channel);
         var subscribers = nodes.Where(node => channel == DurableChannels.Broadcast || channel == DurableChannels.Inbox(node)).ToDictionary(DurableChannels.ReaderOf);
-        string[] derived = [DurableChannels.Resender, .. subscribers.Keys, .. nodes.Select(static node => DurableChannels.SiloPrefix + node)];
+        string[] derived = [DurableChannels.Resender, .. subscribers.Keys, .. nodes.Select(DurableChannels.ReaderOfSilo)];
         ReaderRecords? records = null;
         foreach (var partition in age.WithClosedSegments)
         {

@@ -119,7 +119,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     {
         await offsets.DeleteAsync(owner, cancellationToken).ConfigureAwait(false);
         await BacklogGuard.ForgetAsync(store, DurableChannels.Broadcast, DurableChannels.ReaderOf(owner), cancellationToken).ConfigureAwait(false);
-        var silo = DurableChannels.SiloPrefix + owner;
+        var silo = DurableChannels.ReaderOfSilo(owner);
         await store.RemoveReadersAsync(DurableChannels.Broadcast, DurableChannels.SeenPrefixOf(silo), cancellationToken).ConfigureAwait(false);
         var channels = store.Traits.NeedsRegistration ? await store.ListAsync(cancellationToken).ConfigureAwait(false) : [];
         foreach (var channel in channels.Where(static channel => !DurableChannels.IsInbox(channel.Name)))
