@@ -96,12 +96,22 @@ internal sealed partial class ClusterLink(
     }
 
     /// <summary>Lets another silo deliver events.</summary>
+    /// <param name="stream">The stream.</param>
+    /// <param name="events">The events.</param>
+    /// <param name="waitsForRoom">Whether to wait for a live silo as long as Orleans does. One that answers late has the events all the same, so giving up repeats them.</param>
     /// <returns>The silo that delivers them; null when none can.</returns>
-    public async Task<SiloAddress?> TryForwardAsync(StreamId stream, object[] events)
+    public async Task<SiloAddress?> TryForwardAsync(StreamId stream, object[] events, bool waitsForRoom)
     {
         foreach (var card in view.Order.Where(card => card != view.Self && RefusesWhileStopping(card)))
         {
-            if (await AskAsync(card.Silo, service => service.Deliver(stream, events)))
+            var answer = AskAsync(card.Silo, service => service.Deliver(stream, events), Timeout.InfiniteTimeSpan);
+            do
+            {
+                await ((Task)answer.WaitAsync(_timeout)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            while (!answer.IsCompleted && waitsForRoom && view.IsAlive(card));
+
+            if (answer.IsCompleted && await answer)
             {
                 return card.Silo;
             }

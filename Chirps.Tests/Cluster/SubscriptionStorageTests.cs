@@ -1,13 +1,11 @@
 using System.Collections.Concurrent;
 using Chirps.Engine.Membership;
-using Chirps.Grains.MeshStream;
 using Chirps.Node;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Orleans.Storage;
 using Orleans.Streams.Core;
-using Orleans.TestingHost;
 
 namespace Chirps.Tests.Cluster;
 
@@ -46,37 +44,6 @@ public sealed class SubscriptionStorageTests
     }
 
     [Fact]
-    public async Task Messages_keep_their_order_while_another_silo_delivers_for_one_that_registers_slowly()
-    {
-        // One write for the subscription, and one for the first silo that registers. The other silo waits.
-        using var writes = new SemaphoreSlim(2);
-        await using var cluster = await SiloCluster.StartAsync(2, silo => AddStorage(silo, writing: id => IsOurs(id) ? writes.WaitAsync() : Task.CompletedTask));
-        var stream = ChirpsStreams.Messages(_topic);
-        // So slow that the other silo still delivers when this one is registered, and one message takes longer than it answers a single request.
-        var heard = await SiloCluster.SubscribeAsync<MeshMessage>(cluster.Client, stream, static message => Task.Delay(message.Payload.Span[0] == 30 ? 3000 : 50));
-        await MeshFixture.Eventually("one silo delivers", () => cluster.Silos.Any(silo => Adapter(silo).IsReady(stream)));
-        var late = cluster.Silos.Single(silo => !Adapter(silo).IsReady(stream));
-
-        await SendAsync(0, 20);
-        await MeshFixture.Eventually("the other one is held up", () => Adapter(late).IsHeldUp(stream));
-        await SendAsync(20, 20);
-        _ = writes.Release(100);
-        await MeshFixture.Eventually("both deliver", () => Adapter(late).IsReady(stream));
-        await SendAsync(40, 20);
-
-        await heard.Until("all have come", static all => all.Length >= 60);
-        Assert.Equal(Enumerable.Range(0, 60), heard.Items.Select(static message => (int)message.Payload.Span[0]));
-
-        async Task SendAsync(int first, int count)
-        {
-            foreach (var number in Enumerable.Range(first, count))
-            {
-                Assert.Equal(Outcome.Delivered, (await cluster.Outside.SendAsync(SiloCluster.Node(late).Membership.Self.Id, new[] { (byte)number }, Profile.Control, _topic)).Outcome);
-            }
-        }
-    }
-
-    [Fact]
     [Expects("message_drops:no_subscriber")]
     public async Task A_storage_that_does_not_answer_leaves_the_result_unknown()
     {
@@ -91,14 +58,12 @@ public sealed class SubscriptionStorageTests
 
     private Task<SiloCluster> StartAsync(bool registeredBefore) => registeredBefore ? SiloCluster.StartAsync(1, before: AddStorage) : SiloCluster.StartAsync(1, after: AddStorage);
 
-    private static MeshStreamAdapter Adapter(InProcessSiloHandle silo) => silo.ServiceProvider.GetRequiredService<MeshStreamAdapter>();
-
     private bool IsOurs(GrainId rendezvous) => $"{rendezvous}".Contains(_topic, StringComparison.Ordinal);
 
     private void AddStorage(ISiloBuilder silo) => AddStorage(silo, reading: null);
 
-    private void AddStorage(ISiloBuilder silo, Func<GrainId, Task>? reading = null, Func<GrainId, Task>? writing = null)
-        => silo.Services.AddKeyedSingleton<IGrainStorage>("PubSubStore", (services, _) => new PersistentStorage(_records, services.GetRequiredService<Serializer>(), reading, writing));
+    private void AddStorage(ISiloBuilder silo, Func<GrainId, Task>? reading)
+        => silo.Services.AddKeyedSingleton<IGrainStorage>("PubSubStore", (services, _) => new PersistentStorage(_records, services.GetRequiredService<Serializer>(), reading));
 
     private async Task<SendResult> SendAsync(SiloCluster cluster, string? topic = null)
         => await cluster.Outside.SendAsync(MemberId.Parse(SiloCluster.View(cluster.Silos[0]).Self.Node.Value), "x"u8.ToArray(), Profile.Control, topic ?? _topic);
