@@ -532,16 +532,22 @@ public sealed partial class SwimEngine
         for (var index = _members.Suspects.Count - 1; index >= 0; index--)
         {
             var suspect = _members.Suspects[index];
-            if (DeadlineOf(suspect.Suspicion!) <= now && suspect.Suspicion!.WasPinged)
+            var suspicion = suspect.Suspicion!;
+            if (DeadlineOf(suspicion) <= now)
+            {
+                suspicion.RepeatIfHeard(now);
+            }
+
+            if (DeadlineOf(suspicion) <= now && suspicion.WasPinged)
             {
                 _counters.DeathsDeclared++;
                 ApplyOwn(now, suspect, suspect.Key with { Rank = MemberStatus.Dead });
             }
-            else if (suspect.Suspicion!.NextPing <= now)
+            else if (suspicion.NextPing <= now)
             {
                 // A refutation may have been lost on the way here. This ping carries the suspicion, and its ack repeats the refutation.
-                suspect.Suspicion.CountPing();
-                suspect.Suspicion.Postpone(TimeSpan.Zero, now + _settings.RttTimeout);
+                suspicion.CountPing();
+                suspicion.Postpone(TimeSpan.Zero, now + _settings.RttTimeout);
                 Ping(Peer.Of(suspect), suspect.NameUtf8, suspect.Key.Generation, ++_sequence);
                 RequestNews(now, suspect);
             }

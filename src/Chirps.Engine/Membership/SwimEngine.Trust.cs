@@ -108,9 +108,9 @@ public sealed partial class SwimEngine
     private bool IsOftenAccused(MeshInstant now, MemberRecord record) =>
         record.Trust.Cleared.Count > RefutationsFree && now - record.Trust.Cleared.At < _accusationRetention && now - record.Probing.LastHeard < _settings.Period * (2 * _members.PresentCount);
 
-    /// <summary>Whether a member that another one declared dead has been suspect here for long enough to answer.</summary>
+    /// <summary>Whether a member that another one declared dead has been suspect and silent here for long enough to answer.</summary>
     private bool HadTimeToAnswer(MeshInstant now, MemberRecord record, FactKey death) =>
-        record.Suspicion is { } suspicion && death.Incarnation == record.Key.Incarnation && suspicion.ReportedDeadline + _ackLatency.Lateness <= now;
+        record.Suspicion is { WasHeard: false } suspicion && death.Incarnation == record.Key.Incarnation && suspicion.ReportedDeadline + _ackLatency.Lateness <= now;
 
     /// <summary>What this node believes of a fact.</summary>
     /// <param name="Key">The key to merge.</param>

@@ -194,6 +194,18 @@ public sealed partial class SwimEngine
         }
     }
 
+    /// <summary>Reports transport evidence that suspects are running, which delays their death for a limited time. Call it before each <see cref="Advance"/>.</summary>
+    /// <param name="bytesReceived">Returns how many bytes the connection to a process has received so far; 0 if there is none.</param>
+    public void ObserveTraffic(Func<MemberId, Generation, long> bytesReceived)
+    {
+        ArgumentNullException.ThrowIfNull(bytesReceived);
+        for (var index = 0; index < _members.Suspects.Count; index++)
+        {
+            var suspect = _members.Suspects[index];
+            suspect.Suspicion!.ObserveTraffic(bytesReceived(suspect.Id, suspect.Key.Generation));
+        }
+    }
+
     /// <summary>Runs everything that is due.</summary>
     /// <param name="now">The current instant.</param>
     public void Advance(MeshInstant now)

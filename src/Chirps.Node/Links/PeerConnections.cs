@@ -184,6 +184,12 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
     /// <inheritdoc cref="SessionsByAddress.Find" />
     public ITransportConnection? ConnectionTo(MemberAddress address) => _byAddress.Find(address);
 
+    /// <summary>Returns how many bytes the connection to a process has received; 0 if there is none.</summary>
+    public long BytesReceivedFrom(MemberId peer, Generation generation)
+        => TryGetLink(peer, out var link) && link.Session is { IsPeerKnown: true, Connection.IsOpen: true } session && session.Generation == generation.Value
+            ? session.Connection.GetStatistics().BytesReceived
+            : 0;
+
     /// <summary>Sends a membership datagram. Dials if there is no connection yet.</summary>
     public void SendDatagram(MemberId target, MemberAddress address, ReadOnlySpan<byte> datagram, bool urgent)
     {

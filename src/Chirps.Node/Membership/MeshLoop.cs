@@ -24,6 +24,7 @@ internal sealed partial class MeshLoop : IDisposable
     private readonly LoopInbox _inbox;
     private readonly IMembershipCarrier _carrier;
     private readonly PeerConnections _connections;
+    private readonly Func<MemberId, Generation, long> _bytesReceived;
     private readonly MembershipLog _log;
     private readonly StateLog _state;
     private readonly MeshMetrics _metrics;
@@ -62,6 +63,7 @@ internal sealed partial class MeshLoop : IDisposable
         _inbox = new LoopInbox(inboxCapacity);
         _carrier = carrier;
         _connections = connections;
+        _bytesReceived = connections.BytesReceivedFrom;
         _log = log;
         _state = state;
         _metrics = metrics;
@@ -236,6 +238,7 @@ internal sealed partial class MeshLoop : IDisposable
 
         // Before Advance, which may suspect other members: if this process was slow, their silence may be its own fault.
         Observe(now);
+        _engine.ObserveTraffic(_bytesReceived);
         _engine.Advance(now);
         Drain(now);
 

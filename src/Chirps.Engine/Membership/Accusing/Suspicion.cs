@@ -19,7 +19,7 @@ internal sealed class Suspicion
     /// <summary>Once another member has declared the death, the timeout is the shortest duration divided by this.</summary>
     private const int ReportedShare = 4;
 
-    /// <summary>Doubt about this node can extend a suspicion by this many times its longest duration at most.</summary>
+    /// <summary>Doubt about this node, and traffic from the suspect, can extend a suspicion by this many times its longest duration at most.</summary>
     private const int ExtensionMax = 2;
 
     // The first accuser and up to K others. An array, because K is small and each repeated suspicion searches it.
@@ -34,6 +34,8 @@ internal sealed class Suspicion
     private MeshInstant _start; // moved forward by time that must not count against the suspect: a pause of this process, or its doubt about itself
     private TimeSpan _extendedBy;
     private TimeSpan _allowance;
+    private long? _received;
+    private bool _isHeard; // since the last repetition
 
     /// <summary>Starts a suspicion.</summary>
     /// <param name="now">The current instant.</param>
@@ -67,8 +69,11 @@ internal sealed class Suspicion
     /// <summary>The earliest instant at which this node declares the death on its own, whatever the confirmations.</summary>
     public MeshInstant NotBefore { get; init; }
 
-    /// <summary>Whether another member has declared the death. Then only the time for one answer is left.</summary>
-    public bool IsReportedDead { get; set; }
+    /// <summary>Whether another member has declared the death, and this node knows nothing against it. Then only the time for one answer is left.</summary>
+    public bool IsReportedDead { get => field && !WasHeard; set; }
+
+    /// <summary>Whether the suspect has sent anything since the suspicion began.</summary>
+    public bool WasHeard { get; private set; }
 
     /// <summary>When a suspect that another member declared dead has had time to answer this node.</summary>
     public MeshInstant ReportedDeadline => _start + ReportedDuration;
@@ -129,6 +134,23 @@ internal sealed class Suspicion
     /// <summary>Counts a ping to the suspect.</summary>
     public void CountPing() => _pings++;
 
+    /// <summary>Takes the number of bytes that the suspect's connection has received; 0 without one. The first number is only a starting point.</summary>
+    public void ObserveTraffic(long received)
+    {
+        _isHeard |= _received is { } before && received != before && received != 0;
+        (WasHeard, _received) = (WasHeard || _isHeard, received);
+    }
+
+    /// <summary>Restarts an expired suspicion if the suspect was heard: it is running, and only its refutation is late. One more ping gives it something to acknowledge.</summary>
+    public void RepeatIfHeard(MeshInstant now)
+    {
+        if (_isHeard)
+        {
+            (_isHeard, _pings) = (false, Math.Min(_pings, PingsMax - 1));
+            Restart(now);
+        }
+    }
+
     /// <summary>Excludes a pause of this process from the elapsed time, and leaves a minimum of time from now on.</summary>
     /// <param name="gap">The length of the pause.</param>
     /// <param name="notBefore">The earliest instant at which the suspicion may end.</param>
@@ -141,7 +163,7 @@ internal sealed class Suspicion
         }
     }
 
-    /// <summary>Restarts the suspicion, because this process could not receive a refutation until now. Limited like any extension for doubt.</summary>
+    /// <summary>Restarts the suspicion, because no refutation could arrive until now. Limited like any extension for doubt.</summary>
     public void Restart(MeshInstant now) => ExtendForSelfSuspicion(now - _start);
 
     /// <summary>Extends the suspicion because this node suspects itself, in total by twice the longest duration at most.</summary>
