@@ -47,6 +47,18 @@ public sealed class BlockedPoolTests : IDisposable
     }
 
     [Fact]
+    public async Task Another_member_does_not_take_a_key_while_its_handler_waits_in_a_blocked_process()
+    {
+        var next = Start(_directory, [nameof(BusyProgram.NextOwner)]);
+        var seed = $"--Chirps:Mesh:Seeds:Nodes:0={(await next.ReadyAsync())["mesh"]}";
+
+        _ = Start(_directory, [nameof(BusyProgram.BlockingOwner), seed, "--Chirps:Mesh:NodeId=b", "--Chirps:Backends:Iggy:Host=false"]);
+
+        await next.ExitCodeAsync(_runTimeout);
+        Assert.Contains("overlaps=False", next.Printed, StringComparison.Ordinal);
+    }
+
+    [Fact]
     [NeedsLinux]
     public async Task A_restarted_consumer_does_not_wait_for_the_longer_claim_of_its_former_process()
     {

@@ -20,6 +20,9 @@ internal static class BusyProgram
     /// <summary>A voter blocks its pool when this file appears.</summary>
     public const string BlockFile = "block";
 
+    /// <summary>Exists while the handler of <see cref="BlockingOwner"/> runs.</summary>
+    private const string RunningFile = "running";
+
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(30);
 
     /// <param name="arguments">The name of the application, and settings of its nodes.</param>
@@ -34,6 +37,8 @@ internal static class BusyProgram
             nameof(Cache) => Cache,
             nameof(ByteStream) => ByteStream,
             nameof(StuckConsumer) => StuckConsumer,
+            nameof(BlockingOwner) => BlockingOwner,
+            nameof(NextOwner) => NextOwner,
             _ => Consumer,
         };
         Console.WriteLine(run(arguments[1..]));
@@ -155,6 +160,41 @@ internal static class BusyProgram
         mesh.PublishAsync("jobs", 1, new SendOptions(OrderingKey: "one")).AsTask().Wait();
         Thread.Sleep(4 * _timeout); // the test kills this process; the limit only ends one that is left behind
         return "not killed";
+    }
+
+    /// <summary>Consumes a message whose handler blocks the pool for three claim timeouts, and ignores its token. Then the process ends without finishing it.</summary>
+    public static string BlockingOwner(string[] settings)
+    {
+        var unblocked = new TaskCompletionSource();
+        Start(settings, static _ => { }).GetRequiredService<IMesh>().Consume<int>("jobs", "workers", (_, _, _) =>
+        {
+            using (new BlockedPool(isOnPool: true))
+            using (File.Create(RunningFile, 1, FileOptions.DeleteOnClose))
+            {
+                Thread.Sleep(TimeSpan.FromSeconds(12));
+            }
+
+            unblocked.TrySetResult();
+            return new ValueTask(Task.Delay(Timeout.Infinite, CancellationToken.None));
+        });
+        return $"unblocked={unblocked.Task.Wait(2 * _timeout)}";
+    }
+
+    /// <summary>Hosts the store, and joins the group once <see cref="BlockingOwner"/> has begun its message.</summary>
+    public static string NextOwner(string[] settings)
+    {
+        var mesh = Start(settings, static _ => { }).GetRequiredService<IMesh>();
+        mesh.PublishAsync("jobs", 1, new SendOptions(OrderingKey: "one")).AsTask().Wait();
+        Console.WriteLine($"{RunCommand.ReadyMark} mesh={mesh.Self.Address}");
+        Until(static () => File.Exists(RunningFile));
+
+        var overlaps = new TaskCompletionSource<bool>();
+        mesh.Consume<int>("jobs", "workers", (_, _, _) =>
+        {
+            overlaps.TrySetResult(File.Exists(RunningFile));
+            return default;
+        });
+        return overlaps.Task.Wait(2 * _timeout) ? $"overlaps={overlaps.Task.Result}" : "no takeover";
     }
 
     private static IServiceProvider Start(string[] settings, Action<IServiceCollection> add)

@@ -181,6 +181,37 @@ public sealed class GroupProtocolTests
     });
 
     [Theory]
+    [InlineData(false, ClaimTimeouts.Max)]
+    [InlineData(true, 30_000)]
+    public void A_process_with_a_blocked_pool_keeps_its_partitions_until_it_dies_or_the_longest_timeout_ends(bool dies, long takeover) => EachSeed(3, world =>
+    {
+        var (blocked, began) = (world.Processes[0], world.Now);
+        (blocked.FrozenUntil, world.BlockedSession) = (long.MaxValue, blocked.Protocol.Session);
+        world.Run(30_000);
+        world.BlockedSession = dies ? null : world.BlockedSession;
+
+        world.Run(ClaimTimeouts.Max, () => world.IsServed);
+
+        Assert.InRange(world.Now - began, takeover - 1500, takeover + GroupSimulation.Timeout);
+    });
+
+    [Theory]
+    [InlineData(0, false)] // it has lost the server
+    [InlineData(500, true)]
+    public void A_process_counts_as_blocked_until_its_pool_has_been_free_for_a_timeout(long poolDelay, bool isBlocked)
+    {
+        var timeouts = new ClaimTimeouts(4000);
+
+        timeouts.Lapsed(3000, 4000, poolDelay);
+        timeouts.Observe(60_000, poolDelay: 0);
+        timeouts.Observe(63_999, poolDelay: 0);
+        Assert.Equal(isBlocked, timeouts.IsBlocked);
+
+        timeouts.Observe(64_000, poolDelay: 0);
+        Assert.False(timeouts.IsBlocked);
+    }
+
+    [Theory]
     [InlineData(1000, new long[] { 10_000 }, 16_000)] // the pool is blocked
     [InlineData(0, new long[] { 10_000, 10_000, 10_000, 14_000 }, 4000)] // several partitions report one lapse
     [InlineData(0, new long[] { 10_000, 14_000, 18_000 }, 16_000)] // the store is slow

@@ -24,6 +24,9 @@ internal sealed class GroupSimulation(int seed)
     /// <summary>Whether entries are sometimes lost, repeated or late by seconds.</summary>
     public bool IsLossy { get; set; }
 
+    /// <summary>The session that its node has announced as blocked.</summary>
+    public string? BlockedSession { get; set; }
+
     public List<Process> Processes { get; } = [];
 
     /// <summary>The largest number of entries that a process has read to reach the end of the log after its start.</summary>
@@ -37,7 +40,8 @@ internal sealed class GroupSimulation(int seed)
     public Process Start(long timeout = Timeout)
     {
         var member = new LocalMember("jobs", "workers", $"member-{++_names}") { Partitions = Partitions };
-        var process = new Process(new GroupParticipant(timeout, () => $"{_random.Next():x}-{++_names}"), member, _random.Next(1_000_000));
+        var protocol = new GroupParticipant(timeout, () => $"{_random.Next():x}-{++_names}") { IsBlocked = session => session == BlockedSession };
+        var process = new Process(protocol, member, _random.Next(1_000_000));
         process.Protocol.Add(member);
         Processes.Add(process);
         return process;

@@ -213,6 +213,8 @@ internal sealed class ChannelBackend(
     /// <inheritdoc cref="PoolProbe.Delay"/>
     internal TimeSpan PoolDelay => node.Pool.Delay;
 
+    internal BlockedSessions BlockedSessions { get; } = new(node);
+
     /// <inheritdoc cref="INodeContext.Place"/>
     internal string? Place => node.Place;
 

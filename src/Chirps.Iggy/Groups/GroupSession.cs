@@ -20,11 +20,13 @@ internal sealed partial class GroupSession
     private readonly ReadServices _services;
     private readonly GroupParticipant _participant;
     private readonly ClaimTimeouts _timeouts;
+    private readonly BlockedSessions? _blocked;
     private readonly ChangeSignal _input = new();
     private readonly ChangeSignal _appended = new();
     private StoreConnection? _confirmedOn;
     private long _failovers;
     private volatile Exception? _failure; // the last error since an entry was read back
+    private string? _announced;
     private bool _isStarted;
     private bool _hasEnded;
 
@@ -33,7 +35,8 @@ internal sealed partial class GroupSession
         _services = services;
         _timeouts = new ClaimTimeouts((long)services.ClaimTimeout.TotalMilliseconds);
         var ids = new GroupSessionIds(services.Backend()?.Place, GroupSessionIds.ThisProcess);
-        _participant = new GroupParticipant(_timeouts.Current, ids.Next) { IsOfFormerProcess = ids.IsOfFormerProcess };
+        _blocked = services.Backend()?.BlockedSessions;
+        _participant = new GroupParticipant(_timeouts.Current, ids.Next) { IsOfFormerProcess = ids.IsOfFormerProcess, IsBlocked = session => _blocked?.Contains(session) == true };
     }
 
     /// <summary>Raised when members, grants, <see cref="IsFresh"/> or <see cref="HasLapsed"/> change.</summary>
@@ -104,7 +107,9 @@ internal sealed partial class GroupSession
         long timeout;
         lock (_gate)
         {
-            if (_services.Connection is null || !_timeouts.Lapsed(until, _participant.Timeout, _services.PoolDelay))
+            var hasGrown = _services.Connection is not null && _timeouts.Lapsed(until, _participant.Timeout, _services.PoolDelay);
+            Announce(_timeouts.IsBlocked ? _participant.Session : null);
+            if (!hasGrown)
             {
                 return;
             }
@@ -216,9 +221,20 @@ internal sealed partial class GroupSession
             var entry = _participant.TakeEntry(now);
             var hasLapsed = now >= _participant.FreshUntil;
             _hasEnded = _participant.TryEnd(now);
+            Announce(_timeouts.IsBlocked && _announced == _participant.Session ? _announced : null);
             var deadline = hasLapsed ? _participant.NextDeadline : Math.Min(_participant.NextDeadline, _participant.FreshUntil);
             var returnEnd = _participant.NextTimeout < _participant.Timeout ? now + ClaimTimeouts.ReturnTime : long.MaxValue;
             return (_hasEnded ? null : entry, Math.Min(deadline, returnEnd));
+        }
+    }
+
+    /// <summary>Call it with the lock held, which keeps the announcements in order.</summary>
+    private void Announce(string? blocked)
+    {
+        if (blocked != _announced)
+        {
+            _announced = blocked;
+            _blocked?.Announce(blocked);
         }
     }
 

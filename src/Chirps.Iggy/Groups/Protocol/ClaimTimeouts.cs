@@ -26,9 +26,13 @@ internal sealed class ClaimTimeouts(long configured)
     private long _busyAt;
     private long? _lapsedAt;
     private long? _returningSince;
+    private long? _calmSince;
     private int _lapses;
 
     public long Current { get; private set; } = configured;
+
+    /// <summary>Whether the pool has caused a lapse, and has not been free for a whole timeout since. Handlers need that time to end, and the session to be renewed.</summary>
+    public bool IsBlocked { get; private set; }
 
     /// <summary>Records that claims have lapsed. Each partition reports the same lapse.</summary>
     /// <param name="at">Until when they were valid.</param>
@@ -42,6 +46,8 @@ internal sealed class ClaimTimeouts(long configured)
             return false;
         }
 
+        // The measurement of the pool can have begun a second after the block.
+        (IsBlocked, _calmSince) = (IsBlocked || IsBusy(2 * poolDelay), null);
         _lapses = at - _lapsedAt <= 2 * timeout ? _lapses + 1 : 1;
         (_lapsedAt, _busyAt) = (at, at);
         var longer = Math.Min(timeout * Growth, Max);
@@ -57,6 +63,8 @@ internal sealed class ClaimTimeouts(long configured)
     /// <summary>Records the state of the pool. Call it about once a second.</summary>
     public void Observe(long now, long poolDelay)
     {
+        _calmSince = IsBusy(poolDelay) ? null : _calmSince ?? now;
+        IsBlocked &= _calmSince is not { } calm || now - calm < _configured;
         if (IsBusy(poolDelay))
         {
             _busyAt = now;

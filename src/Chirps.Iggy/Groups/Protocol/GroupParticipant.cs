@@ -59,6 +59,12 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     /// <summary>Returns whether a session is that of a process which this one has replaced. A longer timeout of such a session does not apply.</summary>
     public Func<string, bool> IsOfFormerProcess { get; init; } = static _ => false;
 
+    /// <summary>Returns whether the process of a session is running, but can neither renew it nor end its handlers. It then has the longest timeout.</summary>
+    public Func<string, bool> IsBlocked { get; init; } = static _ => false;
+
+    /// <summary>The id of the current session.</summary>
+    public string Session => _session;
+
     public IReadOnlyList<LocalMember> Members => _members;
 
     /// <summary>When <see cref="TakeEntry"/> must be called at the latest.</summary>
@@ -410,7 +416,13 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         foreach (var session in state.Sessions.Values.Where(session => session.Id != _session && IsListening(now)))
         {
             var silence = session.Timeout > Timeout && IsOfFormerProcess(session.Id) ? Timeout : session.Timeout;
-            var due = Math.Max(_heardAt.GetValueOrDefault(session.Id), _listeningSince) + silence;
+            var silentSince = Math.Max(_heardAt.GetValueOrDefault(session.Id), _listeningSince);
+            var due = silentSince + silence;
+            if (now >= due && now < silentSince + ClaimTimeouts.Max && IsBlocked(session.Id))
+            {
+                due = now + RenewInterval;
+            }
+
             if (now >= due)
             {
                 changes.Add(new GroupChange(GroupChange.Expire) { Session = session.Id, Sequence = session.Sequence });
