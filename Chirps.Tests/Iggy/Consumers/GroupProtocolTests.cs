@@ -188,7 +188,10 @@ public sealed class GroupProtocolTests
         var (blocked, began) = (world.Processes[0], world.Now);
         (blocked.FrozenUntil, world.BlockedSession) = (long.MaxValue, blocked.Protocol.Session);
         world.Run(30_000);
-        world.BlockedSession = dies ? null : world.BlockedSession;
+        if (dies)
+        {
+            world.BlockedSession = null;
+        }
 
         world.Run(ClaimTimeouts.Max, () => world.IsServed);
 
