@@ -11,6 +11,7 @@ public sealed class SlowMemberTests
     [Theory]
     [InlineData(TransportProvider.Auto)]
     [InlineData(TransportProvider.Tcp)]
+    [Expects("message_drops:not_connected")] // it still sends when its death closes the connection
     public async Task A_member_whose_messages_arrive_gets_more_time_to_refute(TransportProvider transport)
     {
         await using var mesh = new MeshFixture();
