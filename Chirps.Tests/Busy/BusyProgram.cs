@@ -186,7 +186,10 @@ internal static class BusyProgram
         var mesh = Start(settings, static _ => { }).GetRequiredService<IMesh>();
         mesh.PublishAsync("jobs", 1, new SendOptions(OrderingKey: "one")).AsTask().Wait();
         Console.WriteLine($"{RunCommand.ReadyMark} mesh={mesh.Self.Address}");
-        Until(static () => File.Exists(RunningFile));
+        if (!Until(static () => File.Exists(RunningFile)))
+        {
+            return "no blocked owner";
+        }
 
         var overlaps = new TaskCompletionSource<bool>();
         mesh.Consume<int>("jobs", "workers", (_, _, _) =>

@@ -11,13 +11,12 @@ internal sealed class BlockedSessions(INodeContext node)
 {
     private const string Key = ReservedKeys.Iggy + "/blocked";
 
-    /// <summary>Names the blocked session of this process; <see langword="null"/> if there is none any more. Does not block.</summary>
+    /// <summary>Publishes the blocked session of this process, or withdraws it for <see langword="null"/>. Does not block.</summary>
     public void Announce(string? session) => _ = WriteAsync(session);
 
-    /// <summary>Returns whether a running member has named a session.</summary>
+    /// <summary>Returns whether a running member has published a session as blocked.</summary>
     public bool Contains(string session) => node.ClusterState.Any(state
-        => state.Find(Key) is { } entry && Encoding.UTF8.GetString(entry.Value.Span) == session
-            && node.Membership.TryGet(state.Owner, out var member) && member.IsPresent && member.Generation == state.Generation);
+        => state.Find(Key) is { } entry && Encoding.UTF8.GetString(entry.Value.Span) == session && node.Membership.IsLive(state));
 
     /// <summary>If the node has stopped or has no room for the key, the others take over as after a crash.</summary>
     private async Task WriteAsync(string? session)

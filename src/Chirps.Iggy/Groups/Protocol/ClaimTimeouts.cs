@@ -46,7 +46,7 @@ internal sealed class ClaimTimeouts(long configured)
             return false;
         }
 
-        // The measurement of the pool can have begun a second after the block.
+        // Half the usual delay is enough, because the probe of the pool may start a second after the block.
         (IsBlocked, _calmSince) = (IsBlocked || IsBusy(2 * poolDelay), null);
         _lapses = at - _lapsedAt <= 2 * timeout ? _lapses + 1 : 1;
         (_lapsedAt, _busyAt) = (at, at);
