@@ -1,3 +1,4 @@
+using Chirps.Tests.Iggy.Backend;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -50,6 +51,19 @@ public sealed class LoopGuardTests
         await stopping.CancelAsync();
 
         await running.WaitAsync(MeshFixture.WaitTimeout);
+    }
+
+    /// <summary>A delivery to a subscriber can fail just after its partition was handed over. The next owner repeats it.</summary>
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public void A_failure_is_an_error_only_if_the_loop_continues(bool isStopped, int errors)
+    {
+        var log = new WarningLog();
+
+        _ = LoopGuard.PauseAsync("The test", new InvalidOperationException(), log, TimeProvider.System, new CancellationToken(isStopped));
+
+        Assert.Equal(errors, log.Texts.Count);
     }
 
     private sealed class BrokenLogger : ILogger

@@ -29,14 +29,9 @@ internal static partial class LoopGuard
                 await running.ConfigureAwait(false);
                 return;
             }
-            catch (Exception exception) when (!stopping.IsCancellationRequested)
+            catch (Exception exception)
             {
                 await PauseAsync(name, exception, log, clock, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            catch
-            {
-                // It was stopped.
-                return;
             }
         }
     }
@@ -59,9 +54,14 @@ internal static partial class LoopGuard
         }
     }
 
-    /// <summary>Logs a failure, and returns the pause before the next attempt. Works on a full heap.</summary>
+    /// <summary>Logs a failure, and returns the pause before the next attempt. Does neither once the loop is stopped. Works on a full heap.</summary>
     public static Task PauseAsync(string name, Exception exception, ILogger log, TimeProvider clock, CancellationToken stopping)
     {
+        if (stopping.IsCancellationRequested)
+        {
+            return Task.CompletedTask;
+        }
+
         Report(name, exception, log);
         try
         {
