@@ -221,7 +221,7 @@ public sealed partial class SwimEngine
             //   any other difference, if the peer requested an answer                     answer with this node's digest
             if (owner == _self || (node.MaxVersion > digest.MaxVersion && !isOwners && node.CanBePassedOn && (node.GoneSince is not null || !asksOwners)))
             {
-                _plan.Add(node, digest);
+                _plan.Add(node, digest, isRelayed: owner != _self);
             }
             else if (lacks && !isOwners && node.GoneSince is null && !IsOutOfReach(now, owner!))
             {
@@ -304,7 +304,7 @@ public sealed partial class SwimEngine
             if (!mayReturn && WireDigest.FixedBytes + node.NameUtf8.Length <= writer.Room)
             {
                 node.Requests++;
-                var digest = node.IsUnverified || node.IsPartial ? EmptyDigestOf(node) : DigestOf(node);
+                var digest = node.IsUnverified || node.IsPartial || node.NeedsAll ? EmptyDigestOf(node) : DigestOf(node);
                 digest.Write(ref writer);
             }
         }
@@ -445,7 +445,11 @@ public sealed partial class SwimEngine
     }
 
     /// <summary>Returns how far this node's copy of a state reaches, as sent to a peer. For the owner itself, relayed key-values do not count: it sends everything again.</summary>
-    private static WireDigest DigestFor(Peer to, NodeState node) => node.IsRelayed && to.Record?.State == node ? EmptyDigestOf(node) : DigestOf(node);
+    private static WireDigest DigestFor(Peer to, NodeState node)
+    {
+        var needsAll = to.Record?.State == node ? node.IsRelayed : node.NeedsAll;
+        return needsAll ? EmptyDigestOf(node) : DigestOf(node);
+    }
 
     /// <summary>Returns a digest that requests all key-values of a node, whatever is stored of them.</summary>
     private static WireDigest EmptyDigestOf(NodeState node) => new() { Name = node.NameUtf8, Generation = node.Generation };

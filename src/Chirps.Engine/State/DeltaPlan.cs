@@ -53,7 +53,8 @@ internal sealed class DeltaPlan(SeededRandom random)
     /// <summary>Adds the key-values of one node that a peer lacks, if any.</summary>
     /// <param name="node">The node.</param>
     /// <param name="digest">The versions that the peer has.</param>
-    public void Add(NodeState node, scoped in WireDigest digest)
+    /// <param name="isRelayed">Whether the node is another one than this.</param>
+    public void Add(NodeState node, scoped in WireDigest digest, bool isRelayed = false)
     {
         if (node.SharedVersion <= digest.MaxVersion)
         {
@@ -65,14 +66,14 @@ internal sealed class DeltaPlan(SeededRandom random)
         var from = resets ? 0 : digest.MaxVersion;
         // The lowest weight goes first: the smallest of the nodes unknown to the peer, and of the others the one with the most missing writes.
         var weight = from == 0 ? node.SharedVersion : ulong.MaxValue - (ulong)node.CountAfter(from);
-        _steps.Add(new Step(node, from, from, from == 0, weight, random.NextUInt64()));
+        _steps.Add(new Step(node, from, from, from == 0, isRelayed && node.IsSigned, weight, random.NextUInt64()));
     }
 
     /// <summary>Sorts the plan.</summary>
     public void Sort() => _steps.Sort(_order);
 
     /// <summary>Writes one piece.</summary>
-    /// <remarks>The signed key-values of a node that is gone are written whole or left for the next piece: the signature does not prove a part of them.</remarks>
+    /// <remarks>The signed key-values of another node are written whole or left for the next piece: the signature does not prove a part of them.</remarks>
     /// <param name="writer">An empty piece, positioned after its header.</param>
     /// <param name="isLargest">Whether there are no larger pieces, so that a state that does not fit must be split.</param>
     /// <returns>Whether anything was written. What does not fit into an empty piece is left for a larger one.</returns>
@@ -83,7 +84,7 @@ internal sealed class DeltaPlan(SeededRandom random)
         {
             var step = _steps[_next];
             var from = step.From;
-            var isWhole = step.Node is { GoneSince: not null, IsSigned: true } && !(isLargest && writer.Written == start);
+            var isWhole = step.NeedsProof && !(isLargest && writer.Written == start);
             var isDone = (!isWhole || step.Node.DeltaBytesAfter(from) <= writer.Room) && step.Node.WriteDelta(ref writer, ref from);
             _steps[_next] = step with { From = from };
             if (!isDone && writer.Written > start)
@@ -143,5 +144,5 @@ internal sealed class DeltaPlan(SeededRandom random)
         return order != 0 ? order : left.Tie.CompareTo(right.Tie);
     }
 
-    private readonly record struct Step(NodeState Node, ulong Start, ulong From, bool IsUnknown, ulong Weight, ulong Tie);
+    private readonly record struct Step(NodeState Node, ulong Start, ulong From, bool IsUnknown, bool NeedsProof, ulong Weight, ulong Tie);
 }

@@ -88,7 +88,21 @@ internal sealed class NodeState
     public bool IsSigned => _byKey.TryGetValue(SignedState.SignatureKey, out var slot) && slot.Status == StateKeyStatus.Set;
 
     /// <summary>Whether it can be relayed: it must be complete, and exactly what the owner signed last, if the owner signs.</summary>
-    public bool CanBePassedOn => !IsPartial && (!IsSigned || _byKey[SignedState.SignatureKey].Version == MaxVersion);
+    public bool CanBePassedOn => !IsPartial && !AwaitsSignature;
+
+    /// <summary>Whether only the first pieces of the owner's last run have arrived. They omit the keys that later pieces overwrite, so they may match no state that it has signed.</summary>
+    public bool AwaitsSignature => Find(SignedState.SignatureKey) switch
+    {
+        null => Find(SignedState.CertificateKey) is { IsWithheld: false },
+        var signature => signature.Status == StateKeyStatus.Set && signature.Version != MaxVersion,
+    };
+
+    /// <summary>Whether a relayed run did not fit what is stored, so that other members must send everything.</summary>
+    public bool NeedsAll
+    {
+        get => field && AwaitsSignature;
+        set;
+    }
 
     /// <summary>Whether a member was reported for relaying key-values that the owner did not sign.</summary>
     public bool IsReportedUnproven { get; set; }
@@ -409,6 +423,7 @@ internal sealed class NodeState
         IsRelayed = false;
         IsProven = false;
         IsPartial = false;
+        NeedsAll = false;
         RefusedBytes = 0;
         _view = null;
     }

@@ -67,7 +67,7 @@ internal sealed partial class StateStore
         }
 
         // As in Merge: a run that does not follow the stored state, or follows deletions that this node may have missed.
-        if (delta.From > node.MaxVersion || (delta.From > 0 && delta.LastGcVersion > Math.Max(node.LastGcVersion, node.MaxVersion)))
+        if (delta.From > node.MaxVersion || (delta.From > 0 && (node.NeedsAll || delta.LastGcVersion > Math.Max(node.LastGcVersion, node.MaxVersion))))
         {
             return StateMerge.Gap;
         }
@@ -81,6 +81,11 @@ internal sealed partial class StateStore
             case StateVerdict.Wrong when !isKnown && delta.From > 0:
                 // The run follows unverified state that may be false, so everything must be sent again.
                 Reset(node, lastGcVersion: 0);
+                MissesDeparted = true;
+                return StateMerge.Gap;
+            case StateVerdict.Wrong when node.AwaitsSignature && delta.From > 0:
+                // The stored keys may be the cause. They are the owner's, so they stay until everything has arrived.
+                node.NeedsAll = true;
                 MissesDeparted = true;
                 return StateMerge.Gap;
             case StateVerdict.Wrong:

@@ -74,6 +74,36 @@ public sealed class SignedStateTests(ITestOutputHelper output)
         Assert.All(reports, report => Assert.Equal((world.Nodes[3].Id, world.Nodes[1].Id), (report.Owner, report.Teller)));
     });
 
+    [Theory]
+    [InlineData(1_000)] // each key fits into a datagram, but not both
+    [InlineData(5_000)]
+    public void A_member_that_cannot_reach_an_owner_gets_its_large_writes_from_others(int bytes) => Simulate.EachWorld(10, seed => new SimWorld(seed, 5), world =>
+    {
+        world.Form().Set(3, "position", "1").RunUntil(w => w.AllRead(3, "position", "1"), TimeSpan.FromSeconds(5));
+        world.Network.Cut(3, 2);
+        world.Network.Cut(2, 3);
+
+        world.Set(3, "first", new string('x', bytes)).Set(3, "second", new string('x', bytes)).Set(3, "position", "2");
+
+        world.RunUntil(w => w.AllRead(3, "position", "2"), TimeSpan.FromSeconds(20));
+        AssertNobodyIsReported(world);
+    });
+
+    [Fact]
+    public void No_honest_member_is_reported_when_an_owner_pauses_or_crashes_while_its_writes_spread() => Simulate.EachWorld(Simulate.Times(300), seed => new SimWorld(seed, 5), world =>
+    {
+        world.Form();
+        WriteRandomly(world).RunFor(TimeSpan.FromSeconds(world.Chance.Next(2)));
+        world.Network.Link = SimLink.Healthy with { Loss = world.Chance.Next(3) * 0.2 };
+        WriteRandomly(world);
+
+        _ = world.Chance.Next(2) == 0 ? world.Crash(3) : world.Pause(3, TimeSpan.FromSeconds(world.Chance.Next(15)));
+        world.Network.Link = SimLink.Healthy;
+        world.RunFor(TimeSpan.FromSeconds(20));
+
+        AssertNobodyIsReported(world);
+    });
+
     [Fact]
     public void A_new_member_that_receives_forged_key_values_first_is_soon_corrected() => Simulate.EachWorld(20, seed => new SimWorld(seed, 5), world =>
     {
@@ -172,6 +202,27 @@ public sealed class SignedStateTests(ITestOutputHelper output)
             world.Crash(index).Start(index, index == 0 ? 1 : 0).RunUntil(w => w.HasOneView && Holds(w, index), TimeSpan.FromSeconds(10)).RunFor(TimeSpan.FromSeconds(4));
         }
     }
+
+    /// <summary>Lets node 3 set and delete keys of the application, and keys that are not signed by themselves.</summary>
+    private static SimWorld WriteRandomly(SimWorld world)
+    {
+        for (var write = world.Chance.Next(12); write >= 0; write--)
+        {
+            var key = $"{(world.Chance.Next(4) == 0 ? "chirps/" : "")}key{world.Chance.Next(4)}";
+            var value = new byte[world.Chance.Next(900)];
+            Action<SwimEngine> change = world.Chance.Next(8) switch
+            {
+                0 => engine => engine.Delete(world.Now, key),
+                1 => engine => engine.SetWithTtl(world.Now, key, value, TimeSpan.FromSeconds(1)),
+                _ => engine => engine.Set(world.Now, key, value),
+            };
+            world.Do(3, change).RunFor(TimeSpan.FromMilliseconds(world.Chance.Next(100)));
+        }
+
+        return world;
+    }
+
+    private static void AssertNobodyIsReported(SimWorld world) => Assert.DoesNotContain(world.Running, static node => node.Engine.TryDequeueUnprovenState(out _));
 
     private static bool Holds(SimWorld world, int index) => world.Nodes[index].Engine.TryGetState(world.Nodes[3].Id, out var state) && state.Entries.Count > 0;
 

@@ -74,6 +74,45 @@ public sealed class SignedStateTests
     }
 
     [Fact]
+    public void The_first_pieces_of_a_run_are_not_relayed_although_they_have_no_signature()
+    {
+        var (owner, relay) = (Owner(), Reader());
+        owner.Set("first", "1");
+        owner.Store.Share(Copies.Start);
+        owner.Set("second", "2");
+        owner.Set("large", new string('x', 500));
+        owner.Store.Share(Copies.Start);
+
+        relay.Pull(owner, 300);
+        Assert.Equal(("first=1 second=2", false), (relay.Keys, relay.Held.CanBePassedOn));
+
+        relay.Pull(owner);
+        Assert.True(relay.Held.CanBePassedOn);
+    }
+
+    [Fact]
+    public void A_node_with_the_first_pieces_of_a_later_run_asks_a_relay_for_everything()
+    {
+        var (owner, relay, reader) = (Owner(), Reader(), Reader());
+        owner.Set("position", "1");
+        owner.Store.Share(Copies.Start);
+        reader.Pull(owner);
+        owner.Set("position", "2");
+        owner.Set("role", "leader");
+        owner.Store.Share(Copies.Start);
+        relay.Pull(owner);
+        owner.Set("position", new string('3', 500));
+        owner.Store.Share(Copies.Start);
+        reader.Pull(owner, 300);
+
+        Assert.Equal(StateMerge.Gap, reader.Merge(relay.Piece(reader.Held), isFromOwner: false));
+        Assert.Equal(("position=1 role=leader", true), (reader.Keys, reader.Held.NeedsAll));
+
+        Assert.Equal(StateMerge.Applied, reader.Merge(relay.Piece(new Copies().Held), isFromOwner: false));
+        Assert.Equal(("position=2 role=leader", false), (reader.Keys, reader.Held.NeedsAll));
+    }
+
+    [Fact]
     public void Unsigned_state_is_ignored_once_the_owner_is_known_to_sign()
     {
         var (owner, reader, liar) = (Owner(), Reader(), new Copies(isOwner: true));
