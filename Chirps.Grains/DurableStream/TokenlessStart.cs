@@ -140,7 +140,7 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
 
         async Task RunAsync()
         {
-            await (Reading.Backend()?.WaitWhileConnectingAsync() ?? Task.CompletedTask);
+            await ServerSource.WaitWhileConnectingAsync(Options.Server);
             await Options.Source.TryAsync(async store => result = await request(store), Timeout);
         }
     }

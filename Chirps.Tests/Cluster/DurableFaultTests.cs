@@ -258,6 +258,22 @@ public sealed class DurableFaultTests
     }
 
     [EmbeddedFact]
+    public async Task A_subscription_without_a_token_waits_for_the_first_connection_of_a_silo_without_a_node()
+    {
+        await using var cluster = await DurableCluster.StartAsync();
+        await cluster.PublishAsync(0, 10, channel: "early");
+        await cluster.SubscribeAsync(null);
+
+        // Its new client has not connected yet.
+        cluster.FindServer();
+        var heard = await cluster.SubscribeAsync(null, channel: "early");
+        await cluster.PublishAsync(10, 3, channel: "early");
+
+        await heard.Until(3);
+        Assert.Equal([10, 11, 12], heard.Numbers);
+    }
+
+    [EmbeddedFact]
     public async Task Progress_that_is_stored_at_the_second_attempt_causes_no_warning()
     {
         await using var cluster = await DurableCluster.StartAsync(isServerKnown: false);

@@ -48,6 +48,20 @@ internal sealed class ServerSource(IChannelServer server) : IStoreSource
         return _withoutNode.GetValue(server, _ => new ReadServices(SourceOf(server), new DurableHealth(log, time) { PartitionChanged = server.Report }, time, log));
     }
 
+    /// <summary>Waits for the first connection after a start. Does not wait for one that has failed or was lost.</summary>
+    public static async Task WaitWhileConnectingAsync(IChannelServer server)
+    {
+        if (ServicesOf(server).Backend() is { } backend)
+        {
+            await backend.WaitWhileConnectingAsync().ConfigureAwait(false);
+        }
+        else if (server.Client is { Logins: 0, LastFailure: null } client)
+        {
+            // Without a node, the client connects on first use.
+            await client.ConnectAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     public async ValueTask<int> PartitionsAsync(string channel, CancellationToken cancellationToken)
     {
         try
