@@ -71,6 +71,9 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
     /// <summary>Ends hosts without a word to the others.</summary>
     public Task CrashAsync(string names) => EndAsync(names, static host => host.Services.GetRequiredService<MeshNode>().DisposeAsync().AsTask());
 
+    /// <summary>Disposes of hosts without a stop, as <c>Run</c> does after a failed start.</summary>
+    public Task DisposeHostsAsync(string names) => EndAsync(names, static _ => Task.CompletedTask);
+
     public string DiskOf(char name) => Path.Combine(_directory, "consensus", $"{name}");
 
     public void LoseDisks(string names)

@@ -42,6 +42,7 @@ public static class ChirpsClusteringExtensions
     {
         // Orleans records the shutdown of the silo in the table, so the voter and the node must stop after the silo.
         silo.Services.AddSingleton<NodeOutlivesSilo>();
+        silo.Services.AddSingleton<TableEnd>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, TableLifetime>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DuplicateActivations>();
         silo.Services.AddSingleton(static services => new TableStore(
