@@ -67,8 +67,12 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
         using var problem = services.Health.Track(ProblemKind.Progress, claim.State.Channel, claim.Partition);
         await services.GuardAsync("Storing progress", () => KeepStoringAsync(problem, stopping), stopping).ConfigureAwait(false);
         var (last, progress) = CurrentProgress();
-        var isStored = await StoreOffsetAsync(last, problem).ConfigureAwait(false);
-        claim.HandOver(isStored && progress?.Keys.Count is null or 0 ? null : progress);
+        var isStored = await StoreOffsetAsync(last, problem).ConfigureAwait(false) && progress?.Keys.Count is null or 0;
+        claim.HandOver(isStored ? null : progress);
+        if (!isStored && !claim.IsFresh)
+        {
+            ChannelReader.LogLastNotKept(services.Log, claim.Partition, claim.State.Channel);
+        }
     }
 
     public void Dispose() => Cursor.Dispose();

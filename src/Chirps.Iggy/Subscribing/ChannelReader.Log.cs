@@ -20,6 +20,10 @@ internal sealed partial class ChannelReader
     [LoggerMessage(3254, LogLevel.Debug, "Storing the progress in partition {Partition} of channel {Channel} failed and will be retried: {Why}")]
     internal static partial void LogNotKept(ILogger logger, int partition, string channel, string why);
 
+    [LoggerMessage(3307, LogLevel.Information,
+        "A reader stops in partition {Partition} of channel {Channel} before the store has confirmed its progress. Messages that it has processed may be delivered again")]
+    internal static partial void LogLastNotKept(ILogger logger, int partition, string channel);
+
     [LoggerMessage(3257, LogLevel.Warning, "A subscriber of topic {Topic} never disposes its durable messages. All but the newest count as processed, and may be lost in a crash")]
     internal static partial void LogCareless(ILogger logger, string topic);
 }

@@ -48,6 +48,11 @@ internal sealed partial class PartitionReader
         await _context.Reading.GuardAsync("Storing progress", () => KeepStoringAsync(problem), _stopping.Token).ConfigureAwait(false);
         await _reading.ConfigureAwait(false);
         await StoreProgressAsync(problem, isLast: true).ConfigureAwait(false);
+        var (mark, ahead) = _positions.Progress(isLast: true);
+        if (mark > (_storedMark ?? 0) || ahead.Exists(static topic => topic.Done > 0))
+        {
+            ChannelReader.LogLastNotKept(_context.Log, _partition, Channel);
+        }
     }
 
     private async Task KeepStoringAsync(DurableProblem problem)
