@@ -15,8 +15,12 @@ internal sealed class StreamStop(StopPlan stop) : ILifecycleParticipant<ISiloLif
     /// <summary>Whether the time for deliveries is over. Any thread.</summary>
     public bool HasStopped => _hasStopped;
 
-    // Stages stop in reverse order, so this one stops before the grains.
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe<StreamStop>(ServiceLifecycleStage.Active + 1, static _ => Task.CompletedTask, StopAsync);
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        // Stages stop in reverse order, so the later one stops before the grains. A silo whose startup task has failed has not reached it, but its streams run.
+        lifecycle.Subscribe<StreamStop>(ServiceLifecycleStage.Active, static _ => Task.CompletedTask, token => _hasStopped ? Task.CompletedTask : StopAsync(token));
+        lifecycle.Subscribe<StreamStop>(ServiceLifecycleStage.Active + 1, static _ => Task.CompletedTask, StopAsync);
+    }
 
     /// <summary>Adds work that must end before delivery stops. Its token limits the wait.</summary>
     public void AddBefore(Func<CancellationToken, Task> work) => _before.Add(work);

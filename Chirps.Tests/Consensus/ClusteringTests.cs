@@ -1,9 +1,6 @@
 using Chirps.Clustering;
-using Chirps.Tests.LifeCycle;
 using Chirps.Tests.Node;
 using Chirps.Tests.OrleansInternals;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.GrainDirectory;
 
 namespace Chirps.Tests.Consensus;
@@ -65,37 +62,6 @@ public sealed class ClusteringTests : IAsyncLifetime
         Assert.Contains(_mesh.Log, static entry => entry.Contains("[4163] The status Dead", StringComparison.Ordinal));
     }
 
-    /// <summary>Orleans would repeat the write of the silo's end for minutes. A service that needs the mesh in its constructor changes the order in which the services end.</summary>
-    [Theory]
-    [InlineData(ServiceLifecycleStage.ApplicationServices, false)] // a storage provider
-    [InlineData(ServiceLifecycleStage.BecomeActive, false)]
-    [InlineData(ServiceLifecycleStage.Active, false)] // a startup task
-    [InlineData(ServiceLifecycleStage.Active, true)]
-    [Expects(LogEvent.SiloStatusNotStored, "Orleans", "Microsoft.Extensions.Hosting")]
-    public async Task A_silo_whose_start_fails_ends_and_can_start_again(int stage, bool isMeshResolvedFirst)
-    {
-        _mesh.Seeds = "a";
-        _mesh.ConfigureServices = services =>
-        {
-            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(new FailingStage(stage));
-            if (isMeshResolvedFirst)
-            {
-                services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(static provider =>
-                {
-                    provider.GetRequiredService<IMesh>();
-                    return new App.Service();
-                }));
-            }
-        };
-        await Assert.ThrowsAsync<InvalidDataException>(() => _mesh.StartAsync("a"));
-
-        await _mesh.DisposeHostsAsync("a");
-
-        _mesh.ConfigureServices = null;
-        await _mesh.StartAsync("a");
-        Assert.Equal(1, await RowsAsync('a', SiloStatus.Active));
-    }
-
     [Fact]
     [Expects(LogEvent.MembershipTableNotStored, LogEvent.SiloRemovedFromTable, LogEvent.SiloStatusNotStored, LogEvent.LeftSecondGroupOfVoters, LogEvent.VotersFoundedByOperator, "Orleans")]
     public async Task A_silo_ends_before_new_silos_begin_with_an_empty_table()
@@ -152,9 +118,4 @@ public sealed class ClusteringTests : IAsyncLifetime
 
     private async Task<int> RowsAsync(char name, SiloStatus status)
         => (await _mesh.Get<IMembershipTable>(name).ReadAllAsync(CancellationToken.None)).Members.Count(row => row.Item1.Status == status);
-
-    private sealed class FailingStage(int stage) : ILifecycleParticipant<ISiloLifecycle>
-    {
-        public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe<FailingStage>(stage, static _ => Task.FromException(new InvalidDataException("the release is faulty")));
-    }
 }

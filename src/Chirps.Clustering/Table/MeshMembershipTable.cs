@@ -7,13 +7,17 @@ namespace Chirps.Clustering;
 /// <summary>Orleans' membership table on a <see cref="TableStore"/>. The version of the stored value ensures that a change applies to the table that was read, as Orleans requires.</summary>
 /// <remarks>
 /// Orleans retries a failed update of the silo's status for minutes, also while the silo stops. So a stopping silo without voters gets the last known table, and its change is confirmed without being
-/// stored. That table has a version that is lower by one: the silo then announces its end under a version that exists already, and not under the next one, which the store will give to another change.
+/// stored. That table is marked as outdated, so that Orleans drops the change and tells no other silo. One that got it under a version that it has already, or that the store gives to
+/// another change, would take it without telling its stream providers and reminders.
 /// </remarks>
 internal sealed partial class MeshMembershipTable(TableStore store, Lazy<MeshNode> node, string clusterId, SiloAddress silo, IFatalErrorHandler fatal, TimeProvider time, ILogger logger)
     : IMembershipTable
 {
     /// <summary>Exceeds the versions that a silo can know from other silos without having read them.</summary>
     private const int VersionGap = 1000;
+
+    /// <summary>Below every stored version, also after one change. Orleans reserves 0.</summary>
+    private const int OutdatedVersion = -2;
 
     private readonly Lock _gate = new();
     private MembershipTableData _latest = new(VersionOf(0));
@@ -55,8 +59,7 @@ internal sealed partial class MeshMembershipTable(TableStore store, Lazy<MeshNod
         }
         catch (OrleansException) when (store.IsStopping)
         {
-            var latest = Latest;
-            return new MembershipTableData([.. latest.Members], VersionOf(latest.Version.Version - 1));
+            return new MembershipTableData([.. Latest.Members], VersionOf(OutdatedVersion));
         }
     }
 
@@ -127,7 +130,7 @@ internal sealed partial class MeshMembershipTable(TableStore store, Lazy<MeshNod
         catch (OrleansException) when (store.IsStopping && entry.SiloAddress.Equals(silo) && entry.Status.IsTerminating())
         {
             // The caller has read the stored table, and would announce the next version. It reads again.
-            if (version.Version > Latest.Version.Version)
+            if (version.Version > 0)
             {
                 return false;
             }

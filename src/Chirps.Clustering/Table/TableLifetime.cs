@@ -29,11 +29,11 @@ internal sealed class TableLifetime(ConsensusHostedService consensus, TableStore
     public void Participate(ISiloLifecycle lifecycle)
     {
         services.GetRequiredService<StopPlan>().Begun.Register(store.BeginStop);
-        lifecycle.Subscribe<TableLifetime>(ServiceLifecycleStage.First, _ => Task.FromResult(services.GetRequiredService<TableEnd>()));
         lifecycle.Subscribe<TableLifetime>(ServiceLifecycleStage.First + 1, consensus.StartAsync);
         lifecycle.Subscribe<TableLifetime>(ServiceLifecycleStage.AfterRuntimeGrainServices - 2, WaitForFormerSilosAsync);
         lifecycle.Subscribe<TableLifetime>(ServiceLifecycleStage.AfterRuntimeGrainServices + 1, stopping =>
         {
+            _ = services.GetRequiredService<TableEnd>();
             _ = WatchGroupAsync(Group);
             return Task.CompletedTask;
         });

@@ -15,7 +15,7 @@ internal sealed partial class TableStore(Lazy<IAgreedValues> values, Serializer 
     public const int TrimBytes = 256 * 1024;
 
     /// <summary>How long a stopping silo waits for the voters. Enough for an election.</summary>
-    private static readonly TimeSpan _stopTimeout = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How long it waits after a call has timed out.</summary>
     private static readonly TimeSpan _retryTimeout = TimeSpan.FromMilliseconds(100);
@@ -87,7 +87,7 @@ internal sealed partial class TableStore(Lazy<IAgreedValues> values, Serializer 
     private async Task<T> CallAsync<T>(Func<CancellationToken, Task<T>> call)
     {
         using var limit = new CancellationTokenSource(timeout, time);
-        using var shortening = _stopping.Token.Register(() => limit.CancelAfter(_hasTimedOut ? _retryTimeout : _stopTimeout));
+        using var shortening = _stopping.Token.Register(() => limit.CancelAfter(_hasTimedOut ? _retryTimeout : StopTimeout));
         try
         {
             var result = await call(limit.Token).ConfigureAwait(false);
