@@ -43,6 +43,7 @@ public static class DurableStreamExtensions
             streams.ConfigureBackoffProvider(static (_, _) => (IQueueReaderBackoffProvider)new DurableReadBackoff());
         });
         UnfitKeys.AddTo(silo.Services);
+        EarlyObservers.AddTo(silo.Services);
         return silo;
     }
 

@@ -41,6 +41,16 @@ public abstract partial class ProviderConformance(StreamCluster cluster)
     }
 
     [Fact]
+    public async Task An_implicit_subscriber_may_use_another_stream_before_its_first_event()
+    {
+        var id = StreamId.Create(EarlyReader.Namespace, Guid.NewGuid());
+
+        await cluster.PublishAsync(id, 1, 2);
+
+        await cluster.Ledger.Of(id).AssertGetsAsync(1, 2);
+    }
+
+    [Fact]
     public async Task A_batch_observer_gets_a_batch_in_one_call()
     {
         var batches = new Inbox<string>();

@@ -97,6 +97,18 @@ public sealed class AccountReader(Ledger ledger) : Grain, IGrainWithGuidKey, ISt
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<int>().ResumeAsync(ledger.Of(handleFactory.StreamId));
 }
 
+/// <summary>Uses a stream when it is activated, which is before Orleans calls <see cref="OnSubscribed"/>.</summary>
+[ImplicitStreamSubscription(Namespace)]
+public sealed class EarlyReader(Ledger ledger) : Grain, IGrainWithGuidKey, IStreamSubscriptionObserver
+{
+    public const string Namespace = "early";
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+        => this.GetStreamProvider(StreamCluster.Events).GetStream<int>("plain", this.GetPrimaryKey()).GetAllSubscriptionHandles();
+
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<int>().ResumeAsync(ledger.Of(handleFactory.StreamId));
+}
+
 /// <summary>Deactivates after each event, and resumes with the token of the last one.</summary>
 [ImplicitStreamSubscription(Namespace)]
 public sealed class ShortLivedReader(Ledger ledger) : Grain, IGrainWithStringKey, IStreamSubscriptionObserver
