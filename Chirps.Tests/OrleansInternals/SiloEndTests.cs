@@ -19,7 +19,7 @@ public sealed class SiloEndTests : IAsyncLifetime
 
     /// <summary>Orleans' stream providers and reminders learn from such a notification that they must take over the silo's share.</summary>
     [Fact]
-    [Expects(LogEvent.MembershipTableNotStored, LogEvent.SiloStatusNotStored, "Orleans")]
+    [Expects(LogEvent.MembershipTableNotStored, LogEvent.SiloStatusNotStored, "Orleans", "Polly")]
     public async Task The_end_of_a_silo_that_could_not_store_it_is_noticed_later()
     {
         _mesh.AreSilos = false;
@@ -46,7 +46,7 @@ public sealed class SiloEndTests : IAsyncLifetime
     [InlineData(ServiceLifecycleStage.BecomeActive, false)]
     [InlineData(ServiceLifecycleStage.Active, false)] // a startup task
     [InlineData(ServiceLifecycleStage.Active, true)]
-    [Expects("Orleans", "Microsoft.Extensions.Hosting")]
+    [Expects("Orleans", "Polly", "Microsoft.Extensions.Hosting")]
     public async Task A_silo_whose_start_fails_ends_and_is_not_left_active(int stage, bool isMeshResolvedFirst)
     {
         await _mesh.StartAsync("a");
