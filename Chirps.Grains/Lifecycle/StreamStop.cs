@@ -17,9 +17,11 @@ internal sealed class StreamStop(StopPlan stop) : ILifecycleParticipant<ISiloLif
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        // Stages stop in reverse order, so the later one stops before the grains. A silo whose startup task has failed has not reached it, but its streams run.
-        lifecycle.Subscribe<StreamStop>(ServiceLifecycleStage.Active, static _ => Task.CompletedTask, token => _hasStopped ? Task.CompletedTask : StopAsync(token));
+        // Stages stop in reverse order, so this one stops before the grains.
         lifecycle.Subscribe<StreamStop>(ServiceLifecycleStage.Active + 1, static _ => Task.CompletedTask, StopAsync);
+
+        // A silo whose startup task has failed has reached only this stage. Orleans stops the providers in it too, so there is no time for earlier events.
+        lifecycle.Subscribe<StreamStop>(ServiceLifecycleStage.Active, static _ => Task.CompletedTask, _ => _hasStopped ? Task.CompletedTask : StopAsync(new CancellationToken(canceled: true)));
     }
 
     /// <summary>Adds work that must end before delivery stops. Its token limits the wait.</summary>
