@@ -68,16 +68,22 @@ public sealed class SiloEndTests : IAsyncLifetime
         Assert.Equal(2, await CountActiveAsync());
     }
 
-    /// <summary>Streams that were not told to stop would use up the whole shutdown time.</summary>
+    /// <summary>Streams that were not told to stop would use up the whole shutdown time. So would a wait for an event that they no longer deliver.</summary>
     [Fact]
-    [Expects("Orleans", "Microsoft.Extensions.Hosting")]
+    [Expects(LogEvent.StreamsNotDrained, "Orleans", "Microsoft.Extensions.Hosting")]
     public async Task A_silo_whose_startup_task_has_failed_stops_in_time()
     {
         _mesh.ConfigureServices = static services => services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(new FailingStage(ServiceLifecycleStage.Active));
         await Assert.ThrowsAsync<InvalidDataException>(() => _mesh.StartAsync("a"));
         var delivered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _mesh.Get<Chirps.Grains.StreamStop>('a').Add(stopped.SetResult);
         await _mesh.Get<IClusterClient>('a').GetStreamProvider(ChirpsStreams.Provider).GetStream<MeshMessage>(ChirpsStreams.Messages("orders"))
-            .SubscribeAsync((_, _) => Task.FromResult(delivered.TrySetResult()));
+            .SubscribeAsync((_, _) =>
+            {
+                delivered.TrySetResult();
+                return stopped.Task;
+            });
         await _mesh.Get<IMesh>('a').SendToAsync(new NodeId("a"), 1, MessageProfile.Control, "orders");
         await delivered.Task.WaitAsync(MeshFixture.WaitTimeout);
 
