@@ -27,6 +27,15 @@ internal static class RecordedSilos
         await silos.StartDurableServerAsync();
         await a.GetRequiredService<IMesh>().PublishAsync("orders.dead", "tea");
 
+        var handled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await a.GetRequiredService<IMesh>().PublishAsync("tasks", "sweep");
+        _ = a.GetRequiredService<IMesh>().Consume<string>("tasks", "workers", (_, _, _) =>
+        {
+            handled.TrySetResult();
+            return default;
+        });
+        await handled.Task.WaitAsync(MeshFixture.WaitTimeout);
+
         var leases = a.GetRequiredService<ILeases>();
         _ = await leases.AcquireAsync("nightly").WaitAsync(MeshFixture.WaitTimeout);
         _ = b.GetRequiredService<ILeases>().AcquireAsync("nightly");

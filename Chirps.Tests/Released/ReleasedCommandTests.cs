@@ -57,7 +57,7 @@ public sealed class ReleasedCommandTests
         // A command that several versions recorded runs once. Some commands occur repeatedly and their order matters, so the order of the newest version is used.
         foreach (var typed in ReleasedVersion.All.SelectMany(Typed).GroupBy(one => (one.Command.Title, one.Repetition)))
         {
-            if (typed.Key.Title.StartsWith($"{Prompt}chirps lag ", StringComparison.Ordinal))
+            if (typed.Key.Title.StartsWith($"{Prompt}chirps lag orders ", StringComparison.Ordinal))
             {
                 await ReadersAreListedAsync(silos);
             }

@@ -73,6 +73,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
     [InlineData("0.3")]
     [InlineData("0.4")]
     [InlineData("0.5")]
+    [InlineData("0.6")]
     public async Task A_named_reader_of_a_grain_resumes_where_it_stopped(string version)
     {
         await UnpackAsync(version);

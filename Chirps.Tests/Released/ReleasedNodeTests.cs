@@ -37,6 +37,7 @@ public sealed class ReleasedNodeTests : IDisposable
     [InlineData("0.3", "0.3")]
     [InlineData("0.4", "0.4")]
     [InlineData("0.5", "0.5")]
+    [InlineData("0.6", "0.6")]
     [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, "Orleans")]
     public async Task A_mesh_works_while_it_is_upgraded_node_by_node(string hostVersion, string lastVersion)
     {
@@ -171,6 +172,7 @@ public sealed class ReleasedNodeTests : IDisposable
     [InlineData("0.3")]
     [InlineData("0.4")]
     [InlineData("0.5")]
+    [InlineData("0.6")]
     [Expects("Orleans")]
     public async Task Voters_keep_their_group_while_they_are_upgraded_one_by_one(string version)
     {
@@ -197,6 +199,7 @@ public sealed class ReleasedNodeTests : IDisposable
     [InlineData("0.3")]
     [InlineData("0.4")]
     [InlineData("0.5")]
+    [InlineData("0.6")]
     [Expects("Orleans")]
     public async Task A_seat_moves_to_a_released_node_and_the_group_continues_when_that_node_is_upgraded(string version)
     {

@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using System.IO.Compression;
 using Chirps.Tests.Node;
+using Chirps.Tests.Postgres;
 using DemoTools;
 
 namespace Chirps.Tests.Released;
@@ -88,6 +90,46 @@ public sealed class ReleasedProgramTests : IDisposable
             "rewound: 10 11 12 13 14 15 16 17 18 19 20; 10 are newer",
             "crashed: 2026-01-01 03:00:00Z attempt 2",
             "finished: 2026-01-02 03:00:00Z attempt 1");
+    }
+
+    [Fact]
+    public async Task A_compiled_web_application_that_steers_its_group_runs()
+    {
+        var printed = await RunAsync("Market.dll", "--Chirps:Mesh:NodeId=a", "--urls=http://127.0.0.1:0");
+
+        AssertPrinted(printed, "price: 3", "paused: True", "a move repeats 2 and skips 0: True", "partitions: 4 to 8", "schedules: 0 False");
+    }
+
+    /// <summary>The program wrote this data with the libraries of 0.6.0. <c>Stall.cs</c> describes it.</summary>
+    [Fact]
+    public async Task A_stored_subscription_a_pause_and_a_move_still_apply()
+    {
+        await ReleasedVersion.Of("0.6").UnpackAsync("data/subscriptions-and-groups.tar.gz", _directory);
+
+        var printed = await RunAsync("Market.dll", "resume", "--Chirps:Mesh:NodeId=m1", $"--SiloPort={FreePort.Take()}", $"--GatewayPort={FreePort.Take()}");
+
+        AssertPrinted(printed, "subscribed: buyer/ann to offers/tea", "offered: 2", "paused: audit", "billed: 7 8 9 10");
+    }
+
+    /// <summary>The dump is of schema 1. <c>Ledger.cs</c> describes it.</summary>
+    [Fact]
+    [NeedsPostgres]
+    public async Task Pending_messages_marks_and_a_pause_in_PostgreSQL_still_apply()
+    {
+        await using var server = await PostgresServer.StartAsync();
+        await using var dump = new GZipStream(File.OpenRead(ReleasedVersion.Of("0.6").PathOf("data/postgres.sql.gz")), CompressionMode.Decompress);
+        using var sql = new StreamReader(dump);
+        await server.ExecuteAsync(await sql.ReadToEndAsync());
+
+        var printed = await RunAsync("Market.dll", "postgres", "--Chirps:Mesh:NodeId=p1", $"--Chirps:Backends:Postgres:ConnectionString={server.ConnectionString}");
+
+        AssertPrinted(
+            printed,
+            "billed: 13 14 15 16 17 18 19 20",
+            "audited while paused: 0",
+            "dead letters: 1",
+            "audited after the resume: 13 14 15 16 17 18 19 20",
+            "skipped by their marks: 1 2 3 4 5 6 8 9 10 11 12 13 14 15 16 17 18 19 20");
     }
 
     private static void AssertPrinted(string[] printed, params string[] expected)

@@ -42,6 +42,7 @@ public sealed class ReleasedStateTests : IAsyncLifetime
     [InlineData("0.3", 1798247247774600)]
     [InlineData("0.4", 1798380268514168)]
     [InlineData("0.5", 1798595153654989)]
+    [InlineData("0.6", 1799071247796349)]
     public async Task The_next_holder_of_a_lease_gets_a_higher_fence_from_the_stored_group(string release, long lastFence)
     {
         var services = await StartSingleNodeAsync(release);
@@ -56,6 +57,7 @@ public sealed class ReleasedStateTests : IAsyncLifetime
     [InlineData("0.3", 1798247247774603)]
     [InlineData("0.4", 1798380268514171)]
     [InlineData("0.5", 1798595153654992)]
+    [InlineData("0.6", 1799071247796352)]
     public async Task An_agreed_value_keeps_its_content_and_its_version(string release, long storedVersion)
     {
         var services = await StartSingleNodeAsync(release);
@@ -70,6 +72,7 @@ public sealed class ReleasedStateTests : IAsyncLifetime
     [InlineData("0.3")]
     [InlineData("0.4")]
     [InlineData("0.5")]
+    [InlineData("0.6")]
     public async Task A_group_gets_only_its_unfinished_messages_and_continues_to_count_attempts(string release)
     {
         var services = await StartSingleNodeAsync(release);
@@ -93,6 +96,7 @@ public sealed class ReleasedStateTests : IAsyncLifetime
     [InlineData("0.3")]
     [InlineData("0.4")]
     [InlineData("0.5")]
+    [InlineData("0.6")]
     [Expects(LogEvent.PeerRefused, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer)]
     public async Task An_invited_node_joins_with_its_stored_certificate_and_a_revoked_one_stays_refused(string release)
     {

@@ -16,6 +16,7 @@ public sealed class ReleasedStoreTests : IDisposable
     {
         ["0.4"] = [(new("ddc95c1c-430c-4685-86c4-cc5ab53bc9a1"), "one", _headers), (new("ac334d43-751a-48fe-aabc-44e53b0ffa14"), "two", MessageHeaders.Empty)],
         ["0.5"] = [(new("40d6072a-aec6-4819-b485-2b1d1001ba66"), "one", _headers), (new("caacb063-3b75-4106-8845-e579c3c7fdb0"), "two", MessageHeaders.Empty)],
+        ["0.6"] = [(new("c1548d45-0cec-4530-b10f-0d0d0c15827a"), "one", _headers), (new("d81c6cb1-18be-4d3e-84d1-553c8652fb5b"), "two", MessageHeaders.Empty)],
     };
 
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-released-").FullName;

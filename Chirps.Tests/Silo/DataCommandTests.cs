@@ -23,6 +23,8 @@ public sealed class DataCommandTests : IDisposable
     [InlineData("0.4", "consensus-and-certificates")]
     [InlineData("0.5", "data")]
     [InlineData("0.5", "consensus-and-certificates")]
+    [InlineData("0.6", "data")]
+    [InlineData("0.6", "consensus-and-certificates")]
     public async Task The_data_of_released_versions_is_intact(string version, string archive)
     {
         await UnpackAsync(version, archive);

@@ -6,7 +6,7 @@ set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/chirps/released
-releases=(0.1:f7c4846 0.2:b00a7ae 0.3:22d2e36 0.4:d458cc1 0.5:e7503d1)
+releases=(0.1:f7c4846 0.2:b00a7ae 0.3:22d2e36 0.4:d458cc1 0.5:e7503d1 0.6:22ba46e)
 
 say() { printf 'released programs: %s\n' "$*" >&2; }
 fail() { say "$*"; exit 1; }

@@ -4,7 +4,7 @@
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-commit=e7503d1
+commit=22ba46e
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/chirps/released
 source=$cache/source-$commit
 worker=$root/test/Chirps.Faults.Worker
