@@ -21,6 +21,12 @@ public sealed class PostgresSetupTests
     public void Connection_strings_and_URLs_name_their_hosts(string text, string addresses)
         => Assert.Equal(addresses, string.Join(' ', PostgresHost.AllOf(text).Select(static host => host.Address)));
 
+    /// <summary>Npgsql refuses that setting without its pool.</summary>
+    [Fact]
+    [NeedsMultiplexing]
+    public void A_connection_string_with_multiplexing_can_be_shared_with_the_application()
+        => Assert.Equal("db:5432/shop", Assert.Single(PostgresHost.AllOf("Host=db;Database=shop;Multiplexing=true")).Address);
+
     [Theory]
     [InlineData("Host=db;Password='a;b';Max Pool Size=20;Port=1", 4)]
     [InlineData("Hots=db;Port=1", 1)]
@@ -113,5 +119,11 @@ public sealed class PostgresSetupTests
         {
             Assert.InRange(end - 1 - marks.Last(mark => mark.Offset < end - lost).Offset, lost, 2 * lost);
         }
+    }
+
+    private sealed class NeedsMultiplexingAttribute : RequirementAttribute
+    {
+        public override string? Missing
+            => new Npgsql.NpgsqlConnectionStringBuilder().ContainsKey("Multiplexing") ? null : "Npgsql 11 has no multiplexing. Set CHIRPS_TEST_VERSIONS=oldest.";
     }
 }

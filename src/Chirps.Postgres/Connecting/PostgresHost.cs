@@ -12,6 +12,7 @@ namespace Chirps.Postgres;
 internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, bool IsOwned)
 {
     private const int ClearPauseMilliseconds = 3000;
+    private const string Multiplexing = "Multiplexing";
 
     private readonly StrongBox<long> _mayClearAt = new();
 
@@ -64,8 +65,14 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
     private static PostgresHost Create(NpgsqlConnectionStringBuilder all, string host)
     {
         // Chirps keeps its connections itself.
-        var one = new NpgsqlConnectionStringBuilder(all.ConnectionString) { Host = host, Pooling = false, Multiplexing = false, TargetSessionAttributes = null, MaxAutoPrepare = 0 };
+        var one = new NpgsqlConnectionStringBuilder(all.ConnectionString) { Host = host, Pooling = false, TargetSessionAttributes = null, MaxAutoPrepare = 0 };
         one.ApplicationName ??= "chirps";
+
+        // By its keyword, because Npgsql 11 lacks the property.
+        if (one.ContainsKey(Multiplexing))
+        {
+            one[Multiplexing] = false;
+        }
 
         // By default, Npgsql tries Kerberos at each login. That blocks a thread for as long as DNS does not answer.
         one.GssEncryptionMode = one.GssEncryptionMode == GssEncryptionMode.Require ? GssEncryptionMode.Require : GssEncryptionMode.Disable;
