@@ -5,6 +5,7 @@ using Chirps.Faults;
 using Chirps.Faults.Workloads;
 using Chirps.Grains;
 using Chirps.Hosting;
+using Chirps.Postgres;
 using Orleans.Configuration;
 
 // Settings beside those of Chirps: Process (its name), Journal (a file), Role (Mesh, Orleans or Idle), and for a silo its Silo and Gateway endpoints,
@@ -58,12 +59,10 @@ switch (settings["Role"])
         break;
 }
 
-#if POSTGRES
 if (settings["Chirps:Backends:Postgres:ConnectionString"] is not null)
 {
-    Chirps.Postgres.PostgresServiceCollectionExtensions.AddChirpsPostgres(builder.Services);
+    builder.Services.AddChirpsPostgres();
 }
-#endif
 
 habits.Rearrange(builder.Services, isSilo: settings["Role"] == "Orleans");
 builder.Services.AddHostedService<StatusReporter>();

@@ -14,23 +14,32 @@ internal static class CarelessCases
     private const double FailSeconds = 60;
     private const double VisitSeconds = 3;
 
-    private static readonly Happening[] _week = [new("blocked-pool", BlockPoolAsync), new("failed-start", FailStartAsync), new("visitor", static (deployment, _) => VisitAsync(deployment))];
+    private static readonly Happening[] _week =
+    [
+        new("blocked-pool", BlockPoolAsync),
+        new("failed-start", FailStartAsync),
+        new("visitor", static (deployment, _) => VisitAsync(deployment)),
+        new("rollback", static (deployment, _) => RollBackAsync(deployment), ReleaseCases.Missing),
+    ];
+
+    /// <summary>The embedded store would end with the blue nodes.</summary>
+    private static readonly Happening[] _withPostgres =
+    [
+        new("blue-green", static (deployment, _) => BlueGreenAsync(deployment)),
+        new("postgres-failover", static (deployment, _) => PostgresCases.CauseAsync(deployment, PrimaryFault.Crash)),
+    ];
 
     public static FaultCase? Find(string name)
         => new[] { Embedded, Postgres }.Select(kind => RandomCases.SeedOf(name, $"{kind}-") is { } seed ? Of(kind, seed) : null).FirstOrDefault(static one => one is not null);
 
     public static FaultCase Of(string kind, int seed)
     {
-        // The last release has no PostgreSQL, and the embedded store would end with the blue nodes.
-        Happening[] ofStore = kind == Postgres
-            ? [new("blue-green", static (deployment, _) => BlueGreenAsync(deployment)), new("postgres-failover", static (deployment, _) => PostgresCases.CauseAsync(deployment, PrimaryFault.Crash))]
-            : [new("rollback", static (deployment, _) => RollBackAsync(deployment), ReleaseCases.Missing)];
-        var sequence = RandomCases.Of($"{kind}-", seed, [.. _week, .. ofStore], RandomCases.Events);
+        var sequence = RandomCases.Of($"{kind}-", seed, kind == Postgres ? [.. _week, .. _withPostgres] : _week, RandomCases.Events);
         return sequence with { PrepareAsync = PrepareAsync, Missing = kind == Postgres ? PostgresServer.Missing : null };
 
         Task PrepareAsync(Deployment deployment)
         {
-            (deployment.Careless, deployment.HasUnlikeSilo) = (new Random(seed), !sequence.Includes.Contains("rollback"));
+            deployment.Careless = new Random(seed);
             deployment.History.ExpectedEvents.Add(LogEvent.StopOverdue);
             return kind == Postgres ? PostgresCases.UseClusterAsync(deployment, []) : Task.CompletedTask;
         }

@@ -43,6 +43,9 @@ internal static class PostgresCases
         deployment.History.StoreHost = null;
     }
 
+    public static async Task UseServerAsync(Deployment deployment)
+        => Use(deployment, deployment.Own(await PostgresServer.StartAsync(NewPlace(deployment))).ConnectionString);
+
     public static async Task UseClusterAsync(Deployment deployment, string[] standbyVariables)
     {
         var (primary, standbys) = (NewPlace(deployment), new[] { NewPlace(deployment), NewPlace(deployment) });

@@ -1,4 +1,5 @@
 using Chirps.Faults.Lab;
+using Chirps.Tests.Postgres;
 
 namespace Chirps.Faults.Cases;
 
@@ -16,6 +17,11 @@ internal static class ReleaseCases
         {
             PrepareAsync = static deployment => Task.WhenAll(UseReleaseAsync(deployment), TemporaryDiskCases.UseNoLastingDiskAsync(deployment)),
             Missing = Missing,
+        },
+        new("postgres-rollback", static deployment => GoBackAndForthAsync(deployment, RestartAllAsync))
+        {
+            PrepareAsync = static deployment => Task.WhenAll(UseReleaseAsync(deployment), PostgresCases.UseServerAsync(deployment)),
+            Missing = Missing ?? PostgresServer.Missing,
         },
     ];
 

@@ -37,9 +37,6 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     /// <summary>Chooses the <c>Habits</c> of each process; <see langword="null"/> for none.</summary>
     public Random? Careless { get; set; }
 
-    /// <summary>Whether one silo lacks a grain class. The last release loses events then.</summary>
-    public bool HasUnlikeSilo { get; set; } = true;
-
     /// <summary>The nodes that belong to the deployment, oldest first. They are the seeds of each new process.</summary>
     public Node[] Nodes => [.. _all.Where(node => History.Nodes.Contains(node.Name))];
 
@@ -220,8 +217,8 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             $"--Gateway={node.GatewayAddress}",
             $"--Cluster={node.Cluster}",
             $"--IsLater={History.Faults.Count > 0}",
-            $"--IsUnlike={HasUnlikeSilo && node.Name == "n2" && !History.Processes.Exists(static process => process.IsReleased)}",
-            $"--Careless={(node.IsReleased || !History.Nodes.Contains(node.Name) ? null : Careless?.Next())}", // the last release does not cope with all habits
+            $"--IsUnlike={node.Name == "n2"}",
+            $"--Careless={(History.Nodes.Contains(node.Name) ? Careless?.Next() : null)}",
             $"--FailsToStart={node.FailsToStart}",
             $"--urls={node.Url}",
             .. settings.Concat(node.Settings).Select(static setting => $"--Chirps:{setting.Key}={setting.Value}"),

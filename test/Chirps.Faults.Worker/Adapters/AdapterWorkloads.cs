@@ -4,7 +4,7 @@ using Chirps.SignalR;
 
 namespace Chirps.Faults.Workloads;
 
-/// <summary>The last release has none of these packages, so its worker is built without this folder.</summary>
+/// <summary>The workloads of the adapters for SignalR, FusionCache and DistributedLock.</summary>
 public static class AdapterWorkloads
 {
     public static void AddAdapterWorkloads(this WebApplicationBuilder builder)
