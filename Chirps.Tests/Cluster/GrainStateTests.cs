@@ -15,7 +15,7 @@ public sealed class Kept<T>
 }
 
 /// <summary>Grains keep the types of Chirps in their state, with each of Orleans' three serializers.</summary>
-public sealed class GrainStateTests : IDisposable
+public sealed partial class GrainStateTests : IDisposable
 {
     private static readonly object[] _tokens =
     [
@@ -23,21 +23,14 @@ public sealed class GrainStateTests : IDisposable
         DurableToken.Delivered(1, 99, [3, 100], "billing", [7, 8]),
     ];
 
-    private readonly IHost _silo = new HostBuilder().UseOrleans(static silo => silo.UseLocalhostClustering().UseSystemTextJsonGrainStorageSerializer().AddChirps(new MeshOptions())).Build();
+    private readonly IHost _silo = Build(static silo => silo);
 
     public void Dispose() => _silo.Dispose();
 
     [Theory]
     [InlineData(typeof(JsonGrainStorageSerializer))]
-    [InlineData(typeof(SystemTextJsonGrainStorageSerializer))]
     [InlineData(typeof(OrleansGrainStorageSerializer))]
-    public void Every_type_comes_back_as_it_was_stored(Type type)
-    {
-        var serializer = (IGrainStorageSerializer)ActivatorUtilities.CreateInstance(_silo.Services, type);
-
-        Assert.All([.. _tokens, .. ContractSamples.All()], value => Assert.Equal(ContractSamples.Text(value), ContractSamples.Text((object?)StoreAndRead(serializer, (dynamic)value))));
-        Assert.Equal([7ul, 8ul], StoreAndRead(serializer, (DurableToken)_tokens[^1])!.Times!);
-    }
+    public void Every_type_comes_back_as_it_was_stored(Type type) => AssertEveryTypeComesBack(_silo, type);
 
     [Fact]
     public void A_token_that_version_0_4_stored_as_JSON_is_read_with_its_position()
@@ -50,6 +43,17 @@ public sealed class GrainStateTests : IDisposable
         var read = ActivatorUtilities.CreateInstance<JsonGrainStorageSerializer>(_silo.Services).Deserialize<Kept<Orleans.Streams.StreamSequenceToken>>(new BinaryData(Stored));
 
         Assert.Equal(_tokens[^1], read!.Value);
+    }
+
+    private static IHost Build(Func<ISiloBuilder, ISiloBuilder> configure)
+        => new HostBuilder().UseOrleans(silo => configure(silo.UseLocalhostClustering()).AddChirps(new MeshOptions())).Build();
+
+    private static void AssertEveryTypeComesBack(IHost silo, Type type)
+    {
+        var serializer = (IGrainStorageSerializer)ActivatorUtilities.CreateInstance(silo.Services, type);
+
+        Assert.All([.. _tokens, .. ContractSamples.All()], value => Assert.Equal(ContractSamples.Text(value), ContractSamples.Text((object?)StoreAndRead(serializer, (dynamic)value))));
+        Assert.Equal([7ul, 8ul], StoreAndRead(serializer, (DurableToken)_tokens[^1])!.Times!);
     }
 
     private static T? StoreAndRead<T>(IGrainStorageSerializer serializer, T value) => serializer.Deserialize<Kept<T>>(serializer.Serialize(new Kept<T> { Value = value }))!.Value;

@@ -68,7 +68,7 @@ public sealed partial class OrleansPackageTests(OutsideFolder outside)
 
     [Fact]
     public void The_newest_accepted_Orleans_is_the_one_of_the_tests()
-        => Assert.StartsWith(_newest, System.Diagnostics.FileVersionInfo.GetVersionInfo(typeof(IGrain).Assembly.Location).ProductVersion, StringComparison.Ordinal);
+        => Assert.Equal(_newest, XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props")).Descendants("OrleansVersion").First().Value);
 
     private static (string, string) Package(string name) => (name, OutsideFolder.Version);
 

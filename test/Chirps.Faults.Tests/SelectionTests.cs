@@ -1,10 +1,11 @@
+using System.Text.RegularExpressions;
 using Chirps.Faults.Cases;
 using Chirps.Faults.Checkers;
 using Chirps.Tests.Architecture;
 
 namespace Chirps.Faults;
 
-public sealed class SelectionTests
+public sealed partial class SelectionTests
 {
     private static readonly Checker[] _checkers = [.. Enum.GetValues<Setup>().SelectMany(Setups.Checkers)];
 
@@ -32,6 +33,19 @@ public sealed class SelectionTests
         Assert.Equal(Selection.Named("all").Select(static run => run.Name).Order(), selected.Order());
     }
 
+    /// <summary>Each commit gives the selection another seed. The cases that take too long for it are named in the script.</summary>
+    [Fact]
+    public void CI_reaches_every_named_run_within_300_commits()
+    {
+        var script = File.ReadAllText(Path.Combine(Repository.Root, ".ci", "run"));
+        var named = CasesOption().Matches(script).SelectMany(static option => option.Groups[1].Value.Split(',')).SelectMany(Selection.Named);
+        var selected = Enumerable.Range(1, 300).SelectMany(static seed => Selection.Seeded(seed).Take(5));
+
+        var reached = named.Concat(selected).Select(static run => run.Name);
+
+        Assert.Empty(Selection.Named("all").Select(static run => run.Name).Except(reached));
+    }
+
     [Fact]
     public void The_name_of_a_random_run_repeats_its_events()
     {
@@ -46,4 +60,7 @@ public sealed class SelectionTests
     [Fact]
     public void An_unknown_case_is_refused_with_the_list_of_cases()
         => Assert.Contains("lost-disk", Assert.Throws<ArgumentException>(static () => Selection.Named("mesh/lost")).Message, StringComparison.Ordinal);
+
+    [GeneratedRegex("--case ([a-z/,-]+)")]
+    private static partial Regex CasesOption();
 }

@@ -8,7 +8,10 @@ commit=22ba46e
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/chirps/released
 source=$cache/source-$commit
 worker=$root/test/Chirps.Faults.Worker
-built=$cache/worker-$commit-$(cd "$worker" && find . -type f | sort | xargs cat | sha256sum | cut -c1-16)
+
+# The same Orleans as today's worker, as after an upgrade of Chirps alone.
+orleans=$(dotnet msbuild "$worker" -getProperty:OrleansVersion)
+built=$cache/worker-$commit-$orleans-$(cd "$worker" && find . -type f | sort | xargs cat | sha256sum | cut -c1-16)
 
 fail() { printf 'released worker: %s\n' "$*" >&2; exit 1; }
 
@@ -33,6 +36,8 @@ if [ ! -d "$built" ]; then
   rm -rf "$source/test" "$built.new"
   mkdir "$source/test"
   cp -r "$worker" "$source/test"
+  # The packages keep asking for their oldest Orleans, so only the worker's version is replaced.
+  sed -i "0,/<OrleansVersion>[^<]*/s//<OrleansVersion>$orleans/" "$source/Directory.Packages.props"
   dotnet publish "$source/test/Chirps.Faults.Worker" -c Release --output "$built.new" --nologo -v quiet -p:RunAnalyzers=false -p:NuGetAudit=false >&2 9>&-
   mv -T "$built.new" "$built"
 fi

@@ -14,7 +14,7 @@ internal static class Selection
 {
     public const string CaseVariable = "CHIRPS_FAULT_CASE";
     public const string MinutesVariable = "CHIRPS_FAULT_MINUTES";
-    public const string SeedVariable = "CHIRPS_SEED";
+    public const string SeedVariable = "CHIRPS_FAULT_SEED";
 
     private const double DefaultMinutes = 5;
     private const double SoakMinutes = 30;
