@@ -98,7 +98,7 @@ internal static partial class RunCommand
                 LogStopFailed(app.Logger, exception.Message);
             }
 
-            await host.StopAsync(CancellationToken.None);
+            await host.CloseAsync(CancellationToken.None);
             throw;
         }
     }

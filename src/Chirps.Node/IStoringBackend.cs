@@ -17,6 +17,12 @@ public interface IStoringBackend : IAsyncDisposable
     /// <summary>Whether it also gets messages for targets that this node has never seen, and rejects those that it does not know either.</summary>
     internal bool KnowsFormerMembers => false;
 
+    /// <summary>Whether it still queues messages after <see cref="StopAsync"/>, until it is disposed.</summary>
+    internal bool HasOutbox => false;
+
+    /// <summary>Ends all that needs the node. Called once. A backend with an outbox is disposed later.</summary>
+    internal ValueTask StopAsync() => DisposeAsync();
+
     /// <summary>Starts the backend. Called once, when the node runs. Returns at once.</summary>
     void Start();
 

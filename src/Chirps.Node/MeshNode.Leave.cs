@@ -10,10 +10,14 @@ public sealed partial class MeshNode
 
     private static readonly TimeSpan _settlePause = TimeSpan.FromMilliseconds(2);
 
+    /// <summary>Set by an explicit leave, and by the disposal. A node that only stops with its host still queues Durable messages.</summary>
+    private volatile bool _refusesDurable;
+
     /// <inheritdoc />
     public async Task LeaveAsync(CancellationToken cancellationToken = default)
     {
         await HandOverAsync(cancellationToken).ConfigureAwait(false);
+        _refusesDurable = true;
         await DepartAsync(cancellationToken).ConfigureAwait(false);
     }
 

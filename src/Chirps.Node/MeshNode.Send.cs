@@ -177,7 +177,7 @@ public sealed partial class MeshNode
     /// <summary>Returns why a message cannot be stored, if there is a reason.</summary>
     private FailureReason StoreRefusalOf(IStoringBackend storing, MemberId? target, int payloadBytes, in SendSettings options)
     {
-        if (_leaving)
+        if (storing.HasOutbox ? _refusesDurable : _leaving)
         {
             return FailureReason.Stopping;
         }

@@ -50,6 +50,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private readonly OptionsReloader _reloader;
     private readonly SettingsWatch _settings;
     private readonly CancellationTokenSource _ended = new();
+    private readonly TaskCompletionSource _hasStopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private MemberStanding? _publishedStanding; // null if the node announces none
     private AddressWatch? _addresses;
@@ -57,6 +58,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     private IncarnationKeeper? _keeper;
     private long _localMessages;
     private int _stopped;
+    private bool _isDisposing;
     private volatile bool _leaving;
 
     private MeshNode(
@@ -267,9 +269,30 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <summary>Stops the node without leaving: the other members will detect it as dead. Call <see cref="LeaveAsync"/> first for a graceful shutdown.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref _stopped, 1) != 0)
+        if (Interlocked.Exchange(ref _isDisposing, true))
         {
             await _disposed.Task.ConfigureAwait(false); // the caller may need the port and the data directory next
+            return;
+        }
+
+        _refusesDurable = true;
+        await StopAsync().ConfigureAwait(false);
+        if (_router.StoringBackend is { HasOutbox: true } storing)
+        {
+            await Cleanup.RunAsync(_logger, storing.DisposeAsync).ConfigureAwait(false);
+        }
+
+        Cleanup.Run(_logger, _claim.Dispose);
+        _disposed.SetResult();
+        LogStopped(Membership.Self.Id.ToString());
+    }
+
+    /// <summary>Ends everything but the outbox and the claim on the data directory, which last until the disposal. Can be repeated.</summary>
+    internal async ValueTask StopAsync()
+    {
+        if (Interlocked.Exchange(ref _stopped, 1) != 0)
+        {
+            await _hasStopped.Task.ConfigureAwait(false);
             return;
         }
 
@@ -277,7 +300,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _ended.CancelGuarded();
 
         // Users stop before what they use: the backend and the loop send until they have ended, so the sockets close after them.
-        await Cleanup.RunAsync(_logger, () => _router.StoringBackend?.DisposeAsync() ?? default, _ticker.DisposeAsync, _diskWatch.DisposeAsync, Certificates.DisposeAsync).ConfigureAwait(false);
+        await Cleanup.RunAsync(_logger, () => _router.StoringBackend?.StopAsync() ?? default, _ticker.DisposeAsync, _diskWatch.DisposeAsync, Certificates.DisposeAsync).ConfigureAwait(false);
         Cleanup.Run(
             _logger,
             _bootstrap.Dispose,
@@ -294,11 +317,9 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
             _log.Close,
             _state.Close,
             () => _metrics.Losses.Log(_logger, TimeSpan.MaxValue),
-            _metrics.Dispose,
-            _claim.Dispose);
+            _metrics.Dispose);
         _handovers.Clear(); // they refer to the services of the host
-        _disposed.SetResult();
-        LogStopped(Membership.Self.Id.ToString());
+        _hasStopped.SetResult();
     }
 
     void IPeerEvents.DatagramReceived(MemberId from, MemberAddress address, ReadOnlySpan<byte> datagram)

@@ -63,7 +63,7 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
     /// <summary>Cancels a start that is waiting, for example for the certificate of an invited node.</summary>
     public void CancelStart() => _cancelling.Cancel();
 
-    /// <summary>Runs the <see cref="StopPlan"/> and stops the node, if it was started. Can be repeated.</summary>
+    /// <summary>Runs the <see cref="StopPlan"/> and stops the node, if it was started. Its outbox stays open. Can be repeated.</summary>
     /// <param name="cancellationToken">Stops waiting for the other members, which then detect the node as dead.</param>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
@@ -82,7 +82,21 @@ internal sealed partial class MeshNodeHost : IAsyncDisposable
         finally
         {
             await _management.DisposeAsync().ConfigureAwait(false);
-            await _node.Value.DisposeAsync().ConfigureAwait(false);
+            await _node.Value.StopAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Stops the node, closes its outbox, and releases its data directory. Can be repeated.</summary>
+    /// <inheritdoc cref="StopAsync" path="/param" />
+    public async Task CloseAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await StopAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            await DisposeAsync().ConfigureAwait(false);
         }
     }
 

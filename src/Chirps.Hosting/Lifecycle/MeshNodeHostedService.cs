@@ -5,12 +5,12 @@ using Microsoft.Extensions.Options;
 namespace Chirps.Hosting;
 
 /// <summary>Starts and stops the node with the host.</summary>
-internal sealed class MeshNodeHostedService : IHostedLifecycleService
+internal sealed class MeshNodeHostedService : IHostedService
 {
     private readonly MeshNodeHost _host;
     private readonly IServiceProvider _services;
 
-    /// <summary>Services that stop concurrently have no order, so the node waits for all of them. The web server is one.</summary>
+    /// <summary>Services that stop concurrently have no order, so <see cref="LateNodeStop"/> stops the node after all of them. The web server is one.</summary>
     private readonly bool _stopsLast;
 
     public MeshNodeHostedService(MeshNodeHost host, IServiceProvider services, IHostApplicationLifetime lifetime, IOptions<HostOptions> options)
@@ -29,12 +29,4 @@ internal sealed class MeshNodeHostedService : IHostedLifecycleService
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => _stopsLast ? Task.CompletedTask : _host.StopAsync(cancellationToken);
-
-    public Task StoppedAsync(CancellationToken cancellationToken) => _stopsLast ? _host.StopAsync(cancellationToken) : Task.CompletedTask;
-
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 }

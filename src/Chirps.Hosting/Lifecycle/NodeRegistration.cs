@@ -28,6 +28,7 @@ internal sealed class NodeRegistration(IServiceCollection services)
 
         var node = new NodeRegistration(services);
         services.AddSingleton(node).AddSingleton(node.CreateOptions).AddMeshNode();
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService, LateNodeStop>());
         return node;
     }
 

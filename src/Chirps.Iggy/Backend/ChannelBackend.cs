@@ -28,7 +28,8 @@ internal sealed class ChannelBackend(
     private Task _waiting = Task.CompletedTask;
     private Task _unusedStore = Task.CompletedTask;
     private long _startedAt;
-    private bool _isEnded;
+    private bool _isClosed;
+    private Task? _stopped;
     private OwnCandidacy? _candidacy;
     private IggyHost? _host;
     private volatile DurableStop? _stop;
@@ -57,6 +58,9 @@ internal sealed class ChannelBackend(
 
     /// <inheritdoc />
     bool IStoringBackend.KnowsFormerMembers => true;
+
+    /// <inheritdoc />
+    bool IStoringBackend.HasOutbox => true;
 
     /// <summary>The connection to the server.</summary>
     internal StoreLink Link => link;
@@ -128,7 +132,7 @@ internal sealed class ChannelBackend(
     /// <summary>Whether durable messages are used, as far as this node knows. Until then, it does not look for a server and writes nothing to its disk.</summary>
     internal bool IsOpen => _publisher is not null;
 
-    /// <summary>Whether its disposal has begun.</summary>
+    /// <summary>Whether its stop has begun.</summary>
     internal bool IsStopping => _stopping.IsCancellationRequested;
 
     /// <summary>The host of the embedded server; <see langword="null"/> if this node may not host, or durable messages are not used.</summary>
@@ -231,10 +235,10 @@ internal sealed class ChannelBackend(
     /// <summary>Starts the backend when this node uses durable messages for the first time.</summary>
     internal void Use()
     {
-        link.MarkUsed();
-        if (!IsOpen)
+        // After the stop, only a send opens the outbox.
+        if (!IsStopping)
         {
-            Open(isLate: true);
+            _ = Publisher();
         }
     }
 
@@ -312,21 +316,47 @@ internal sealed class ChannelBackend(
     internal ValueTask<SendResult> StoreAsync(string channel, DurableHeader header, ReadOnlyMemory<byte> payload)
         => Publisher()?.RepublishAsync(channel, header, payload) ?? Reject(channel, FailureReason.Stopping);
 
+    /// <inheritdoc />
+    ValueTask IStoringBackend.StopAsync() => new(_stopped ??= StopAsync());
+
     public async ValueTask DisposeAsync()
+    {
+        await ((IStoringBackend)this).StopAsync().ConfigureAwait(false);
+        lock (_opening)
+        {
+            _isClosed = true;
+        }
+
+        await DisposeAllAsync(_publisher).ConfigureAwait(false);
+        if (_outbox is { } outbox)
+        {
+            DurableStop.ReportRemaining(outbox, node.Disk, loggers.CreateLogger<Outbox>());
+            await DisposeAllAsync(outbox).ConfigureAwait(false);
+        }
+    }
+
+    private async Task StopAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(_waiting, _unusedStore).ConfigureAwait(false);
-        lock (_opening)
-        {
-            _isEnded = true;
-        }
 
         // The order matters: readers and sender store their progress, so the server must still be running. The end of the link fails the messages that wait for
         // the server, and the publisher adds them to the outbox. A hosted server stops last.
-        var parts = new IAsyncDisposable?[] { Lags, _names, _orphans, Cleaner, _reader, _outboxWatch, StoreWatch, _sender, _notifications, link, _publisher, _stop, _outbox, _host };
-        await Cleanup.RunAsync(loggers.CreateLogger(LogCategory), [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)]).ConfigureAwait(false);
+        IAsyncDisposable?[] parts;
+        lock (_opening)
+        {
+            parts = [Lags, _names, _orphans, Cleaner, _reader, _outboxWatch, StoreWatch, _sender, _notifications, link, _host];
+        }
+
+        await DisposeAllAsync(parts).ConfigureAwait(false);
         Notices.Dispose();
         feeds.Close();
+    }
+
+    private async Task DisposeAllAsync(params IAsyncDisposable?[] parts)
+    {
+        Func<ValueTask>[] steps = [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)];
+        await Cleanup.RunAsync(loggers.CreateLogger(LogCategory), steps).ConfigureAwait(false);
     }
 
     private string? ExplainSending(OutboxReport outbox)
@@ -337,7 +367,12 @@ internal sealed class ChannelBackend(
 
     private DurablePublisher? Publisher()
     {
-        Use();
+        link.MarkUsed();
+        if (!IsOpen)
+        {
+            Open(isLate: true);
+        }
+
         return _publisher;
     }
 
@@ -349,46 +384,59 @@ internal sealed class ChannelBackend(
         Open(isLate: true);
     }
 
-    /// <summary>Starts the outbox, the connection to the server, and the server itself if this node may host it.</summary>
+    /// <summary>Starts the outbox. Unless the node has stopped, also starts all that uses the store.</summary>
     /// <param name="isLate">Whether the node has been running without durable messages until now.</param>
     /// <exception cref="MeshConfigurationException">The outbox cannot be opened.</exception>
     private void Open(bool isLate)
     {
         lock (_opening)
         {
-            if (IsOpen || _isEnded)
+            if (IsOpen || _isClosed)
             {
                 return;
             }
 
-            var options = node.Options;
-            var iggy = options.Backends.Iggy;
-            try
+            var outbox = _outbox = OpenOutbox();
+            var held = new HeldPartitions();
+            if (!IsStopping)
             {
-                _outbox = new Outbox(OutboxDirectory, iggy.OutboxMessages, iggy.OutboxBytes, time, loggers.CreateLogger<Outbox>(), losses: Losses);
-            }
-            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-            {
-                throw new MeshConfigurationException("Chirps:Mesh:DataDirectory", $"the outbox in {OutboxDirectory} cannot be opened: {exception.Message}", exception);
+                Connect(outbox, held, isLate);
             }
 
-            // A node that has been a member for some time knows that no other member hosts.
-            var isVacant = isLate && node.Joined.IsCompleted && time.GetElapsedTime(_startedAt) >= 2 * HostElection.Timeout;
-            StoreWatch = new StoreWatch(link, OutboxDirectory, time, loggers.CreateLogger<IggyLink>());
-            _host = _candidacy is null ? null : new IggyHost(node, (IggyStoreLink)link, StoreWatch, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
-            _stop = new DurableStop(node, link, _outbox, _host, hosting.ShutdownTimeout, time, loggers.CreateLogger<Outbox>());
-            link.Start(isLate);
-            _notifications = new StoreNotifications(node, time);
-            var held = new HeldPartitions();
-            Precedence = new OutboxPrecedence(_outbox, held);
-            _refused = new RefusedMessages(Path.Combine(OutboxDirectory, "refused"), time);
-            _sender = new OutboxSender(_outbox, _refused, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
-            _outboxWatch = new OutboxWatch(_outbox, link, reading.Health, time, Log);
-            _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log) { Broadcasts = new BroadcastStart(node, time, _startedAt) });
-            Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);
             // Last, because it accepts messages as soon as it exists.
-            _publisher = new DurablePublisher(node, link, _outbox, held, _clock, _metrics!, _notifications.Notify, time, loggers.CreateLogger<DurablePublisher>());
+            Action<string> stored = channel => _notifications?.Notify(channel);
+            _publisher = new DurablePublisher(node, link, outbox, held, _clock, _metrics!, stored, time, loggers.CreateLogger<DurablePublisher>());
         }
+    }
+
+    private Outbox OpenOutbox()
+    {
+        try
+        {
+            return new Outbox(OutboxDirectory, Options.OutboxMessages, Options.OutboxBytes, time, loggers.CreateLogger<Outbox>(), losses: Losses);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw new MeshConfigurationException("Chirps:Mesh:DataDirectory", $"the outbox in {OutboxDirectory} cannot be opened: {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>Starts the connection to the store, its senders and readers, and the server if this node may host it.</summary>
+    private void Connect(Outbox outbox, HeldPartitions held, bool isLate)
+    {
+        // A node that has been a member for some time knows that no other member hosts.
+        var isVacant = isLate && node.Joined.IsCompleted && time.GetElapsedTime(_startedAt) >= 2 * HostElection.Timeout;
+        StoreWatch = new StoreWatch(link, OutboxDirectory, time, loggers.CreateLogger<IggyLink>());
+        _host = _candidacy is null ? null : new IggyHost(node, (IggyStoreLink)link, StoreWatch, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
+        _stop = new DurableStop(node, link, outbox, _host, hosting.ShutdownTimeout, time, _stopping.Token);
+        link.Start(isLate);
+        _notifications = new StoreNotifications(node, time);
+        Precedence = new OutboxPrecedence(outbox, held);
+        _refused = new RefusedMessages(Path.Combine(OutboxDirectory, "refused"), time);
+        _sender = new OutboxSender(outbox, _refused, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
+        _outboxWatch = new OutboxWatch(outbox, link, reading.Health, time, Log);
+        _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log) { Broadcasts = new BroadcastStart(node, time, _startedAt) });
+        Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);
     }
 
     private void Seen(DurableHeader? header)

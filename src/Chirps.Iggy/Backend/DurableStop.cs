@@ -5,7 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>Delays the leave of a node until no durable message is only on its temporary disk, and the members that stop with it no longer need its store.</summary>
-internal sealed partial class DurableStop(INodeContext node, StoreLink link, Outbox outbox, IggyHost? host, TimeSpan shutdownTimeout, TimeProvider time, ILogger log) : IAsyncDisposable
+internal sealed partial class DurableStop(
+    INodeContext node, StoreLink link, Outbox outbox, IggyHost? host, TimeSpan shutdownTimeout, TimeProvider time, CancellationToken stopped)
 {
     private static readonly TimeSpan _pollPause = TimeSpan.FromMilliseconds(20);
 
@@ -16,7 +17,6 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
     private static readonly TimeSpan _noticeTime = TimeSpan.FromMilliseconds(300);
 
     private TimeSpan _waited; // a node can be told to leave twice: by an operator, and then by its host
-    private volatile bool _isEnded;
     private bool _hasWaited;
 
     private long AtRisk => node.Disk == DiskKind.Temporary ? outbox.Count : 0;
@@ -34,19 +34,21 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
     }
 
     /// <summary>Reports the messages that remain in the outbox. The publisher must have stopped.</summary>
-    public ValueTask DisposeAsync()
+    public static void ReportRemaining(Outbox outbox, DiskKind disk, ILogger log)
     {
-        _isEnded = true;
-        if (AtRisk > 0)
+        if (outbox.Count == 0)
         {
-            LogLost(log, AtRisk);
+            return;
         }
-        else if (outbox.Count > 0)
+
+        if (disk == DiskKind.Temporary)
+        {
+            LogLost(log, outbox.Count);
+        }
+        else
         {
             LogLeft(log, outbox.Count);
         }
-
-        return ValueTask.CompletedTask;
     }
 
     private async Task WaitForOthersAsync(CancellationToken cancellationToken)
@@ -81,7 +83,7 @@ internal sealed partial class DurableStop(INodeContext node, StoreLink link, Out
     }
 
     private bool HasTime(TimeSpan waited, CancellationToken cancellationToken)
-        => !_isEnded && !cancellationToken.IsCancellationRequested && (shutdownTimeout < TimeSpan.Zero || waited < shutdownTimeout);
+        => !stopped.IsCancellationRequested && !cancellationToken.IsCancellationRequested && (shutdownTimeout < TimeSpan.Zero || waited < shutdownTimeout);
 
     private bool IsFlushing(TimeSpan lingered) => lingered < _flushTime && link.IsConnected && outbox.Count > 0;
 

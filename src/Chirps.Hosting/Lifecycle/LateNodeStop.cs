@@ -1,12 +1,13 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
-namespace Chirps.Grains;
+namespace Chirps.Hosting;
 
-/// <summary>Stops the node after all hosted services, unless the silo has stopped it.</summary>
+/// <summary>Stops the node after all hosted services, unless it has stopped before, and closes its outbox. It is the first service of the host, so it is called last.</summary>
 /// <remarks>This is not a stage of the silo's lifecycle, because Orleans warns of a stage that takes more than a second, and a voter may have to wait for other nodes.</remarks>
-internal sealed class LateNodeStop(MeshNodeHost node) : IHostedLifecycleService
+internal sealed class LateNodeStop(IServiceProvider services) : IHostedLifecycleService
 {
-    public Task StoppedAsync(CancellationToken cancellationToken) => node.StopAsync(cancellationToken);
+    public Task StoppedAsync(CancellationToken cancellationToken) => services.GetRequiredService<MeshNodeHost>().CloseAsync(cancellationToken);
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
