@@ -51,7 +51,7 @@ public sealed class RaftFuzzTests(ITestOutputHelper output)
     {
         var bytes = Mutations.Bytes(random, 200);
 
-        Assert.Equal(0, new LogReplay([]).Read(LogSegment.At("", 1), bytes, isNewest: true));
+        Assert.Equal(0, new LogReplay([]).Read(LogSegment.At("", 1), new MemoryStream(bytes), isNewest: true));
         Assert.Null(KvState.Read(bytes));
         KvCommand.Decode(bytes);
     });

@@ -89,7 +89,7 @@ public sealed class SharedLogTests : IDisposable
             damaged[position] ^= 0x10;
             var images = new SortedDictionary<ulong, GroupImage>();
 
-            Assert.Equal(0, new LogReplay(images).Read(LogSegment.At("", 1), damaged, isNewest: true));
+            Assert.Equal(0, new LogReplay(images).Read(LogSegment.At("", 1), new MemoryStream(damaged), isNewest: true));
             Assert.Empty(images);
         }
     }

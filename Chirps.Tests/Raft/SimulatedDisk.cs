@@ -77,7 +77,7 @@ internal sealed class SimulatedDisk
         foreach (var segment in segments)
         {
             var bytes = _synced.GetValueOrDefault(segment.Number, []);
-            _synced[segment.Number] = bytes[..replay.Read(segment, bytes, segment == segments[^1])];
+            _synced[segment.Number] = bytes[..(int)replay.Read(segment, new MemoryStream(bytes), segment == segments[^1])];
         }
 
         (_files, _number, _needsStates) = (new LogFiles(segments, images), replay.Next, false);

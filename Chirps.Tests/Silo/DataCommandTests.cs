@@ -134,6 +134,23 @@ public sealed class DataCommandTests : IDisposable
         Assert.DoesNotContain("too long", output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    [NeedsLinux]
+    [Trait("Group", "processes")]
+    public async Task A_segment_of_the_voters_log_that_has_grown_beyond_the_memory_is_checked()
+    {
+        await UnpackAsync("0.6", "consensus-and-certificates");
+        await using (var segment = File.OpenWrite(Directory.GetFiles(Path.Combine(_directory, "s1/consensus/s1/log"), "*.log").Single()))
+        {
+            segment.SetLength(1 << 30);
+        }
+
+        using var check = new ProgramProcess(_directory, new Dictionary<string, string?> { ["DOTNET_GCHeapHardLimit"] = "10000000" }, "data", "check", "s1");
+        await check.ExitCodeAsync();
+
+        Assert.Matches(@"repairable .*[0-9]\.log: it ends with [0-9]{10} bytes of an incomplete write", check.Printed);
+    }
+
     [Theory]
     [InlineData("reset-password.txt")]
     [InlineData("members-s1.bak")]

@@ -4,6 +4,9 @@ namespace Chirps.Consensus.Storage;
 /// <param name="images">The state by group. New groups are added.</param>
 internal sealed class LogReplay(SortedDictionary<ulong, GroupImage> images)
 {
+    /// <summary>Twice the size at which the next file begins. Only a huge batch makes a file larger.</summary>
+    private const int UsualBytesMax = 128 * 1024 * 1024;
+
     private ulong _last;
 
     /// <summary>The number of the next batch.</summary>
@@ -11,15 +14,21 @@ internal sealed class LogReplay(SortedDictionary<ulong, GroupImage> images)
 
     /// <summary>Applies the batches of a file.</summary>
     /// <param name="segment">The file. Records which entries it contains.</param>
-    /// <param name="bytes">The content of the file. Data that is kept is copied.</param>
+    /// <param name="file">The content of the file.</param>
     /// <param name="isNewest">Whether the file was written to last. Only its end can be an incomplete write.</param>
     /// <returns>The number of valid bytes. The rest was being written when the process or the machine stopped.</returns>
     /// <exception cref="InvalidDataException">Stored data is damaged or missing. The message is a <see cref="FileDamage.Problem"/>.</exception>
     /// <exception cref="NewerFormatException">An intact batch has an unknown record.</exception>
-    public int Read(LogSegment segment, ReadOnlyMemory<byte> bytes, bool isNewest)
+    public long Read(LogSegment segment, Stream file, bool isNewest)
     {
-        var position = 0;
-        while (LogBatches.TryRead(bytes[position..], out var number, out var records) && (_last == 0 || number == Next))
+        var batches = new BatchReader(file);
+        if (batches.Length > UsualBytesMax && !batches.MayBeLog())
+        {
+            throw new InvalidDataException("it is far too large, and does not begin like a log");
+        }
+
+        var position = 0L;
+        while (batches.TryRead(position, out var number, out var records) && (_last == 0 || number == Next))
         {
             if (!LogRecords.TryApply(records, images, segment.RecordEntry))
             {
@@ -31,23 +40,19 @@ internal sealed class LogReplay(SortedDictionary<ulong, GroupImage> images)
         }
 
         var laterThan = _last == 0 ? 0 : Next;
-        var isDamaged = isNewest ? LogBatches.FindLater(bytes.Span[position..], laterThan) >= 0 : position < bytes.Length || bytes.IsEmpty;
+        var isDamaged = isNewest ? batches.FindLater(position, laterThan) >= 0 : position < batches.Length || batches.Length == 0;
         return isDamaged ? throw new InvalidDataException($"the log is readable up to byte {position} of this file, and has later writes") : position;
     }
 
     /// <summary>Applies every valid batch of a file, and skips the bytes between them.</summary>
-    public void ReadAroundDamage(LogSegment segment, ReadOnlyMemory<byte> bytes)
+    public void ReadAroundDamage(LogSegment segment, Stream file)
     {
-        while (true)
+        var batches = new BatchReader(file);
+        var position = batches.FindLater(0, _last);
+        while (position >= 0 && batches.TryRead(position, out _last, out var records))
         {
-            var position = LogBatches.FindLater(bytes.Span, _last);
-            if (position < 0 || !LogBatches.TryRead(bytes[position..], out _last, out var records))
-            {
-                return;
-            }
-
             _ = LogRecords.TryApply(records, images, segment.RecordEntry);
-            bytes = bytes[(position + LogBatches.HeaderBytes + records.Length)..];
+            position = batches.FindLater(position + LogBatches.HeaderBytes + records.Length, _last);
         }
     }
 }

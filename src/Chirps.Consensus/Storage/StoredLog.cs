@@ -56,9 +56,9 @@ internal sealed class StoredLog
         {
             try
             {
-                var bytes = segment.ReadAll();
-                Length = _replay.Read(segment, bytes, isNewest: segment == Segments[^1]);
-                TornBytes = bytes.Length - Length;
+                using var file = File.OpenRead(segment.Path);
+                Length = _replay.Read(segment, file, isNewest: segment == Segments[^1]);
+                TornBytes = file.Length - Length;
                 Verified.Add(segment.Path);
             }
             catch (InvalidDataException exception)

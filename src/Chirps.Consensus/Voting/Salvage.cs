@@ -20,7 +20,12 @@ internal sealed record Salvage(ConsensusState State, LogEndReply End)
         var replay = new LogReplay(new() { [RunningReplica.Group] = image });
         foreach (var segment in LogSegment.All(StoredLog.DirectoryIn(directory)))
         {
-            replay.ReadAroundDamage(segment, TryRead(segment.Path, File.ReadAllBytes));
+            _ = TryRead(segment.Path, path =>
+            {
+                using var file = File.OpenRead(path);
+                replay.ReadAroundDamage(segment, file);
+                return replay;
+            });
         }
 
         foreach (var entry in image.Entries.Where(static entry => entry.Kind == EntryKind.Command))
