@@ -56,7 +56,7 @@ internal sealed partial class ImplicitChannels(IServiceProvider services, ILogge
 
     /// <summary>Only the provider can read the events of <c>AddChirpsStreams</c>. An application may want to count their dead letters.</summary>
     private static bool IsOfChirps(string channel)
-        => DurableChannels.IsReserved(channel) || (DurableChannels.IsOfProvider(channel) && !channel.EndsWith(DurableChannels.DeadLetterSuffix, StringComparison.Ordinal));
+        => DurableChannels.IsReserved(channel) || (DurableChannels.IsOfProvider(channel) && !DurableChannels.HasDeadLetters(channel));
 
     [LoggerMessage(
         4113,

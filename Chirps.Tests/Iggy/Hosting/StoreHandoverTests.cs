@@ -1,6 +1,7 @@
 using System.Text;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
+using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Backend;
@@ -110,6 +111,62 @@ public sealed class StoreHandoverTests : IAsyncLifetime
         Assert.Single(_mesh.Warnings.Texts, static text => text.EndsWith("have not had the messages in chirps.archive.a.orders: audit", StringComparison.Ordinal));
         await MeshFixture.Eventually("no message is missed", () => _mesh.Channels(other).Status.Problem is null);
     }
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen, LogEvent.HandoverRepeats)]
+    public async Task Dead_letters_that_a_reader_has_only_read_can_still_be_resent()
+    {
+        var (winner, late) = await StartApartAsync();
+        await PublishAsync(winner, "orders.dead", 10, 1);
+        await PublishAsync(late, "orders.dead", 0, 2);
+        await Store(late).RegisterAsync("orders.dead", new ReaderRecord(ReaderKind.Group, "audit"), default);
+        await ProgressAsync(late, "orders.dead", (Audit, 2));
+
+        await JoinAsync(late, winner);
+
+        Assert.Equal(3, await _mesh.Channels(winner).ResendAsync("orders.dead"));
+    }
+
+    /// <summary>Each letter is a command: <c>p</c> pauses and <c>r</c> resumes on the store that remains, and a capital does that on the former one.</summary>
+    [Theory]
+    [InlineData("PRp", true)]
+    [InlineData("pPR", true)]
+    [InlineData("P", true)]
+    [InlineData("prP", true)]
+    [InlineData("PRPpr", false)]
+    [InlineData("PR", false)]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
+    public async Task A_pause_of_either_store_stays_unless_the_remaining_one_was_resumed_later(string commands, bool isPaused)
+    {
+        var (winner, late) = await StartApartAsync();
+        foreach (var command in commands)
+        {
+            await SteerAsync(char.IsUpper(command) ? late : winner, record => record with { Paused = command is 'p' or 'P' });
+        }
+
+        await JoinAsync(late, winner);
+
+        Assert.Equal(isPaused, (await SteerAsync(winner, static record => record)).Paused);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
+    public async Task A_group_keeps_its_position_in_the_remaining_store()
+    {
+        var (winner, late) = await StartApartAsync();
+        await PublishAsync(winner, "orders", 10, 1);
+        var position = await GroupPosition.ResolveAsync(Store(winner), "orders", time: null, default);
+        await SteerAsync(winner, record => record with { Position = position });
+        await SteerAsync(late, static record => record with { Paused = true });
+        await SteerAsync(late, static record => record with { Paused = false });
+
+        await JoinAsync(late, winner);
+
+        Assert.Equal(position.Id, (await SteerAsync(winner, static record => record)).Position?.Id);
+    }
+
+    private Task<SteeringRecord> SteerAsync(MeshNode node, Func<SteeringRecord, SteeringRecord> change)
+        => _mesh.Backend(node).Reading.Steering.ChangeAsync(Store(node), "orders", "billing", change, CancellationToken.None);
 
     private MeshOptions Options(string name, params MeshNode[] seeds)
     {

@@ -95,10 +95,12 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
 
     // The parts of a copy, which a handover combines in another way. All throw like CopyAsync.
 
-    /// <summary>Returns the channels of the source that can be copied.</summary>
+    /// <summary>Returns the channels of the source that can be copied. The pauses come first, so that they apply to the messages that follow.</summary>
     public async Task<string[]> ListAsync(CancellationToken cancellationToken)
     {
-        string[] all = [.. (await _source.ListAsync(cancellationToken).ConfigureAwait(false)).Select(static channel => channel.Name).Where(IsCopied).Order(StringComparer.Ordinal)];
+        var channels = await _source.ListAsync(cancellationToken).ConfigureAwait(false);
+        var names = channels.Select(static channel => channel.Name).Where(IsCopied);
+        string[] all = [.. names.OrderBy(static name => name != DurableChannels.Steering).ThenBy(static name => name, StringComparer.Ordinal)];
         _nodes = [.. all.Select(DurableChannels.NodeOf).OfType<MemberId>()];
         return all;
     }
@@ -132,6 +134,13 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<CopyReport> AppendAsync(SourceChannel from, string[] marks, CancellationToken cancellationToken)
     {
+        if (from.Name == DurableChannels.Steering)
+        {
+            await PauseMerge.RunAsync(_source, _target, cancellationToken).ConfigureAwait(false);
+            await MarkCopiedAsync(from, marks[0], cancellationToken).ConfigureAwait(false);
+            return new CopyReport(from.Name);
+        }
+
         var destination = new Destination(from.Name, await EnsureAsync(from, from.Name, cancellationToken).ConfigureAwait(false), marks[0]);
         var wanted = from.FirstUnread;
         for (var partition = 0u; partition < wanted.Length; partition++)

@@ -63,7 +63,10 @@ internal sealed class ChannelProgress
             }
         }
 
-        progress._hasReaderAtStart = progress._listed.Any(record => !progress.Has(record))
+        // A dead letter waits until it is resent, even if readers have processed it.
+        var awaitsFirstResend = DurableChannels.HasDeadLetters(channel) && !progress._done.ContainsKey(DurableChannels.Resender);
+        progress._hasReaderAtStart = awaitsFirstResend
+            || progress._listed.Any(record => !progress.Has(record))
             || subscribers.Any(node => !progress._done.ContainsKey(DurableChannels.ReaderOf(node)));
         return progress;
     }

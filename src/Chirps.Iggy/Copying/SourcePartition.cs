@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol.Messages;
 
@@ -27,6 +28,37 @@ internal sealed class SourcePartition(IChannelStore store, string channel, uint 
             // Real servers do not limit the size of an answer, so it may have been too large. Or only a later message is damaged.
             _count = 1;
             return await ReadAsync(from, 1, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns all messages that are not damaged.</summary>
+    /// <exception cref="StoreException">The server failed.</exception>
+    public async IAsyncEnumerable<StoredMessage> ReadIntactAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var next = await store.FirstAsync(channel, partition, cancellationToken).ConfigureAwait(false) ?? 0;
+        while (true)
+        {
+            List<StoredMessage> batch;
+            try
+            {
+                batch = await ReadAsync(next, cancellationToken).ConfigureAwait(false);
+            }
+            catch (StoreException damage) when (damage.Fault == StoreFault.Damaged)
+            {
+                next = await SkipDamageAsync(next, cancellationToken).ConfigureAwait(false);
+                continue;
+            }
+
+            if (batch.Count == 0)
+            {
+                yield break;
+            }
+
+            next = batch[^1].Offset + 1;
+            foreach (var message in batch)
+            {
+                yield return message;
+            }
         }
     }
 

@@ -15,7 +15,7 @@ internal static partial class DeadLetterWriter
     /// <summary>Returns why the messages of a channel or topic get no dead letters and stay where they are; <see langword="null"/> if they get them.</summary>
     public static string? WhyNone(string channel)
     {
-        if (channel.EndsWith(DurableChannels.DeadLetterSuffix, StringComparison.Ordinal))
+        if (DurableChannels.HasDeadLetters(channel))
         {
             return "already in a dead-letter channel";
         }

@@ -71,6 +71,8 @@ public static class DurableChannels
     /// <summary>Whether a name is reserved for Chirps.</summary>
     internal static bool IsReserved(string name) => name.StartsWith(ReservedPrefix, StringComparison.Ordinal);
 
+    internal static bool HasDeadLetters(string channel) => channel.EndsWith(DeadLetterSuffix, StringComparison.Ordinal);
+
     /// <summary>Returns the channel with the processed messages that a former host has handed over.</summary>
     /// <param name="host">That node.</param>
     /// <param name="number">1, or more for its later stores.</param>

@@ -2,6 +2,7 @@ using Chirps.Engine.Membership;
 using Chirps.Iggy.Copying;
 using Chirps.Iggy.Embedded;
 using Chirps.Iggy.Embedded.Catalog;
+using Chirps.Iggy.Protocol;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 
@@ -66,6 +67,11 @@ internal static partial class UnusedStore
         foreach (var topic in store.State.Find(stream)?.Topics.Values.Where(static topic => ChannelCopy.IsCopied(topic.Name) && !DurableChannels.IsOfSubscriptions(topic.Name)) ?? [])
         {
             var consumers = offsets[topic.Key].Select(static offset => offset.Key.Consumer).Distinct().ToArray();
+            if (DurableChannels.HasDeadLetters(topic.Name))
+            {
+                consumers = [.. consumers.Union([IggyConsumer.Of(DurableChannels.Resender)])];
+            }
+
             foreach (var partition in store.Find(topic)?.Partitions ?? [])
             {
                 var done = consumers.ToLookup(static consumer => consumer, consumer => store.Offsets.Find(new OffsetKey(topic.Key, partition.Key, consumer)) + 1 ?? 0);
