@@ -36,7 +36,7 @@ public sealed class MeshSendException : Exception
         SendFailure.QueueFull => ("The queue to the member is full.", "Send more slowly, or allow a longer deadline."),
         SendFailure.NoSubscriber => ("The member has no subscriber for the topic.", "Check the topic, or send it as Durable, which waits for a subscriber."),
         SendFailure.SubscriberFull => ("The subscriber's queue is full.", "Try again later, or raise Concurrency or Capacity of the subscription."),
-        SendFailure.NoRoute => ("No backend is configured for its profile.", "Check Chirps:Routes."),
+        SendFailure.NoRoute => ("No backend is configured for its profile.", "Check Chirps:Routes. For a durable message, give this node the store that other members have set."),
         SendFailure.Stopping => ("This node is stopping or has left.", "Send it from another node."),
         SendFailure.DeadlinePassed => ("Its deadline has passed.", "Try again, or allow a longer deadline."),
         SendFailure.PeerRestarted => ("The member's process has ended.", "Try again."),

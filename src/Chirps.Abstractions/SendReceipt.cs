@@ -60,7 +60,7 @@ public enum SendFailure
     /// <summary>Every subscriber's queue at the peer was full.</summary>
     SubscriberFull,
 
-    /// <summary>No backend is configured for the profile.</summary>
+    /// <summary>No backend is configured for the profile, or this node lacks the store that other members have set.</summary>
     NoRoute,
 
     /// <summary>This node is stopping or has left.</summary>

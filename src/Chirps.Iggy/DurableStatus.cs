@@ -16,7 +16,7 @@ public sealed record DurableStatus(bool IsConnected, string? Address, MemberId H
     /// <summary>Why a crash of the server may lose messages whose receipt says <c>Persisted</c>; <see langword="null"/> if no such reason is known.</summary>
     public string? Caveat { get; init; }
 
-    /// <summary>Whether a durable message sent now is accepted: the server is connected, or the outbox has space left.</summary>
+    /// <summary>Whether the server is connected, or the outbox has space left.</summary>
     public bool IsReady => IsConnected || Outbox.HasRoom;
 }
 

@@ -35,7 +35,7 @@ internal static class Outcomes
         (_, SendFailure.QueueFull) => "the queue to the member is full",
         (_, SendFailure.NoSubscriber) => "the topic has no subscriber on the member",
         (_, SendFailure.SubscriberFull) => "the queues of all subscribers on the member are full",
-        (_, SendFailure.NoRoute) => "no backend is configured for the profile (Chirps:Routes)",
+        (_, SendFailure.NoRoute) => "the node has no backend for the profile (Chirps:Routes), or lacks the store that other members have set",
         (_, SendFailure.Stopping) => "the node has left the mesh or is stopping",
         (_, SendFailure.DeadlinePassed) => "not acknowledged in time; it may have arrived",
         (_, SendFailure.PeerRestarted) => "the member restarted; the message may have arrived before",

@@ -123,7 +123,7 @@ internal sealed class ChannelBackend(
                 outbox = outbox with { Refused = kept, RefusedDirectory = refused.Directory };
             }
 
-            var problems = string.Join("; ", new[] { ExplainSending(outbox), _host?.Loss, StoreWatch?.Problem, reading.Health.Text }.OfType<string>());
+            var problems = string.Join("; ", new[] { link.Misconfiguration ?? ExplainSending(outbox), _host?.Loss, StoreWatch?.Problem, reading.Health.Text }.OfType<string>());
             var caveat = link.Caveat ?? _temporary.RiskOf(link.Host);
             return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox) { Problem = problems.Length > 0 ? problems : null, Caveat = caveat };
         }
@@ -145,7 +145,7 @@ internal sealed class ChannelBackend(
 
     /// <summary>Whether this node is about to learn of a server, or that the mesh uses none.</summary>
     private bool IsDiscovering => IsOpen
-        ? link.Store is null && (link.IsBeginning || time.GetElapsedTime(_startedAt) < StoreLink.StartTimeout)
+        ? link is { Store: null, Misconfiguration: null } && (link.IsBeginning || time.GetElapsedTime(_startedAt) < StoreLink.StartTimeout)
         : FirstUse.IsPossible(node, time.GetUtcNow());
 
     public void Start()

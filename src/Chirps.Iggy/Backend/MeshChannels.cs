@@ -134,7 +134,7 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
     {
         CheckName(channel, "channel");
         ArgumentOutOfRangeException.ThrowIfLessThan(limit ?? 1, 1, nameof(limit));
-        return channel.EndsWith(DurableChannels.DeadLetterSuffix, StringComparison.Ordinal)
+        return DurableChannels.HasDeadLetters(channel)
             ? DiscoverAndRequestAsync((backend, store) => DeadLetterSender.ResendAsync(backend, store, channel, limit ?? int.MaxValue, cancellationToken), cancellationToken)
             : throw new ArgumentException($"channel: the name of a dead-letter channel must end with {DurableChannels.DeadLetterSuffix}");
     }
@@ -239,7 +239,14 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
     /// <summary>Runs a request. A node that has just started must first learn whether the mesh has a server, and where.</summary>
     private async Task<T> DiscoverAndRequestAsync<T>(Func<ChannelBackend, IChannelStore, Task<T>> request, CancellationToken cancellationToken, Func<T>? ifUnused = null)
     {
-        if (!await (find() ?? throw NoRoute()).DiscoverAsync(cancellationToken).ConfigureAwait(false))
+        var backend = find() ?? throw NoRoute();
+        var isDiscovered = await backend.DiscoverAsync(cancellationToken).ConfigureAwait(false);
+        if (backend.Link.Misconfiguration is { } misconfiguration)
+        {
+            throw new ChannelException(ChannelFault.NoServer, misconfiguration);
+        }
+
+        if (!isDiscovered)
         {
             throw NoServer();
         }

@@ -83,6 +83,11 @@ internal sealed partial class IggyHost
             return;
         }
 
+        if (_link.Misconfiguration is { } misconfiguration)
+        {
+            throw Refused(misconfiguration);
+        }
+
         LogTakesOver(_log);
         Tell(static core => core.TakeOver());
         _link.Announced.Raise();

@@ -168,6 +168,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         IsFirstSeed = () => _firstSeed.IsSelf(_stopping.Token),
         Request = StoreMove.FindRequest(_node, _link.Host),
         IsSuperseded = _node.IsSuperseded,
+        IsJoining = MeshHosting.IsJoining(_node, _time.GetUtcNow()),
         HasSigner = !_node.Signer.IsDefault,
         AwaitsSigner = _node.AwaitsSigner,
     };

@@ -14,6 +14,9 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
     /// <summary>The other members that may host, as far as they publish that.</summary>
     public IReadOnlyList<HostCandidate> Candidates { get; init; } = [];
 
+    /// <summary>One of the other members whose store is configured; <see langword="null"/> if there is none. No node then creates an embedded store.</summary>
+    public ConfiguredMember? Configured { get; init; }
+
     /// <summary>Whether a member has offered a server.</summary>
     public bool HasServerOn(MemberId member) => Servers.Any(server => server.Host == member);
 
@@ -39,7 +42,19 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
                 : new ServerUser(state.Owner, HasPublished: server is not null);
         }
 
-        return new MeshHosting(servers, [.. users.Values]) { Candidates = [.. states.Select(HostCandidate.Read).OfType<HostCandidate>()] };
+        return new MeshHosting(servers, [.. users.Values])
+        {
+            Candidates = [.. states.Select(HostCandidate.Read).OfType<HostCandidate>()],
+            Configured = states.Select(ConfiguredMember.Read).FirstOrDefault(static member => member is not null),
+        };
+    }
+
+    /// <summary>Whether a node is still looking for its former members, or lacks the key-values of one that it has just found.</summary>
+    public static bool IsJoining(INodeContext node, DateTimeOffset now)
+    {
+        var view = node.Membership;
+        var newcomers = view.Members.Where(member => member.IsPresent && member.Id != node.Self && now - view.Since(member) < HostElection.Timeout);
+        return !node.Joined.IsCompleted || newcomers.Any(member => node.ClusterState.Of(member.Id) is not { } state || !view.IsLive(state));
     }
 
     /// <summary>Whether this node does the tasks that one node does for the whole mesh: it is the live member with the lowest name.</summary>
@@ -52,6 +67,14 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
 
     /// <summary>Returns the key-values of live and suspect members. Ignores those of earlier processes, because a server ends with its process.</summary>
     public static IEnumerable<NodeStateView> StatesOf(INodeContext node) => node.ClusterState.Where(node.Membership.IsLive);
+}
+
+/// <summary>A member whose settings name its store.</summary>
+/// <param name="Member">The member.</param>
+/// <param name="Setting">The key of that setting.</param>
+internal sealed record ConfiguredMember(MemberId Member, string Setting)
+{
+    public static ConfiguredMember? Read(NodeStateView state) => SharedSettings.StoreSettingOf(state) is { } setting ? new ConfiguredMember(state.Owner, setting) : null;
 }
 
 /// <summary>A member and the server that it uses.</summary>

@@ -25,6 +25,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
     private readonly Lock _replaced = new();
     private readonly ILogger _readersLog = loggers.CreateLogger<ChannelReader>();
     private readonly CancellationTokenSource _stopping = new();
+    private readonly Lazy<bool> _hasUsedEmbedded = new(() => HasUsedEmbedded(node));
     private volatile Server? _server;
 
     // Set by the node's own host: use its server, or wait. Otherwise, the link looks for a server.
@@ -47,6 +48,20 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
     public override string? Address => _server is { Host.IsDefault: true } configured ? configured.Client.Address : _server?.Address;
 
     public override bool IsConfigured => Options.Url.Length > 0;
+
+    /// <remarks>A node that has used an embedded store keeps queuing for it, because its mesh may be moving to the configured one.</remarks>
+    public override string? Misconfiguration
+    {
+        get
+        {
+            if (IsConfigured || _server is not null || MeshHosting.Of(Node) is not { Servers: [], Configured: { } other } || _hasUsedEmbedded.Value)
+            {
+                return null;
+            }
+
+            return $"this node rejects durable messages, because it lacks the store that {other.Member} has set with Chirps:{other.Setting}. Give all nodes that setting";
+        }
+    }
 
     public override bool MayRepeatUnknown => IsMoving || (AwaitsFirstMessage && Options.DeduplicationWindow > 0);
 
@@ -220,6 +235,12 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
             _watching = WatchServersAsync(published: _watching);
             _warning = WarnAsync();
         }
+    }
+
+    private static bool HasUsedEmbedded(INodeContext node)
+    {
+        var memory = StoreMemory.Read(DataDirectory.FolderOf(node.Options.Mesh.DataDirectory, "outbox", node.Self));
+        return memory.Store is { Host.IsDefault: false } || IggyHost.HasStoreOf(node);
     }
 
     private void UseServer(Server server)
@@ -414,6 +435,11 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
 
     private string ExplainNone()
     {
+        if (Misconfiguration is { } misconfiguration)
+        {
+            return misconfiguration;
+        }
+
         if (StartingHost() is { IsDefault: false } starting)
         {
             return starting == Node.Membership.Self.Id ? "this node is starting one" : $"{starting} is starting one. If this lasts, see its log";
@@ -476,7 +502,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
     [LoggerMessage(3200, LogLevel.Information, "Using the durable server hosted by {Host} at {Address}. Previous host: {Former}")]
     private static partial void LogHost(ILogger logger, string host, string address, string former);
 
-    [LoggerMessage(3201, LogLevel.Warning, "No durable server is available, so messages wait in the outbox: {Why}")]
+    [LoggerMessage(3201, LogLevel.Warning, "No durable server is available: {Why}")]
     private static partial void LogNoHost(ILogger logger, string why);
 
     [LoggerMessage(

@@ -143,12 +143,16 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
 
         // The outcome of messages that were not stored:
         //   rejected for good        Rejected
-        //   certainly not stored     added to the outbox: Queued, or Rejected if it is full
+        //   certainly not stored     added to the outbox: Queued, or Rejected if it is full or this node lacks the store of its mesh
         //   possibly stored          Unknown, so that the sender decides whether to resend. Added to the outbox if the store is sure to detect the repeat
         if (failure is StoreException { IsFinal: true } refusal)
         {
             LogRefused(_log, messages.Count, channel, refusal.Message);
             Complete(messages, Outcome.Rejected, FailureReason.Refused);
+        }
+        else if (!isUnknown && _link.Misconfiguration is not null)
+        {
+            Complete(messages, Outcome.Rejected, FailureReason.NoRoute);
         }
         else if ((!isUnknown || _link.MayRepeatUnknown) && failure is null or StoreException or OperationCanceledException)
         {

@@ -58,6 +58,9 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
         }
     }
 
+    /// <summary>Why this node accepts no durable messages, because no reader would get them; <see langword="null"/> if it does.</summary>
+    public virtual string? Misconfiguration => null;
+
     /// <summary>Whether messages that may have been stored can safely be sent again, because the store detects duplicates by their ids.</summary>
     public abstract bool MayRepeatUnknown { get; }
 
@@ -68,7 +71,8 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     public bool IsBeginning => (_isLate || IsOnFirstAttempt) && AwaitsFirstConnection;
 
     /// <summary>The same, but also after a restart of this node.</summary>
-    public bool AwaitsFirstConnection => _begunAt is { } begun && !_hasConnected && !IsStopped && time.GetElapsedTime(begun) < StartTimeout;
+    public bool AwaitsFirstConnection
+        => _begunAt is { } begun && !_hasConnected && !IsStopped && time.GetElapsedTime(begun) < StartTimeout && Misconfiguration is null;
 
     /// <summary>Whether a hosted server has only just been needed, and has not stored a message of this node yet. Its start and its first channels can take longer than a send may.</summary>
     public bool AwaitsFirstMessage => !_hasStored && !IsConfigured && _begunAt is { } begun && time.GetElapsedTime(begun) < StartTimeout;
@@ -182,7 +186,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
         {
             retention ??= await RetentionOfOthersInboxAsync(layout.Retention, cancellationToken).ConfigureAwait(false);
         }
-        else if (layout.Retention > TimeSpan.Zero && channel.EndsWith(DurableChannels.DeadLetterSuffix, StringComparison.Ordinal))
+        else if (layout.Retention > TimeSpan.Zero && DurableChannels.HasDeadLetters(channel))
         {
             retention ??= await known.Store.RetentionOfDeadLettersAsync(channel, layout.Retention, cancellationToken).ConfigureAwait(false);
         }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Chirps.Engine.State;
 
 namespace Chirps.Node;
 
@@ -37,6 +38,18 @@ internal static class SharedSettings
         ("Backends:Iggy:Retention", static one => one.Iggy.Retention),
         ("Backends:Iggy:DeleteInboxesAfter", static one => one.Iggy.DeleteInboxesAfter),
         ("Backends:Postgres", static one => one.Postgres.IsUsed ? "used" : ""));
+
+    /// <summary>Returns the setting with which a member has chosen its store; <see langword="null"/> if it uses the embedded one, or does not say.</summary>
+    public static string? StoreSettingOf(NodeStateView state)
+    {
+        var lines = (state.Find(Durable)?.Value ?? default).Span;
+        if (lines.IndexOf("Backends:Postgres="u8) >= 0)
+        {
+            return "Backends:Postgres";
+        }
+
+        return lines.IndexOf("Backends:Iggy:Url="u8) >= 0 ? "Backends:Iggy:Url" : null;
+    }
 
     public static byte[] Encode<T>(T options, params (string Name, Func<T, object> Read)[] settings)
         where T : new()

@@ -18,6 +18,8 @@ internal sealed class HostCore(MemberId self, bool hasSeeds, bool isVacant, Time
     public static readonly TimeSpan ShortPause = TimeSpan.FromSeconds(1);
     public static readonly TimeSpan LongPause = TimeSpan.FromSeconds(10);
 
+    private static readonly TimeSpan _joinPause = TimeSpan.FromMilliseconds(50);
+
     /// <summary>An offer without an address. It keeps other members from creating a store while this node has one that is not open.</summary>
     private readonly AnnouncedServer _closedStore = new(self, "", 0) { IsAnnounced = false };
 
@@ -134,8 +136,16 @@ internal sealed class HostCore(MemberId self, bool hasSeeds, bool isVacant, Time
     {
         var (hasStore, record, isMoveUnconfirmed) = situation.ReadDisk();
 
+        // Only such a node creates a store without a pause, in which it would learn that its members have a configured one.
+        var isFounder = !hasSeeds && !situation.HasSigner;
+        if (isFounder && !hasStore && situation.IsJoining)
+        {
+            return new HostStep.Wait(_joinPause);
+        }
+
         // Not beside a store on a temporary disk, which moves here with the progress of its readers.
-        var beginsMesh = !hasSeeds && !situation.HasSigner && situation.Self.Disk == DiskKind.Lasting && !situation.Others.Servers.Any(static server => server.Disk == DiskKind.Temporary);
+        var hasOtherStore = situation.Others.Configured is not null || situation.Others.Servers.Any(static server => server.Disk == DiskKind.Temporary);
+        var beginsMesh = isFounder && situation.Self.Disk == DiskKind.Lasting && !hasOtherStore;
         if (record.Host.IsDefault && (hasStore || (beginsMesh && record.Damage is null)))
         {
             return Open(situation);
@@ -143,7 +153,7 @@ internal sealed class HostCore(MemberId self, bool hasSeeds, bool isVacant, Time
 
         // After a start, a node with seeds does not know yet which members there were.
         var untilOwnStore = hasSeeds && !_hasServed ? forgetAfter : HostElection.Timeout;
-        var untilNewStore = isVacant || (!hasSeeds && !situation.HasSigner) ? TimeSpan.Zero : HostElection.Timeout;
+        var untilNewStore = isVacant || isFounder ? TimeSpan.Zero : HostElection.Timeout;
         _standby = new Standby(hasStore, record, new HostVacancy(record, hasStore ? untilOwnStore : untilNewStore, isMoveUnconfirmed));
         (State, Offer, _origin) = (HostState.Standby, null, StoreOrigin.Own);
         return StandBy(situation);
@@ -153,7 +163,8 @@ internal sealed class HostCore(MemberId self, bool hasSeeds, bool isVacant, Time
     {
         var (standby, others) = (_standby!, situation.Others);
         // A node whose store was moved away never starts an empty one by itself.
-        var mayCreate = standby is { HasStore: false, Record: { Host.IsDefault: true, Damage: null } } && others.Servers.Count == 0 && !situation.AwaitsSigner;
+        var hasNeverHosted = standby is { HasStore: false, Record: { Host.IsDefault: true, Damage: null } };
+        var mayCreate = hasNeverHosted && others is { Servers: [], Configured: null } && !situation.AwaitsSigner;
         IsFirst = mayCreate && (!hasSeeds || situation.IsFirstSeed());
         Creates = mayCreate && HostPlacement.Creates(situation.Self with { IsFirst = IsFirst }, others);
         var isDue = standby.Vacancy.ShouldHost(situation.Now, others, situation.HostStatusOf, mayHost: standby.HasStore || Creates);

@@ -26,6 +26,9 @@ internal sealed record HostSituation(MeshInstant Now, DateTimeOffset Time, HostC
     /// <inheritdoc cref="INodeContext.IsSuperseded"/>
     public bool IsSuperseded { get; init; }
 
+    /// <inheritdoc cref="MeshHosting.IsJoining"/>
+    public bool IsJoining { get; init; }
+
     /// <summary>Whether there is a <see cref="INodeContext.Signer"/>.</summary>
     public bool HasSigner { get; init; }
 
