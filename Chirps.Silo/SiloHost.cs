@@ -63,6 +63,11 @@ internal static class SiloHost
 
         builder.Services.AddChirpsConsensus();
         builder.Services.AddOtlp(silo.Otlp);
+        if (silo.MetricsLogInterval > TimeSpan.Zero)
+        {
+            builder.Services.AddHostedService(services => ActivatorUtilities.CreateInstance<MetricsLog>(services, silo.MetricsLogInterval));
+        }
+
         builder.Services.AddSingleton<ILiveSource, OrleansSource>();
         builder.Services.AddPage(http.LivePagesMax, services => ActivatorUtilities.CreateInstance<MeshPageSource>(services, silo.Dashboard, http.HasToken));
 

@@ -48,6 +48,11 @@ internal sealed class SiloOptions
     /// <value><see cref="LogFormat.Text"/>.</value>
     public LogFormat LogFormat { get; set; } = LogFormat.Text;
 
+    /// <summary>How often the counters of membership are logged in one line (event 5050). 0 turns it off.</summary>
+    /// <remarks>For a node that no collector reads. It must be 0, or from a second to a day.</remarks>
+    /// <value>0.</value>
+    public TimeSpan MetricsLogInterval { get; set; }
+
     /// <summary>Export of metrics and traces to a collector.</summary>
     public OtlpOptions Otlp { get; set; } = new();
 
@@ -69,6 +74,12 @@ internal sealed class SiloOptions
             {
                 yield return ($"Chirps:Silo:{name}", $"{port} is not a port: use {least} to {IPEndPoint.MaxPort}");
             }
+        }
+
+        var interval = options.MetricsLogInterval;
+        if (interval != TimeSpan.Zero && (interval < TimeSpan.FromSeconds(1) || interval > TimeSpan.FromDays(1)))
+        {
+            yield return ("Chirps:Silo:MetricsLogInterval", "must be 0, or from 1s to 1d");
         }
 
         foreach (var problem in OtlpOptions.Problems(options.Otlp))

@@ -83,6 +83,18 @@ internal sealed class ConfigurationLayers
         return ReadFile(Path.GetFullPath(file), problems).Count == 0 && problems.Count == 0;
     });
 
+    /// <summary>Returns the keys of gossip-membership in the files that mean nothing here.</summary>
+    public List<(string Key, string Problem)> IgnoredKeys()
+    {
+        var ignored = new List<(string Key, string Problem)>();
+        foreach (var file in Files)
+        {
+            ReadFile(file, problems: [], ignored);
+        }
+
+        return ignored;
+    }
+
     /// <summary>Returns the settings in the file next to the program, by key; empty if the file is missing or unreadable.</summary>
     public static IReadOnlyDictionary<string, string> OfProgram()
         => ReadFile(_ofProgram, []).Where(one => one.Setting.Value.Length > 0).ToDictionary(one => one.Key, one => one.Setting.Value, StringComparer.OrdinalIgnoreCase);
@@ -106,13 +118,13 @@ internal sealed class ConfigurationLayers
     private static bool IsIn(string key, string list)
         => key.Equals(list, StringComparison.OrdinalIgnoreCase) || key.StartsWith($"{list}:", StringComparison.OrdinalIgnoreCase);
 
-    private static List<(string Key, Setting Setting)> ReadFile(string path, List<(string Key, string Problem)> problems)
+    private static List<(string Key, Setting Setting)> ReadFile(string path, List<(string Key, string Problem)> problems, List<(string Key, string Problem)>? ignored = null)
     {
         var name = Path.GetFileName(path);
         try
         {
             return path.EndsWith(".toml", StringComparison.OrdinalIgnoreCase)
-                ? [.. TomlConfiguration.Read(SettingsText.Read(path), name, Options, problems)
+                ? [.. TomlConfiguration.Read(SettingsText.Read(path), name, Options, problems, ignored ?? [])
                     .Select(one => (one.Key, new Setting(one.Value, string.Create(CultureInfo.InvariantCulture, $"{name}, line {one.Line}"))))]
                 : [.. ReadJson(path).Select(one => (one.Key, new Setting(one.Value!, name, path == _ofProgram)))];
         }

@@ -57,7 +57,8 @@ internal sealed record NodeSettings(
             problems.Add((PostgresServiceCollectionExtensions.Key, databaseProblem));
         }
 
-        return new NodeSettings(settings, mesh, silo, http, consensus, problems) { EmptyFiles = [.. layers.EmptyFiles()] };
+        var emptyFiles = layers.EmptyFiles().Select(static file => ("--config", $"has no effect: {file} has no setting"));
+        return new NodeSettings(settings, mesh, silo, http, consensus, problems) { UnusedInFiles = [.. layers.IgnoredKeys(), .. emptyFiles] };
     }
 
     /// <summary>Reads the configuration to start a node.</summary>
@@ -77,9 +78,7 @@ internal sealed record NodeSettings(
             .Concat(OptionCatalog.Values(Consensus, $"{MeshOptions.Section}:{ConsensusOptions.Name}"));
 
     /// <summary>Settings that look like options of Chirps but have no effect, with what to use instead.</summary>
-    public IEnumerable<(string Key, string Problem)> Unused
-        => UnusedSettings.Find(Texts, ConfigurationLayers.Options)
-            .Concat(EmptyFiles.Select(static file => ("--config", $"has no effect: {file} has no setting")));
+    public IEnumerable<(string Key, string Problem)> Unused => UnusedSettings.Find(Texts, ConfigurationLayers.Options).Concat(UnusedInFiles);
 
     /// <summary>The settings without effect, and misleading durations that are not errors.</summary>
     public IEnumerable<(string Key, string Problem)> Warnings
@@ -87,7 +86,7 @@ internal sealed record NodeSettings(
 
     private IEnumerable<KeyValuePair<string, string?>> Texts => Settings.Select(static one => KeyValuePair.Create(one.Key, (string?)one.Value.Value));
 
-    private IReadOnlyList<string> EmptyFiles { get; init; } = [];
+    private IReadOnlyList<(string Key, string Problem)> UnusedInFiles { get; init; } = [];
 
     /// <summary>Returns configured files that do not exist, which <see cref="Read"/> does not check.</summary>
     public IEnumerable<(string Key, string Problem)> MissingFiles()

@@ -156,6 +156,8 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
     /// <summary>Whether <see cref="DisposeAsync"/> was called.</summary>
     internal bool IsStopped => Volatile.Read(ref _stopped) != 0;
 
+    internal SwimCounters SwimCounters => _loop.Counters;
+
     /// <summary>The links to the peers.</summary>
     internal PeerConnections Connections => _connections;
 

@@ -17,6 +17,11 @@ public static class TomlConfiguration
     /// <returns>The key, value and line of each setting.</returns>
     /// <exception cref="MeshConfigurationException">The text is not TOML; the message names file and line.</exception>
     public static IReadOnlyList<(string Key, string Value, int Line)> Read(string text, string name, IEnumerable<OptionEntry> options, ICollection<(string Key, string Problem)> problems)
+        => Read(text, name, options, problems, ignored: problems);
+
+    /// <summary>The same, but the keys of gossip-membership that mean nothing here are added to <paramref name="ignored"/>.</summary>
+    internal static IReadOnlyList<(string Key, string Value, int Line)> Read(
+        string text, string name, IEnumerable<OptionEntry> options, ICollection<(string Key, string Problem)> problems, ICollection<(string Key, string Problem)> ignored)
     {
         ArgumentNullException.ThrowIfNull(problems);
         var keys = new TomlKeys([.. options]);
@@ -28,6 +33,10 @@ public static class TomlConfiguration
             if (dotted.Equals(Quic, StringComparison.OrdinalIgnoreCase) || $"mesh.{dotted}".Equals(Quic, StringComparison.OrdinalIgnoreCase))
             {
                 quic = value;
+            }
+            else if (TomlKeys.ExplainIgnored(value) is { } why)
+            {
+                ignored.Add(($"{name}, line {value.Line}: {dotted}", why));
             }
             else if (keys.Find(value, out var problem) is { } setting)
             {

@@ -8,6 +8,7 @@ namespace Chirps.Node.Toml;
 internal sealed class TomlKeys(IReadOnlyList<OptionEntry> options)
 {
     private const string Log = "Logging:LogLevel";
+    private const string NoBackpressure = "gossip does not slow down under load";
 
     /// <summary>Alternative names: those of the gossip tables, and shorter ones.</summary>
     private static readonly Dictionary<string, string> _names = new(StringComparer.Ordinal)
@@ -19,6 +20,9 @@ internal sealed class TomlKeys(IReadOnlyList<OptionEntry> options)
         ["gossip.anti_entropy_interval"] = "Chirps:Swim:AntiEntropyInterval",
         ["network.max_inbound_rate"] = "Chirps:Udp:PacketsPerSecond",
         ["network.inbound_peer_capacity"] = "Chirps:Udp:PeerBurst",
+        ["network.inbound_peer_refill_rate"] = "Chirps:Udp:PeerPacketsPerSecond",
+        ["metrics.log_interval"] = "Chirps:Silo:MetricsLogInterval",
+        ["probes.interval"] = "Chirps:Swim:Period",
         ["probes.timeout"] = "Chirps:Swim:RttTimeout",
         ["probes.indirect_k"] = "Chirps:Swim:IndirectProbes",
         ["probes.suspect_timeout"] = "Chirps:Swim:SuspicionMin",
@@ -26,19 +30,36 @@ internal sealed class TomlKeys(IReadOnlyList<OptionEntry> options)
         ["logging.level"] = $"{Log}:Default",
     };
 
-    /// <summary>Keys of the gossip tables without a counterpart, and what to do instead.</summary>
-    private static readonly Dictionary<string, string> _without = new(StringComparer.Ordinal)
+    /// <summary>Keys of the gossip tables without a counterpart, and why.</summary>
+    private static readonly Dictionary<string, string> _ignored = new(StringComparer.Ordinal)
     {
-        ["gossip.fanout"] = "there is no such limit: a message contains as many facts as fit into a datagram; remove the line (gossip.max_sends is the number of members)",
-        ["gossip.adaptive_fanout"] = "the fanout always grows with the cluster; remove the line",
-        ["network.cluster_key"] = "keys are not part of the configuration: create a file with 'chirps keys new', and set udp.key_path",
-        ["metrics.log_interval"] = "metrics are served on /metrics and not logged; remove the line",
+        ["gossip.fanout"] = "a message contains as many facts as fit into a datagram (gossip.max_sends is the number of members)",
+        ["gossip.piggyback_max"] = "a message contains as many facts as fit into a datagram",
+        ["gossip.adaptive_fanout"] = "the fanout always grows with the cluster",
+        ["gossip.adaptive_targets"] = "the fanout always grows with the cluster",
+        ["gossip.heartbeat_interval"] = "members send no heartbeats beside their probes",
+        ["network.encryption"] = "all traffic is encrypted",
+        ["network.reliable_ack_timeout"] = "the transport times its own retransmissions",
+        ["network.reliable_max_retries"] = "the transport times its own retransmissions",
+        ["probes.suspect_jitter"] = "a suspicion ends sooner with each confirmation, and has no jitter",
+        ["probes.dead_retention"] = "a dead member is kept for swim.tombstone_time, because its store and its votes may return",
+        ["backpressure.enabled"] = NoBackpressure,
+        ["backpressure.capacity"] = NoBackpressure,
+        ["backpressure.damping"] = NoBackpressure,
+        ["backpressure.stretch"] = NoBackpressure,
     };
 
     private static readonly (string Suffix, string Unit)[] _units = [("_ms", "ms"), ("_seconds", "s"), ("_secs", "s"), ("_minutes", "m")];
 
     /// <summary>All sections except that of the node itself.</summary>
     private readonly HashSet<string> _sections = options.Select(option => option.Key.Split(':')[1]).Where(section => section != "Mesh").ToHashSet(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Returns why a key of the gossip tables has no effect; <see langword="null"/> for all other keys.</summary>
+    public static string? ExplainIgnored(TomlValue value)
+    {
+        var (name, _) = WithoutUnit(string.Join('.', value.Path).ToLowerInvariant(), value);
+        return _ignored.TryGetValue(name, out var why) ? $"has no effect: {why}" : null;
+    }
 
     /// <summary>Finds the setting that a value stands for.</summary>
     /// <param name="value">The value, with its path.</param>
@@ -50,9 +71,9 @@ internal sealed class TomlKeys(IReadOnlyList<OptionEntry> options)
         var path = value.Path.Select(name => name.ToLowerInvariant()).ToList();
         var dotted = string.Join('.', path);
         var (name, unit) = WithoutUnit(dotted, value);
-        if (_without.TryGetValue(name, out var instead))
+        if (name == "network.cluster_key")
         {
-            problem = instead;
+            problem = "keys are not part of the configuration: create a file with 'chirps keys new', and set udp.key_path";
             return null;
         }
 
