@@ -54,7 +54,7 @@ internal sealed class DeltaPlan(SeededRandom random)
     /// <param name="node">The node.</param>
     /// <param name="digest">The versions that the peer has.</param>
     /// <param name="isRelayed">Whether the node is another one than this.</param>
-    public void Add(NodeState node, scoped in WireDigest digest, bool isRelayed = false)
+    public void Add(NodeState node, scoped in WireDigest digest, bool isRelayed)
     {
         if (node.SharedVersion <= digest.MaxVersion)
         {

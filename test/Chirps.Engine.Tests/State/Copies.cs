@@ -58,7 +58,7 @@ internal sealed class Copies
     {
         var plan = new DeltaPlan(new SeededRandom(1));
         plan.Begin();
-        plan.Add(_held, new WireDigest { Name = reader.NameUtf8, Generation = reader.Generation, LastGcVersion = reader.LastGcVersion, MaxVersion = reader.MaxVersion });
+        plan.Add(_held, new WireDigest { Name = reader.NameUtf8, Generation = reader.Generation, LastGcVersion = reader.LastGcVersion, MaxVersion = reader.MaxVersion }, isRelayed: false);
         plan.Sort();
         var buffer = new byte[bytes];
         var writer = new ByteWriter(buffer);
