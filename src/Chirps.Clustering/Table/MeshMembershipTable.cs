@@ -130,7 +130,7 @@ internal sealed partial class MeshMembershipTable(TableStore store, Lazy<MeshNod
         catch (OrleansException) when (store.IsStopping && entry.SiloAddress.Equals(silo) && entry.Status.IsTerminating())
         {
             // The caller has read the stored table, and would announce the next version. It reads again.
-            if (version.Version > 0)
+            if (version.VersionEtag != VersionOf(OutdatedVersion).VersionEtag)
             {
                 return false;
             }
