@@ -31,7 +31,7 @@ internal sealed partial class TableStore(Lazy<IAgreedValues> values, Serializer 
     /// <summary>Shortens the timeout of current and later calls.</summary>
     public void BeginStop() => _stopping.Cancel();
 
-    // The source stays usable: a silo that is disposed without being stopped calls the table afterwards.
+    /// <summary>Begins the stop of a silo whose start has failed before <see cref="TableEnd"/> exists. The source stays usable, because that silo calls the table afterwards.</summary>
     public void Dispose() => BeginStop();
 
     /// <returns>The table, and the version of the value that holds it.</returns>
