@@ -87,7 +87,6 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
     {
         _ when _readers.TryGetValue(subscription, out var reader) => reader.Name,
         null when !Orleans.IsImplicit.Call(subscription) => $"{PrefixOf(Options.Node())}{subscription:N}",
-        { } name when DurableChannels.SubscriptionOfReader(name) == subscription => name,
         _ => null,
     };
 
