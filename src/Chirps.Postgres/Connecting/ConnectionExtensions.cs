@@ -51,9 +51,6 @@ internal static class ConnectionExtensions
     /// <summary>Closes a connection in the background, because that can wait for the server.</summary>
     public static void CloseSoon(this NpgsqlConnection connection) => Task.Run(() => connection.DisposeAsync().AsTask()).Ignore();
 
-    /// <summary>Observes the failure of a task that is not awaited.</summary>
-    public static void Ignore(this Task task) => task.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
-
     private static NpgsqlCommand Create(NpgsqlConnection connection, string sql, object[] arguments)
     {
         var command = new NpgsqlCommand(sql, connection);
