@@ -1,4 +1,3 @@
-using System.Globalization;
 using Chirps.Iggy.Embedded.Log;
 
 namespace Chirps.Iggy.Backup;
@@ -15,15 +14,16 @@ internal static class ArchiveScan
         await foreach (var (name, entry) in RepackedArchive.ReadAsync(archive, cancellationToken).ConfigureAwait(false))
         {
             var content = entry.DataStream ?? Stream.Null;
-            if (Path.GetFileName(name) == CleanShutdownMarker.Name)
+            var file = Path.GetFileName(name);
+            if (file == CleanShutdownMarker.Name)
             {
                 marks.Add((Path.GetDirectoryName(name), CleanShutdownMarker.Read(content)));
             }
-            else if (Path.GetExtension(name) == ".index" && ulong.TryParse(Path.GetFileNameWithoutExtension(name), CultureInfo.InvariantCulture, out var first))
+            else if (LogSegment.BaseOfIndex(file) is { } first)
             {
                 indexed.Add((Path.GetDirectoryName(name), first));
             }
-            else if (Path.GetExtension(name) == ".log" && ulong.TryParse(Path.GetFileNameWithoutExtension(name), CultureInfo.InvariantCulture, out var offset))
+            else if (LogSegment.BaseOf(file) is { } offset)
             {
                 parts.Add((Path.GetDirectoryName(name), offset, offset + CountIntact(content, entry.Length)));
             }

@@ -25,6 +25,12 @@ internal sealed class LogSegment(ulong baseOffset, IDataFile file, SparseIndex i
 
     public static string IndexNameOf(ulong baseOffset) => baseOffset.ToString("D20", CultureInfo.InvariantCulture) + IndexSuffix;
 
+    /// <summary>The reverse of <see cref="NameOf"/>; <see langword="null"/> for other names.</summary>
+    public static ulong? BaseOf(string name) => BaseOf(name, Suffix);
+
+    /// <summary>The reverse of <see cref="IndexNameOf"/>; <see langword="null"/> for other names.</summary>
+    public static ulong? BaseOfIndex(string name) => BaseOf(name, IndexSuffix);
+
     /// <summary>Returns the base offsets of the segments in a directory, ascending.</summary>
     public static List<ulong> BasesIn(DiskDirectory directory) => BasesIn(directory.Files());
 
@@ -36,20 +42,16 @@ internal sealed class LogSegment(ulong baseOffset, IDataFile file, SparseIndex i
 
     public void Dispose() => file.Dispose();
 
-    private static List<ulong> BasesIn(IReadOnlyList<string> files, string suffix)
+    private static List<ulong> BasesIn(IReadOnlyList<string> files, string suffix) => [.. files.Select(name => BaseOf(name, suffix)).OfType<ulong>().Order()];
+
+    private static ulong? BaseOf(string name, string suffix)
     {
-        var bases = new List<ulong>();
-        foreach (var name in files)
+        // Another program's file can have a number as its name too, such as a date.
+        if (name.Length != Digits + suffix.Length || !name.EndsWith(suffix, StringComparison.Ordinal))
         {
-            // Another program's file can have a number as its name too, such as a date.
-            if (name.Length == Digits + suffix.Length && name.EndsWith(suffix, StringComparison.Ordinal)
-                && ulong.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out var parsed))
-            {
-                bases.Add(parsed);
-            }
+            return null;
         }
 
-        bases.Sort();
-        return bases;
+        return ulong.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out var parsed) ? parsed : null;
     }
 }
