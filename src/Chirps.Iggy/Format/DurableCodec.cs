@@ -97,13 +97,13 @@ public static class DurableCodec
     public static bool TryRead(ReadOnlySpan<byte> userHeaders, out DurableHeader header, out DurableFault fault)
     {
         header = default;
-        if (!UserHeaders.AreValid(userHeaders))
+        var known = new KnownHeaders(userHeaders);
+        if (!known.AreValid)
         {
             fault = DurableFault.Malformed;
             return false;
         }
 
-        var known = new KnownHeaders(userHeaders);
         if (known.Id.Value.IsEmpty || known.Sender.Value.IsEmpty || known.Topic.Value.IsEmpty || known.Timestamp.Value.IsEmpty)
         {
             fault = DurableFault.Foreign;

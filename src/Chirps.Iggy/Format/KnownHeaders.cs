@@ -17,8 +17,10 @@ internal readonly ref struct KnownHeaders
 
     public KnownHeaders(ReadOnlySpan<byte> encoded)
     {
-        foreach (var header in new UserHeaders(encoded))
+        var headers = new UserHeaders(encoded);
+        while (headers.MoveNext())
         {
+            var header = headers.Current;
             Take(header, "chirps.id"u8, ref Id);
             Take(header, "chirps.from"u8, ref Sender);
             Take(header, "chirps.topic"u8, ref Topic);
@@ -29,7 +31,12 @@ internal readonly ref struct KnownHeaders
             Take(header, "chirps.group"u8, ref Group);
             Take(header, "chirps.original"u8, ref OriginalId);
         }
+
+        AreValid = headers.IsAtEnd;
     }
+
+    /// <summary>Whether all headers are well-formed, also the unknown ones.</summary>
+    public bool AreValid { get; }
 
     private static void Take(in UserHeader header, scoped ReadOnlySpan<byte> key, ref UserHeader first)
     {

@@ -16,6 +16,9 @@ public ref struct UserHeaders
     /// <summary>The current header.</summary>
     public readonly UserHeader Current => _current;
 
+    /// <summary>Whether all bytes are read. After the enumeration, that means that none were malformed.</summary>
+    internal readonly bool IsAtEnd => _reader.IsEmpty;
+
     /// <summary>Whether encoded headers are well-formed to the end.</summary>
     public static bool AreValid(ReadOnlySpan<byte> encoded)
     {
@@ -24,7 +27,7 @@ public ref struct UserHeaders
         {
         }
 
-        return headers._reader.IsEmpty;
+        return headers.IsAtEnd;
     }
 
     /// <summary>Finds a header by its text key.</summary>
