@@ -134,7 +134,7 @@ internal sealed class HostCore(MemberId self, bool hasSeeds, bool isVacant, Time
 
     private HostStep Begin(HostSituation situation)
     {
-        var (hasStore, record, isMoveUnconfirmed) = situation.ReadDisk();
+        var (hasStore, record, isMoveUnconfirmed) = situation.Disk;
 
         // Only such a node creates a store without a pause, in which it would learn that its members have a configured one.
         var isFounder = !hasSeeds && !situation.HasSigner;
@@ -194,7 +194,7 @@ internal sealed class HostCore(MemberId self, bool hasSeeds, bool isVacant, Time
             return new HostStep.Wait(ShortPause);
         }
 
-        var (hasStore, former, _) = situation.ReadDisk();
+        var (hasStore, former, _) = situation.Disk;
         _record = hasStore ? former with { Host = default, Store = 0 } : new HostingRecord();
         if (State == HostState.Received && _receivedRank is { } rank && HostRanking.IsOfTakeOver(rank))
         {

@@ -14,6 +14,9 @@ internal sealed record HostSituation(MeshInstant Now, DateTimeOffset Time, HostC
     /// <summary>Reads the directory of the store. Called only while no server runs.</summary>
     public required Func<HostDisk> ReadDisk { get; init; }
 
+    /// <summary>The result of <see cref="ReadDisk"/>, which is called at most once for a decision.</summary>
+    public HostDisk Disk => field ??= ReadDisk();
+
     /// <summary>Returns what is known about a member, also one that is away; <see langword="null"/> if it was forgotten.</summary>
     public required Func<MemberId, KnownHost?> Find { get; init; }
 
