@@ -100,5 +100,5 @@ public sealed class OutboxCapacityTests : IDisposable
         Assert.Equal(["0", "1", "2", "3"], Texts(again));
     }
 
-    private Outbox Open(int messages, int bytes = 1 << 20) => new(_directory, messages, bytes, TimeProvider.System, _log, segmentBytes: 4096);
+    private Outbox Open(int messages, int bytes = 1 << 20) => new(_directory, messages, bytes, TimeProvider.System, _log, OutboxLosses, segmentBytes: 4096);
 }

@@ -1,13 +1,19 @@
+using System.Diagnostics.Metrics;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
 using Chirps.Iggy.Backend;
+using Chirps.Node;
+using Chirps.Node.Metrics;
 
 namespace Chirps.Tests.Iggy.Backend;
 
 /// <summary>Uses an outbox without a node. Messages are texts.</summary>
 internal static class OutboxKit
 {
+    /// <summary>Counts for no node.</summary>
+    public static Losses OutboxLosses { get; } = new(new MetricTable(new Meter(nameof(OutboxKit))));
+
     /// <returns>Whether all were accepted.</returns>
     public static async Task<bool> Append(Outbox outbox, params string[] texts)
         => (await Task.WhenAll(texts.Select(Message).Select(outbox.TryAppendAsync))).All(static isKept => isKept);

@@ -146,7 +146,7 @@ public sealed class OutboxDamageTests : IDisposable
     }, cutsPower);
 
     /// <summary>Opens an outbox with two messages in each segment.</summary>
-    private static Outbox Open(string directory, WarningLog? log = null) => new(directory, 100, 1 << 20, TimeProvider.System, log ?? new WarningLog(), segmentBytes: 600);
+    private static Outbox Open(string directory, WarningLog? log = null) => new(directory, 100, 1 << 20, TimeProvider.System, log ?? new WarningLog(), OutboxLosses, segmentBytes: 600);
 
     private async Task FillAsync()
     {

@@ -31,7 +31,7 @@ internal sealed partial class Outbox : IAsyncDisposable
     private readonly int _messagesMax;
     private readonly long _bytesMax;
     private readonly ILogger _log;
-    private readonly Losses? _losses;
+    private readonly Losses _losses;
     private readonly LogCommitter _committer = new(threads: 1);
     private readonly PartitionLog _messages;
     private readonly OutboxCheckpoint _checkpoint;
@@ -53,10 +53,10 @@ internal sealed partial class Outbox : IAsyncDisposable
     /// <param name="bytesMax">The maximum size of the messages in bytes.</param>
     /// <param name="time">The clock.</param>
     /// <param name="log">The logger.</param>
-    /// <param name="segmentBytes">The size at which a log file is closed.</param>
     /// <param name="losses">Counts the messages that are damaged.</param>
+    /// <param name="segmentBytes">The size at which a log file is closed.</param>
     /// <exception cref="IOException">The directory cannot be read or written.</exception>
-    public Outbox(string directory, int messagesMax, long bytesMax, TimeProvider time, ILogger log, long segmentBytes = SegmentBytes, Losses? losses = null)
+    public Outbox(string directory, int messagesMax, long bytesMax, TimeProvider time, ILogger log, Losses losses, long segmentBytes = SegmentBytes)
     {
         _messagesMax = messagesMax;
         _bytesMax = bytesMax;
@@ -394,7 +394,7 @@ internal sealed partial class Outbox : IAsyncDisposable
 
     private void ReportDamaged(int count)
     {
-        _losses?.Count(LossCause.Gap, count);
+        _losses.Count(LossCause.Gap, count);
         LogDamaged(_log, count);
     }
 
