@@ -61,51 +61,54 @@ internal sealed partial class InvitationServer : IDisposable
     private bool TryShare() => _transport?.TryShareTcpPort(InvitationProtocol.Preamble[0], Take) == true;
 
     /// <summary>The transport takes its port as soon as that is free. A listener of this class would compete with it.</summary>
-    private async Task ShareLaterAsync(IPEndPoint mesh, CancellationToken stopping)
-    {
-        LogNoPort(mesh.ToString(), "the port is in use");
-        while (!TryShare())
-        {
-            await Task.Delay(_listenPause, stopping).ConfigureAwait(false);
-        }
-    }
+    private Task ShareLaterAsync(IPEndPoint mesh, CancellationToken stopping) => WaitForPortAsync(mesh, () => TryShare() ? null : "the port is in use", stopping);
 
     private async Task AcceptAsync(IPEndPoint mesh, CancellationToken stopping)
     {
-        using var listener = _listener = await ListenAsync(mesh, stopping).ConfigureAwait(false);
+        await WaitForPortAsync(mesh, () => TryListen(mesh), stopping).ConfigureAwait(false);
+        using var listener = _listener!;
         while (!stopping.IsCancellationRequested)
         {
             Take(await listener.AcceptAsync(stopping).ConfigureAwait(false));
         }
     }
 
-    /// <summary>Waits until the port is free.</summary>
-    private async Task<Socket> ListenAsync(IPEndPoint mesh, CancellationToken stopping)
+    /// <summary>Repeats an attempt to get the port until it returns no problem. Logs only the first one.</summary>
+    private async Task WaitForPortAsync(IPEndPoint mesh, Func<string?> attempt, CancellationToken stopping)
     {
-        for (var isFirst = true; ; isFirst = false)
+        var problem = attempt();
+        if (problem is not null)
         {
-            var listener = new Socket(mesh.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            try
-            {
-                if (mesh.Address.Equals(IPAddress.IPv6Any))
-                {
-                    listener.DualMode = true;
-                }
+            LogNoPort(mesh.ToString(), problem);
+        }
 
-                listener.Bind(mesh);
-                listener.Listen(Backlog);
-                return listener;
-            }
-            catch (SocketException exception)
-            {
-                listener.Dispose();
-                if (isFirst)
-                {
-                    LogNoPort(mesh.ToString(), exception.Message);
-                }
-            }
-
+        while (problem is not null)
+        {
             await Task.Delay(_listenPause, stopping).ConfigureAwait(false);
+            problem = attempt();
+        }
+    }
+
+    /// <returns>The problem; <see langword="null"/> if <see cref="_listener"/> listens.</returns>
+    private string? TryListen(IPEndPoint mesh)
+    {
+        var listener = new Socket(mesh.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            if (mesh.Address.Equals(IPAddress.IPv6Any))
+            {
+                listener.DualMode = true;
+            }
+
+            listener.Bind(mesh);
+            listener.Listen(Backlog);
+            _listener = listener;
+            return null;
+        }
+        catch (SocketException exception)
+        {
+            listener.Dispose();
+            return exception.Message;
         }
     }
 
