@@ -64,9 +64,10 @@ internal static class CommandTree
 
     /// <summary>Creates the command tree.</summary>
     /// <param name="first">The first argument. If it names a command, the others are left out, which shortens the start.</param>
-    public static Command Make(string? first = null)
+    /// <param name="access">How commands call a node; <see langword="null"/>: with the defaults.</param>
+    public static Command Make(string? first = null, NodeAccess? access = null)
     {
-        var access = new NodeAccess();
+        access ??= new NodeAccess();
         var root = new Command(HelpText.Program, "Chirps: a cluster messaging mesh. Without a command, it runs a node.");
         if (first is not null && Commands.TryGetValue(first, out var only))
         {
@@ -93,13 +94,14 @@ internal static class CommandTree
     /// <summary>Parses and runs a command line.</summary>
     /// <param name="args">The arguments, without the program's name.</param>
     /// <param name="configuration">Where output goes; <see langword="null"/>: the console.</param>
+    /// <param name="access">How commands call a node; <see langword="null"/>: with the defaults.</param>
     /// <param name="cancellationToken">Ends the command, as Ctrl-C does.</param>
     /// <returns>See <see cref="ExitCode"/>.</returns>
-    public static async Task<int> RunAsync(IReadOnlyList<string> args, InvocationConfiguration? configuration = null, CancellationToken cancellationToken = default)
+    public static async Task<int> RunAsync(IReadOnlyList<string> args, InvocationConfiguration? configuration = null, NodeAccess? access = null, CancellationToken cancellationToken = default)
     {
         configuration ??= new InvocationConfiguration();
         // Without response files: a name or a text that starts with @ is not a path.
-        var parsed = CopyCommand.Parse(Make(args is [var first, ..] ? first : null), args, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        var parsed = CopyCommand.Parse(Make(args is [var first, ..] ? first : null, access), args, new ParserConfiguration { ResponseFileTokenReplacer = null });
         // Commands that take settings read unmatched tokens themselves. For all others, an unmatched token is an error.
         var isStray = parsed.UnmatchedTokens.Count > 0 && parsed.CommandResult.Command.TreatUnmatchedTokensAsErrors;
         if (parsed.Action is not ParseErrorAction && (!isStray || parsed.Action is HelpText))

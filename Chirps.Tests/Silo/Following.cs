@@ -1,5 +1,3 @@
-using System.CommandLine;
-using Chirps.Silo.Commands;
 using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Silo;
@@ -12,7 +10,7 @@ internal sealed class Following
     private readonly BegunWriter _error = new();
 
     public Following(string[] arguments)
-        => Ended = Task.Run(() => CommandTree.RunAsync(arguments, new InvocationConfiguration { Output = TextWriter.Synchronized(_output), Error = _error }, _interrupt.Token));
+        => Ended = Task.Run(() => RunningSilo.InvokeAsync(arguments, TextWriter.Synchronized(_output), _error, _interrupt.Token));
 
     public Task<int> Ended { get; }
 

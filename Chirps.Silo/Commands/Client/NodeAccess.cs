@@ -24,6 +24,9 @@ internal sealed class NodeAccess
     private readonly Option<string?> _ca = new("--ca") { Description = "PEM file with the authorities to trust for HTTPS", HelpName = ArgumentValidation.PathHelp };
     private readonly Option<bool> _json = new("--json") { Description = "Write JSON: one object, or one per line" };
 
+    /// <inheritdoc cref="NodeClient.CheckTimeout"/>
+    public TimeSpan CheckTimeout { get; init; } = NodeClient.DefaultCheckTimeout;
+
     /// <summary>Adds these options to a command, which then runs against the node that they select.</summary>
     /// <param name="command">The command.</param>
     /// <param name="run">Its work; returns the exit code.</param>
@@ -41,7 +44,7 @@ internal sealed class NodeAccess
 
     private async Task<int> RunAsync(ParseResult parsed, Func<NodeCall, CancellationToken, Task<int>> run, CancellationToken cancellationToken)
     {
-        using var client = new NodeClient(Address(parsed), Token(parsed), parsed.GetValue(_ca));
+        using var client = new NodeClient(Address(parsed), Token(parsed), parsed.GetValue(_ca)) { CheckTimeout = CheckTimeout };
         return await run(new NodeCall(parsed, client, parsed.GetValue(_json)), cancellationToken);
     }
 

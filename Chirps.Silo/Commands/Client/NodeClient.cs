@@ -46,8 +46,8 @@ internal sealed class NodeClient : IDisposable
     /// <summary>The JSON format between commands and nodes. Non-ASCII characters are not escaped.</summary>
     public static JsonSerializerOptions Json => field ??= CreateJson();
 
-    /// <summary>The <see cref="CheckTimeout"/> of commands. Tests raise it.</summary>
-    public static TimeSpan DefaultCheckTimeout { get; set; } = TimeSpan.FromSeconds(5);
+    /// <summary>The default of <see cref="CheckTimeout"/>.</summary>
+    public static TimeSpan DefaultCheckTimeout { get; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a request may take before a health check of the node.</summary>
     public TimeSpan CheckAfter { get; init; } = TimeSpan.FromSeconds(5);
