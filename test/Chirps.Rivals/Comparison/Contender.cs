@@ -1,11 +1,21 @@
+using Chirps.Rivals.Workers;
+
 namespace Chirps.Rivals.Comparison;
 
 /// <summary>The processes of one system.</summary>
-/// <param name="Name">The printed name.</param>
-/// <param name="Workers">Worker 0 sends and measures.</param>
-/// <param name="Servers">The brokers, if the system has any.</param>
-internal sealed record Contender(string Name, LoggedProcess[] Workers, LoggedProcess[] Servers)
+/// <param name="name">The printed name.</param>
+/// <param name="workers">Worker 0 sends and measures.</param>
+/// <param name="servers">The brokers, if the system has any.</param>
+internal sealed class Contender(string name, LoggedProcess[] workers, LoggedProcess[] servers)
 {
+    private int _size = Bodies.DefaultSize;
+
+    public string Name => name;
+
+    public LoggedProcess[] Workers => workers;
+
+    public LoggedProcess[] Servers => servers;
+
     public LoggedProcess Sender => Workers[0];
 
     public LoggedProcess Receiver => Workers[1];
@@ -14,5 +24,12 @@ internal sealed record Contender(string Name, LoggedProcess[] Workers, LoggedPro
     public double ProcessorSeconds => Workers.Concat(Servers).Sum(static process => process.ProcessorTime.TotalSeconds);
 
     /// <summary>Changes the size of messages, but only if it differs: a baseline of 0.5.0 lacks that command.</summary>
-    public Task ResizeAsync(int former, int size) => size == former ? Task.CompletedTask : Sender.AskAsync($"size {size}");
+    public async Task ResizeAsync(int size)
+    {
+        if (size != _size)
+        {
+            await Sender.AskAsync($"size {size}");
+            _size = size;
+        }
+    }
 }

@@ -26,7 +26,7 @@ internal static class DurableComparison
         foreach (var contender in all)
         {
             await PrepareAsync(contender);
-            await contender.ResizeAsync(Bodies.DefaultSize, size);
+            await contender.ResizeAsync(size);
         }
 
         var durability = $"{(syncs ? "with" : "without")} fsync, {size:N0} bytes";

@@ -32,9 +32,9 @@ internal static class MessageComparison
             new("subscribers", "to 4 subscribers", publishers, static (system, time) => system.Sender.MeasureAsync($"send {Topics.FourSubscribers} {time}")),
             new("subscriber", "1 of 4 members has subscribed", publishers, static (system, time) => system.Sender.MeasureAsync($"send {Topics.OneSubscriber} {time}")),
         ];
-        foreach (var (former, size) in sizes.Prepend(Bodies.DefaultSize).Zip(sizes))
+        foreach (var size in sizes)
         {
-            await Task.WhenAll(all.Select(contender => contender.ResizeAsync(former, size)));
+            await Task.WhenAll(all.Select(contender => contender.ResizeAsync(size)));
             var atRates = _rates.Where(rate => (long)rate * size <= RateBytesMax)
                 .Select(rate => new Row("rate", $"{rate:N0} requests a second", all, (system, time) => system.Sender.MeasureAsync($"request-at {rate} {time}")) { ComparesTimes = true, WarmUps = 2 });
             foreach (var row in rows.Concat(atRates).Where(row => names.Contains(row.Name)))
