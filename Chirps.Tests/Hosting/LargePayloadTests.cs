@@ -40,6 +40,32 @@ public sealed class LargePayloadTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Requests_keep_their_bytes_while_they_fill_half_of_the_queue_of_a_busy_responder()
+    {
+        await _hosts.StartHostAsync("a", configure: static options => options.Limits.SubscriberQueueBytes = QueueBytes);
+        var meshes = await _hosts.StartAsync("b");
+        var queued = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var subscriber = meshes[0].Subscribe<string>("echo", (_, _, _) =>
+        {
+            queued.SetResult();
+            return default;
+        });
+        using var responder = meshes[0].Respond<byte[], byte[]>("echo", async (request, _, stop) =>
+        {
+            await queued.Task.WaitAsync(stop);
+            return request;
+        });
+        var sent = Enumerable.Range(0, 32).Select(static number => Payload(number, QueueBytes / 64)).ToList();
+
+        var replies = sent.ConvertAll(request => meshes[1].RequestAsync<byte[], byte[]>(meshes[0].Self.Id, request, "echo", MeshFixture.WaitTimeout));
+
+        // A message follows the requests of its topic on their lane.
+        (await meshes[1].SendToAsync(meshes[0].Self.Id, "all are sent", MessageProfile.Control, "echo")).EnsureAccepted();
+
+        Assert.All(await Task.WhenAll(replies), (reply, index) => Assert.Equal(sent[index], reply));
+    }
+
+    [Fact]
     public async Task Requests_keep_their_bytes_while_packets_are_lost_and_callers_cancel_and_reuse_their_arrays()
     {
         var port = FreePort.Take();
