@@ -128,9 +128,8 @@ internal sealed class DurableWriter : IPublishRules
 
     private OutgoingMessage ToOutgoing(string channel, DurableEntry entry)
     {
-        var isChosen = entry.MessageId != default;
-        var id = isChosen ? entry.MessageId : _options.Source.NewMessageId();
+        var id = _options.Source.MessageIdFor(entry.MessageId);
         var header = new DurableHeader(id, _options.Node(), entry.Topic ?? channel, _clock.Next(), default, entry.Key) { Headers = entry.Headers.ToBlock() };
-        return new OutgoingMessage(channel, header, entry.Payload) { HasChosenId = isChosen };
+        return new OutgoingMessage(channel, header, entry.Payload) { HasChosenId = entry.MessageId != Guid.Empty };
     }
 }

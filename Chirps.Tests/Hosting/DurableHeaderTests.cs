@@ -61,6 +61,19 @@ public sealed class DurableHeaderTests : IAsyncLifetime
         Assert.Equal(("pen", _headers), await NextAsync());
     }
 
+    [Fact]
+    public async Task A_message_that_is_published_with_an_empty_id_gets_a_new_id_and_no_key()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await using var consumer = mesh.Consume<string>("orders", "billing", (_, message, stop) => _received.Writer.WriteAsync(message, stop));
+
+        var receipt = await mesh.PublishAsync("orders", "pen", new SendOptions(MessageId: Guid.Empty));
+
+        var handled = await _received.Reader.ReadAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout);
+        Assert.NotEqual(Guid.Empty, handled.MessageId);
+        Assert.Equal((receipt.MessageId, null), (handled.MessageId, handled.Key));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

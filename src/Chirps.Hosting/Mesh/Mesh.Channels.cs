@@ -218,7 +218,7 @@ internal sealed partial class Mesh
     private PublishSettings PublishSettingsOf(SendOptions? options)
     {
         // Without a key, all messages of a channel would go to one partition, and so to a single consumer.
-        var id = options?.MessageId ?? StoreLink?.NewMessageId() ?? Guid.NewGuid();
+        var id = StoreLink.MessageIdFor(options?.MessageId ?? Guid.Empty);
         return new PublishSettings(options?.OrderingKey ?? DurableChannels.SingleKey(id), MessageId: id, Deadline: options?.Deadline) { Headers = options?.Headers.ToBlock() };
     }
 

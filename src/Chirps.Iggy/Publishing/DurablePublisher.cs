@@ -77,7 +77,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         }
 
         var chosen = settings.MessageId ?? Guid.Empty;
-        var header = new DurableHeader(chosen == Guid.Empty ? _link.NewMessageId() : chosen, _node.Self, topic, _clock.Next(), target, settings.OrderingKey, settings.Trace)
+        var header = new DurableHeader(_link.MessageIdFor(chosen), _node.Self, topic, _clock.Next(), target, settings.OrderingKey, settings.Trace)
         {
             Headers = settings.Headers,
         };

@@ -7,7 +7,10 @@ namespace Chirps.Iggy.Channels;
 internal static class StoreExtensions
 {
     /// <summary>Returns an id for a new message. It begins with the time if that makes the store faster.</summary>
-    public static Guid NewMessageId(this IStoreSource source) => source.Store is { Traits.SortsIds: true } ? Guid.CreateVersion7() : RandomIds.Next();
+    public static Guid NewMessageId(this IStoreSource? source) => source?.Store is { Traits.SortsIds: true } ? Guid.CreateVersion7() : RandomIds.Next();
+
+    /// <summary>Returns the id that a sender has chosen, or a new one if that is empty.</summary>
+    public static Guid MessageIdFor(this IStoreSource? source, Guid chosen) => chosen == Guid.Empty ? source.NewMessageId() : chosen;
 
     /// <exception cref="StoreException">No store is known.</exception>
     public static IChannelStore Required(this IStoreSource source) => source.Store ?? throw StoreException.NoStore();
