@@ -54,7 +54,7 @@ public sealed record SwimSettings
     /// <summary>The interval between two probes by this node, each of another member.</summary>
     /// <remarks>A shorter period detects failures sooner and costs a round trip each time. It must leave room after <see cref="RttTimeout"/> for the indirect probe and its nack. A node with poor
     /// local health uses a longer period (Lifeguard).</remarks>
-    /// <value>200 ms by default.</value>
+    /// <value>200 ms by default, or twice a configured <see cref="RttTimeout"/> that would not fit.</value>
     public TimeSpan Period { get; init; } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The longest wait for a direct answer before other members are asked for indirect probes.</summary>

@@ -154,7 +154,7 @@ public sealed class SwimOptions
             State = state.ToSettings(),
             DatagramBytesMax = DatagramBytes,
             LargeTablesOnStreams = true, // every transport has streams
-            Period = Period ?? profile.Period,
+            Period = Period ?? PeriodFor(profile),
             RttTimeout = RttTimeout ?? profile.RttTimeout,
             IndirectProbes = IndirectProbes ?? profile.IndirectProbes,
             SuspicionMin = SuspicionMin ?? profile.SuspicionMin,
@@ -179,5 +179,12 @@ public sealed class SwimOptions
             PhiThreshold = PhiThreshold ?? profile.PhiThreshold,
             PhiAcceptablePause = PhiAcceptablePause ?? profile.PhiAcceptablePause,
         };
+    }
+
+    /// <summary>A file of gossip-membership usually sets only the timeout, and expects a period of twice that.</summary>
+    private TimeSpan PeriodFor(SwimSettings profile)
+    {
+        var timeout = RttTimeout ?? profile.RttTimeout;
+        return timeout > profile.Period * 0.6 ? timeout * 2 : profile.Period;
     }
 }
