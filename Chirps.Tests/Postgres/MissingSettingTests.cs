@@ -46,6 +46,8 @@ public sealed class MissingSettingTests(SharedServer shared) : IAsyncLifetime
 
         var restarted = await StartAsync("a", hasDatabase: false, seeds: []);
 
+        var channels = restarted.Services.GetRequiredService<IDurableChannels>();
+        await MeshFixture.Eventually("it knows more than that it starts", () => channels.Status.Problem?.Contains("is starting one", StringComparison.Ordinal) != true);
         await AssertRejectsAsync(restarted);
     }
 
