@@ -173,7 +173,6 @@ internal sealed class ChannelBackend(
             _ = _hostMetrics.Value;
         }
 
-        feeds.Losses = Losses;
         _candidacy = MayHost ? new OwnCandidacy(node) : null;
         node.OnLeaving(HandOverAsync);
         _names = new ReaderNameWatch(names, node, time, loggers.CreateLogger<ReaderNameWatch>());
@@ -433,7 +432,7 @@ internal sealed class ChannelBackend(
         _notifications = new StoreNotifications(node, time);
         Precedence = new OutboxPrecedence(outbox, held);
         _refused = new RefusedMessages(Path.Combine(OutboxDirectory, "refused"), time);
-        _sender = new OutboxSender(outbox, _refused, held, link, _metrics!, feeds, _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
+        _sender = new OutboxSender(outbox, _refused, held, link, _metrics!, change => feeds.Post(change, Losses), _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
         _outboxWatch = new OutboxWatch(outbox, link, reading.Health, time, Log);
         _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log) { Broadcasts = new BroadcastStart(node, time, _startedAt) });
         Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);

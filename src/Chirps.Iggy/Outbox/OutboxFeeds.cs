@@ -8,12 +8,9 @@ internal sealed class OutboxFeeds
     private readonly Lock _posting = new();
     private readonly FeedList<OutboxFeed> _feeds = new();
 
-    /// <summary>Set when the node starts, before the first change.</summary>
-    public Losses? Losses { get; set; }
-
     public OutboxFeed Watch() => _feeds.Add(new OutboxFeed(_feeds.Remove));
 
-    public void Post(OutboxChange change)
+    public void Post(OutboxChange change, Losses losses)
     {
         lock (_posting)
         {
@@ -21,7 +18,7 @@ internal sealed class OutboxFeeds
             {
                 if (!feed.TryPost(change))
                 {
-                    Losses?.Report(LossCause.WatcherFull, "the outbox");
+                    losses.Report(LossCause.WatcherFull, "the outbox");
                 }
             }
         }

@@ -25,7 +25,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
     private readonly HeldPartitions _held;
     private readonly StoreLink _link;
     private readonly DurableMetrics _metrics;
-    private readonly OutboxFeeds _feeds;
+    private readonly Action<OutboxChange> _changed;
     private readonly Action<string> _stored;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -40,14 +40,15 @@ internal sealed partial class OutboxSender : IAsyncDisposable
     /// <summary>The position to continue at. Earlier messages wait for partitions that accept none.</summary>
     private ulong _next;
 
-    public OutboxSender(Outbox outbox, RefusedMessages refused, HeldPartitions held, StoreLink link, DurableMetrics metrics, OutboxFeeds feeds, Action<string> stored, TimeProvider time, ILogger log)
+    public OutboxSender(
+        Outbox outbox, RefusedMessages refused, HeldPartitions held, StoreLink link, DurableMetrics metrics, Action<OutboxChange> changed, Action<string> stored, TimeProvider time, ILogger log)
     {
         _outbox = outbox;
         _refused = refused;
         _held = held;
         _link = link;
         _metrics = metrics;
-        _feeds = feeds;
+        _changed = changed;
         _stored = stored;
         _time = time;
         _log = log;
@@ -98,7 +99,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
             if (sent > 0 && _outbox.Count == 0)
             {
                 LogEmptied(_log, sent);
-                _feeds.Post(new OutboxChange(OutboxChangeKind.Emptied, "", [], null, [], _outbox.Count, _time.GetUtcNow()));
+                _changed(new OutboxChange(OutboxChangeKind.Emptied, "", [], null, [], _outbox.Count, _time.GetUtcNow()));
                 sent = 0;
             }
 
@@ -305,7 +306,7 @@ internal sealed partial class OutboxSender : IAsyncDisposable
 
         var count = part.Messages.Length;
         ulong[] offsets = part.Stored is { } stored && (stored.Offsets?.Count ?? count) == count ? [.. Enumerable.Range(0, count).Select(stored.OffsetOf)] : [];
-        _feeds.Post(
+        _changed(
             new OutboxChange(kind, channel, [.. part.Messages.Select(message => DurableCodec.MessageIdOf(message.Message.Id))], (int?)part.Partition, offsets, _outbox.Count, _time.GetUtcNow()));
     }
 
