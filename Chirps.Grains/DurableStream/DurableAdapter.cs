@@ -18,7 +18,7 @@ internal sealed class DurableAdapter(string name, DurableStreamOptions options, 
 
     private readonly HashRingBasedStreamQueueMapper _mapper = new(new HashRingStreamQueueMapperOptions { TotalQueueCount = options.Queues }, name);
     private readonly ConcurrentDictionary<QueueId, DurableCache> _caches = new();
-    private readonly DurableWatch _watch = new(options, ServerSource.ServicesOf(options.Server, options.Time, loggers.CreateLogger<ChannelReader>()), loggers.CreateLogger<DurableReceiver>());
+    private readonly DurableWatch _watch = new(options, ServerSource.ServicesOf(options.Server, options.Time, loggers.CreateLogger(LogCategories.Readers)), loggers.CreateLogger<DurableReceiver>());
     private readonly ImplicitChannels _implicit = new(services, loggers.CreateLogger<DurableReceiver>());
     private readonly DurableWriter _writer = new(options, services);
 

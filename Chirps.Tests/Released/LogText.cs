@@ -3,6 +3,7 @@ using System.Reflection.Metadata;
 using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
 using System.Text.RegularExpressions;
+using Chirps.Iggy.Backend;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests.Released;
@@ -12,6 +13,9 @@ internal static partial class LogText
 {
     /// <summary>The assemblies that can log: the libraries and the program.</summary>
     public static IReadOnlyList<Assembly> Assemblies { get; } = [.. ApiText.Assemblies, Assembly.Load("Chirps.Silo")];
+
+    /// <summary>The categories that are constants.</summary>
+    public static IEnumerable<string> NamedCategories => typeof(LogCategories).GetFields().Select(static constant => (string)constant.GetRawConstantValue()!);
 
     /// <summary>Returns the declared log events of assemblies, with the names that programs see.</summary>
     public static IReadOnlyList<(LoggerMessageAttribute Event, string Name)> Events(IEnumerable<Assembly> assemblies) =>

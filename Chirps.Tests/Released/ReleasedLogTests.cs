@@ -21,6 +21,6 @@ public sealed class ReleasedLogTests
     private static IEnumerable<TextBlock> Today() =>
     [
         new TextBlock(Events, [.. LogText.Events(LogText.Assemblies).OrderBy(one => one.Event.EventId).SelectMany(LogText.Lines)]),
-        new TextBlock(Categories, [.. LogText.Assemblies.SelectMany(LogText.Categories).Distinct().Order(StringComparer.Ordinal)]),
+        new TextBlock(Categories, [.. LogText.Assemblies.SelectMany(LogText.Categories).Union(LogText.NamedCategories).Order(StringComparer.Ordinal)]),
     ];
 }

@@ -89,7 +89,7 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
 
     private ReadServices CreateReading()
     {
-        var log = loggers.CreateLogger<ChannelReader>().Guarded();
+        var log = loggers.CreateLogger(LogCategories.Readers).Guarded();
         return new ReadServices(new NodeSource(() => _backend), new DurableHealth(log, time), time, log) { Backend = () => _backend };
     }
 }

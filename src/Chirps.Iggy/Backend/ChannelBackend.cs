@@ -12,16 +12,13 @@ internal sealed class ChannelBackend(
     INodeContext node, StoreLink link, OutboxFeeds feeds, ReadServices reading, ReaderNames names, StoreHostSettings hosting, TimeProvider time, ILoggerFactory loggers)
     : IStoringBackend
 {
-    /// <summary>The released log category of this class.</summary>
-    private const string LogCategory = "Chirps.Iggy.Backend.IggyBackend";
-
     private static readonly TimeSpan _discoveryPause = TimeSpan.FromMilliseconds(20);
 
     private readonly MessageClock _clock = new(time);
     private readonly AbsentTargets _absent = new(node);
     private readonly Lock _opening = new();
     private readonly CancellationTokenSource _stopping = new();
-    private readonly TemporaryStore _temporary = new(node, hosting.ShutdownTimeout, time, loggers.CreateLogger<IggyHost>());
+    private readonly TemporaryStore _temporary = new(node, hosting.ShutdownTimeout, time, loggers.CreateLogger(LogCategories.Host));
     private volatile DurablePublisher? _publisher;
     private DurableMetrics? _metrics;
     private Lazy<HostMetrics>? _hostMetrics;
@@ -96,7 +93,7 @@ internal sealed class ChannelBackend(
     internal OutboxPrecedence? Precedence { get; private set; }
 
     /// <summary>The logger of the readers.</summary>
-    internal ILogger Log { get; } = loggers.CreateLogger<ChannelReader>();
+    internal ILogger Log { get; } = loggers.CreateLogger(LogCategories.Readers);
 
     /// <summary>The default timeout of a request.</summary>
     internal TimeSpan RequestTimeout => node.Options.Backends.Iggy.SendTimeout;
@@ -175,13 +172,13 @@ internal sealed class ChannelBackend(
 
         _candidacy = MayHost ? new OwnCandidacy(node) : null;
         node.OnLeaving(HandOverAsync);
-        _names = new ReaderNameWatch(names, node, time, loggers.CreateLogger<ReaderNameWatch>());
-        _orphans = new OrphanedOutboxes(node, time, loggers.CreateLogger<Outbox>());
-        Lags = new ReaderLagWatch(new MeshChannels(() => this, feeds), node, time, loggers.CreateLogger<ReaderLagWatch>());
+        _names = new ReaderNameWatch(names, node, time, loggers.CreateLogger(LogCategories.ReaderNames));
+        _orphans = new OrphanedOutboxes(node, time, loggers.CreateLogger(LogCategories.Outbox));
+        Lags = new ReaderLagWatch(new MeshChannels(() => this, feeds), node, time, loggers.CreateLogger(LogCategories.ReaderLag));
         _startedAt = time.GetTimestamp();
         if (MayHost)
         {
-            Backup.StorePlace.Prepare(node, loggers.CreateLogger<IggyHost>());
+            Backup.StorePlace.Prepare(node, loggers.CreateLogger(LogCategories.Host));
         }
 
         var hasServer = link.IsConfigured || Options.Port > 0 || (MayHost && IggyHost.HasStoreOf(node));
@@ -197,7 +194,7 @@ internal sealed class ChannelBackend(
 
             if (link.IsConfigured && IggyHost.HasStoreOf(node))
             {
-                _unusedStore = Task.Run(() => UnusedStore.ReportAsync(node, link.Stream, time, loggers.CreateLogger<IggyHost>(), _stopping.Token));
+                _unusedStore = Task.Run(() => UnusedStore.ReportAsync(node, link.Stream, time, loggers.CreateLogger(LogCategories.Host), _stopping.Token));
             }
         }
         else
@@ -329,7 +326,7 @@ internal sealed class ChannelBackend(
         await DisposeAllAsync(_publisher).ConfigureAwait(false);
         if (_outbox is { } outbox)
         {
-            DurableStop.ReportRemaining(outbox, node.Disk, loggers.CreateLogger<Outbox>());
+            DurableStop.ReportRemaining(outbox, node.Disk, loggers.CreateLogger(LogCategories.Outbox));
             await DisposeAllAsync(outbox).ConfigureAwait(false);
         }
     }
@@ -355,7 +352,7 @@ internal sealed class ChannelBackend(
     private async Task DisposeAllAsync(params IAsyncDisposable?[] parts)
     {
         Func<ValueTask>[] steps = [.. parts.OfType<IAsyncDisposable>().Select(static part => (Func<ValueTask>)part.DisposeAsync)];
-        await Cleanup.RunAsync(loggers.CreateLogger(LogCategory), steps).ConfigureAwait(false);
+        await Cleanup.RunAsync(loggers.CreateLogger(LogCategories.Backend), steps).ConfigureAwait(false);
     }
 
     private string? ExplainSending(OutboxReport outbox)
@@ -404,7 +401,7 @@ internal sealed class ChannelBackend(
 
             // Last, because it accepts messages as soon as it exists.
             Action<string> stored = channel => _notifications?.Notify(channel);
-            _publisher = new DurablePublisher(node, link, outbox, held, _clock, _metrics!, stored, time, loggers.CreateLogger<DurablePublisher>());
+            _publisher = new DurablePublisher(node, link, outbox, held, _clock, _metrics!, stored, time, loggers.CreateLogger(LogCategories.Publisher));
         }
     }
 
@@ -412,7 +409,7 @@ internal sealed class ChannelBackend(
     {
         try
         {
-            return new Outbox(OutboxDirectory, Options.OutboxMessages, Options.OutboxBytes, time, loggers.CreateLogger<Outbox>(), losses: Losses);
+            return new Outbox(OutboxDirectory, Options.OutboxMessages, Options.OutboxBytes, time, loggers.CreateLogger(LogCategories.Outbox), losses: Losses);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -425,14 +422,14 @@ internal sealed class ChannelBackend(
     {
         // A node that has been a member for some time knows that no other member hosts.
         var isVacant = isLate && node.Joined.IsCompleted && time.GetElapsedTime(_startedAt) >= 2 * HostElection.Timeout;
-        StoreWatch = new StoreWatch(link, OutboxDirectory, time, loggers.CreateLogger<IggyLink>());
+        StoreWatch = new StoreWatch(link, OutboxDirectory, time, loggers.CreateLogger(LogCategories.Link));
         _host = _candidacy is null ? null : new IggyHost(node, (IggyStoreLink)link, StoreWatch, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
         _stop = new DurableStop(node, link, outbox, _host, hosting.ShutdownTimeout, time, _stopping.Token);
         link.Start(isLate);
         _notifications = new StoreNotifications(node, time);
         Precedence = new OutboxPrecedence(outbox, held);
         _refused = new RefusedMessages(Path.Combine(OutboxDirectory, "refused"), time);
-        _sender = new OutboxSender(outbox, _refused, held, link, _metrics!, change => feeds.Post(change, Losses), _notifications.Notify, time, loggers.CreateLogger<OutboxSender>());
+        _sender = new OutboxSender(outbox, _refused, held, link, _metrics!, change => feeds.Post(change, Losses), _notifications.Notify, time, loggers.CreateLogger(LogCategories.OutboxSender));
         _outboxWatch = new OutboxWatch(outbox, link, reading.Health, time, Log);
         _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log) { Broadcasts = new BroadcastStart(node, time, _startedAt) });
         Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);

@@ -56,7 +56,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         NameResolver resolver, bool isVacant, TimeProvider time, ILoggerFactory loggers)
     {
         (_node, _link, _watch, _metrics, _candidacy, _temporary, _time, _loggers) = (node, link, watch, metrics, candidacy, temporary, time, loggers);
-        (_log, _started, _options) = (loggers.CreateLogger<IggyHost>(), time.GetTimestamp(), Options());
+        (_log, _started, _options) = (loggers.CreateLogger(LogCategories.Host), time.GetTimestamp(), Options());
         (_firstSeed, _keys) = (new FirstSeed(node, resolver, time), new HostKeys(node));
         _core = new HostCore(node.Self, hasSeeds: !IsFirstOf(node.Options), isVacant, node.Options.SwimSettings.TombstoneTime);
         node.NodeRevoked += revoked => _server?.CutOff(revoked);

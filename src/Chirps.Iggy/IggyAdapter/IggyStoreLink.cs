@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Iggy.Backend;
 
 /// <summary>Finds the Iggy server of a node: the configured one, or the one that a node of the mesh hosts and announces in its key-values. A node that hosts a server uses its own.</summary>
-internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time, ILoggerFactory loggers) : StoreLink(node, time, loggers.CreateLogger<IggyLink>())
+internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time, ILoggerFactory loggers) : StoreLink(node, time, loggers.CreateLogger(LogCategories.Link))
 {
     /// <summary>The password of hosted servers. It protects nothing and need not: only nodes with a certificate of the cluster can connect.</summary>
     public const string HostedPassword = "chirps-mesh";
@@ -23,7 +23,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
     private static readonly TimeSpan _reconnectMax = TimeSpan.FromSeconds(1);
 
     private readonly Lock _replaced = new();
-    private readonly ILogger _readersLog = loggers.CreateLogger<ChannelReader>();
+    private readonly ILogger _readersLog = loggers.CreateLogger(LogCategories.Readers);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lazy<bool> _hasUsedEmbedded = new(() => HasUsedEmbedded(node));
     private volatile Server? _server;
