@@ -1,4 +1,5 @@
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Backend;
@@ -83,7 +84,7 @@ public sealed class HostDiskTests : IAsyncLifetime
         var node = await _mesh.StartAsync(options);
 
         await MeshFixture.Eventually("the status has the remedy", () => _mesh.Channels(node).Status.Problem?.Contains("chirps iggy restore", StringComparison.Ordinal) == true);
-        Assert.True(MeshHosting.StatesOf(node).Select(AnnouncedServer.Read).Single() is { IsAnnounced: false, Address.Length: 0 });
+        Assert.True(node.LiveStates().Select(AnnouncedServer.Read).Single() is { IsAnnounced: false, Address.Length: 0 });
         Assert.Equal(1, _mesh.Warnings.Count(LogEvent.HostingFailed));
     }
 

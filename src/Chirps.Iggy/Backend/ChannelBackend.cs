@@ -78,7 +78,7 @@ internal sealed class ChannelBackend(
     internal MemberId Self => node.Self;
 
     /// <summary>Whether the mesh may have a live node of version 0.3 or older.</summary>
-    internal bool HasOlderNodes => MeshHosting.HasOlderNodes(node);
+    internal bool HasOlderNodes => node.HasOlderNodes();
 
     /// <summary>Removes inboxes of nodes that are gone. Exposed for tests.</summary>
     internal InboxCleaner? Cleaner { get; private set; }

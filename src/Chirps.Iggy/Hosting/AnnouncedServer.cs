@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.State;
+using Chirps.Iggy.Channels;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
@@ -40,7 +41,7 @@ internal sealed record AnnouncedServer(MemberId Host, string Address, ulong? Sin
     public bool IsOpen => Address.Length > 0;
 
     /// <summary>Returns the servers that live members announce.</summary>
-    public static IReadOnlyList<AnnouncedServer> In(INodeContext node) => [.. MeshHosting.StatesOf(node).Select(Read).OfType<AnnouncedServer>().Where(static server => server.IsAnnounced)];
+    public static IReadOnlyList<AnnouncedServer> In(INodeContext node) => [.. node.LiveStates().Select(Read).OfType<AnnouncedServer>().Where(static server => server.IsAnnounced)];
 
     /// <summary>Reads the server of a member from its key-values; <see langword="null"/> if it hosts none.</summary>
     public static AnnouncedServer? Read(NodeStateView state)

@@ -2,6 +2,7 @@ using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Engine.State;
+using Chirps.Iggy.Channels;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
@@ -50,7 +51,7 @@ internal sealed class FirstUse(INodeContext node, TimeProvider time)
 
         var view = node.Membership;
         var isAwaited = MeshHosting.Of(node).Users.Any(user => !user.HasPublished && view.TryGet(user.Member, out var member) && now - view.Since(member) < _stateTimeout);
-        return isAwaited || MeshHosting.StatesOf(node).Any(state => AnnouncesUse(state, node.Self));
+        return isAwaited || node.LiveStates().Any(state => AnnouncesUse(state, node.Self));
     }
 
     private static bool AnnouncesUse(NodeStateView state, MemberId self)

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Engine.State;
+using Chirps.Iggy.Channels;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Backend;
@@ -28,7 +29,7 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
         var users = view.Members
             .Where(member => member.Id != view.Self.Id && member.IsPresent)
             .ToDictionary(static member => member.Id, static member => new ServerUser(member.Id, HasPublished: false));
-        var states = StatesOf(node).Where(state => state.Owner != view.Self.Id).ToArray();
+        var states = node.LiveStates().Where(state => state.Owner != view.Self.Id).ToArray();
         foreach (var state in states)
         {
             var server = AnnouncedServer.Read(state);
@@ -56,17 +57,6 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
         var newcomers = view.Members.Where(member => member.IsPresent && member.Id != node.Self && now - view.Since(member) < HostElection.Timeout);
         return !node.Joined.IsCompleted || newcomers.Any(member => node.ClusterState.Of(member.Id) is not { } state || !view.IsLive(state));
     }
-
-    /// <summary>Whether this node does the tasks that one node does for the whole mesh: it is the live member with the lowest name.</summary>
-    public static bool IsCaretaker(INodeContext node)
-        => node.Membership.Members.Where(static member => member.Status == MemberStatus.Alive).All(member => member.Id.CompareTo(node.Self) >= 0);
-
-    /// <summary>Whether the mesh may have a live node of version 0.3 or older.</summary>
-    public static bool HasOlderNodes(INodeContext node)
-        => !node.Joined.IsCompleted || node.Membership.Members.Any(member => member.IsPresent && member.Id != node.Self && MemberVersion.IsAtMost03(node.ClusterState.Of(member.Id)));
-
-    /// <summary>Returns the key-values of live and suspect members. Ignores those of earlier processes, because a server ends with its process.</summary>
-    public static IEnumerable<NodeStateView> StatesOf(INodeContext node) => node.ClusterState.Where(node.Membership.IsLive);
 }
 
 /// <summary>A member whose settings name its store.</summary>

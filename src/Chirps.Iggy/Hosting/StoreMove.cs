@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.Text;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backup;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Embedded;
 using Chirps.Node;
 
@@ -59,7 +60,7 @@ internal sealed class StoreMove : IAsyncDisposable
     /// <summary>Returns the request of a host to this node; <see langword="null"/> if there is none.</summary>
     public static MoveRequest? FindRequest(INodeContext node, MemberId host)
     {
-        var entry = MeshHosting.StatesOf(node).FirstOrDefault(state => state.Owner == host)?.Find(Key);
+        var entry = node.LiveStates().FirstOrDefault(state => state.Owner == host)?.Find(Key);
         var request = entry is { } found ? Encoding.UTF8.GetString(found.Value.Span) : "";
         return request.StartsWith($"{node.Self} ", StringComparison.Ordinal) ? new MoveRequest(host, request, request.EndsWith(AutomaticSuffix, StringComparison.Ordinal)) : null;
     }

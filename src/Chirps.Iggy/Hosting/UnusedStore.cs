@@ -1,4 +1,5 @@
 using Chirps.Engine.Membership;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Copying;
 using Chirps.Iggy.Embedded;
 using Chirps.Iggy.Embedded.Catalog;
@@ -15,7 +16,7 @@ internal static partial class UnusedStore
     private const string Key = "chirps/iggy/unused";
 
     /// <summary>Whether a member has such a store.</summary>
-    public static bool IsOn(INodeContext node, MemberId member) => MeshHosting.StatesOf(node).Any(state => state.Owner == member && state.Find(Key) is not null);
+    public static bool IsOn(INodeContext node, MemberId member) => node.LiveStates().Any(state => state.Owner == member && state.Find(Key) is not null);
 
     /// <summary>Tells the other members about the store, and logs a warning if it has messages that were neither processed nor copied.</summary>
     public static async Task ReportAsync(INodeContext node, string stream, TimeProvider time, ILogger log, CancellationToken cancellationToken)

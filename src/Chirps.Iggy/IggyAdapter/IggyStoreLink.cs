@@ -258,8 +258,8 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
 
     /// <summary>Nodes of version 0.4 and older would take a reader with a released offset for a new one.</summary>
     private bool MayReleaseOffsets()
-        => MeshHosting.IsCaretaker(Node) && !MeshHosting.HasOlderNodes(Node)
-            && !MeshHosting.StatesOf(Node).Any(static state => MemberVersion.Of(state).StartsWith("0.4.", StringComparison.Ordinal));
+        => Node.IsCaretaker() && !Node.HasOlderNodes()
+            && !Node.LiveStates().Any(static state => MemberVersion.Of(state).StartsWith("0.4.", StringComparison.Ordinal));
 
     private IggyClientOptions ReadUrl()
     {
@@ -414,7 +414,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
             return Node.Membership.Self.Id;
         }
 
-        return MeshHosting.StatesOf(Node).Select(AnnouncedServer.Read).FirstOrDefault(static server => server is not null)?.Host ?? default;
+        return Node.LiveStates().Select(AnnouncedServer.Read).FirstOrDefault(static server => server is not null)?.Host ?? default;
     }
 
     private string Explain(Server server)

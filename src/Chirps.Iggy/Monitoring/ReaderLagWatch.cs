@@ -92,7 +92,7 @@ internal sealed class ReaderLagWatch : IAsyncDisposable
         {
             try
             {
-                _lags = MeshHosting.IsCaretaker(_node) ? await MeasureAsync(round % CompleteRound == 0, stopping).ConfigureAwait(false) : [];
+                _lags = _node.IsCaretaker() ? await MeasureAsync(round % CompleteRound == 0, stopping).ConfigureAwait(false) : [];
             }
             catch (ChannelException)
             {

@@ -24,7 +24,7 @@ internal sealed class ChannelNotices(INodeContext node, StoreLink link, ReadServ
         Apply(link, reading, channel);
 
         // Nodes before 0.5 lack this key. They would pass the notice to the application.
-        var members = MeshHosting.StatesOf(node).Where(state => state.Owner != node.Self && state.Find(SharedSettings.Durable) is not null);
+        var members = node.LiveStates().Where(state => state.Owner != node.Self && state.Find(SharedSettings.Durable) is not null);
         var sends = members.Select(member => node.SendAsync(member.Owner, Encoding.UTF8.GetBytes(channel), Profile.Control, Topics.ChannelDeleted, _settings).AsTask());
         var reached = (await Task.WhenAll(sends).ConfigureAwait(false)).Count(static result => result.Outcome == Outcome.Delivered);
         return reached >= node.Membership.Members.Count(static member => member.IsPresent) - 1;

@@ -248,7 +248,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     public bool Continues(StoreIdentity former, StoreIdentity current)
     {
         // A host of version 0.5 or older hands over its messages without a record.
-        var isHandedOver = former.Host != current.Host && !current.Host.IsDefault && MeshHosting.StatesOf(node).Any(state => state.Owner == former.Host && MemberVersion.IsAtMost05(state));
+        var isHandedOver = former.Host != current.Host && !current.Host.IsDefault && node.LiveStates().Any(state => state.Owner == former.Host && MemberVersion.IsAtMost05(state));
         return current.Includes(former) || isHandedOver;
     }
 

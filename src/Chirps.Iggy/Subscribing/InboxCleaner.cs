@@ -60,7 +60,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
             try
             {
                 // For a hosted server, only its host may do this.
-                if (_link.Host.IsDefault ? MeshHosting.IsCaretaker(_node) : _link.Host == _node.Self)
+                if (_link.Host.IsDefault ? _node.IsCaretaker() : _link.Host == _node.Self)
                 {
                     await CleanAsync(Absence, stopping).ConfigureAwait(false);
                 }

@@ -203,7 +203,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
             var start = Time.GetTimestamp();
             try
             {
-                await (store.IsConnected && MeshHosting.IsCaretaker(Node) ? store.TrimAsync(stopping) : Task.CompletedTask).ConfigureAwait(false);
+                await (store.IsConnected && Node.IsCaretaker() ? store.TrimAsync(stopping) : Task.CompletedTask).ConfigureAwait(false);
                 isLogged = false;
             }
             catch (StoreException failure) when (failure.IsRefusal && !isLogged)
