@@ -7,9 +7,16 @@ namespace Chirps.Hosting;
 /// <remarks>This is not a stage of the silo's lifecycle, because Orleans warns of a stage that takes more than a second, and a voter may have to wait for other nodes.</remarks>
 internal sealed class LateNodeStop(IServiceProvider services) : IHostedLifecycleService
 {
-    public Task StoppedAsync(CancellationToken cancellationToken) => services.GetRequiredService<MeshNodeHost>().CloseAsync(cancellationToken);
+    private MeshNodeHost? _node;
 
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    /// <summary>Not in the constructor, so that the node's services keep their place in the order of disposal. Not at the stop, because a second one can follow that disposal.</summary>
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        _node = services.GetRequiredService<MeshNodeHost>();
+        return Task.CompletedTask;
+    }
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => _node?.CloseAsync(cancellationToken) ?? Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
