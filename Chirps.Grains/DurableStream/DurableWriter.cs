@@ -99,7 +99,7 @@ internal sealed class DurableWriter : IPublishRules
     /// <summary>The embedded server and PostgreSQL store an id once, so an uncertain write can be repeated there.</summary>
     bool IPublishRules.Repeats(Exception failure, bool isUnknown)
         => failure is StoreException { IsAnswer: false } or OperationCanceledException
-            && _node?.Backend is { IsStopping: false, Link: var link }
+            && _node?.Backend is { IsStopping: false, Link: { Misconfiguration: null } link }
             && (!isUnknown || !link.IsConfigured || link.MayRepeatUnknown);
 
     void IPublishRules.Stored(string channel)
@@ -109,6 +109,11 @@ internal sealed class DurableWriter : IPublishRules
 
     Task IPublishRules.NotStoredAsync(string channel, IReadOnlyList<OutgoingMessage> messages, Exception? failure, bool isUnknown)
     {
+        if (_node?.Backend?.Link.Misconfiguration is { } misconfiguration)
+        {
+            failure = new StoreException(StoreFault.NotConnected, misconfiguration);
+        }
+
         foreach (var message in messages)
         {
             message.Failure = failure;

@@ -5,6 +5,7 @@ using Chirps.Tests.Hosting;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Streams;
 
 namespace Chirps.Tests.Postgres;
 
@@ -32,6 +33,39 @@ public sealed class MissingSettingTests(SharedServer shared) : IAsyncLifetime
         await MeshFixture.Eventually("both are members", () => MeshOf(first).Members.Count == 2);
 
         await AssertRejectsAsync(first);
+    }
+
+    [Fact]
+    [Expects(LogEvent.StoreTakenOver)]
+    public async Task It_still_rejects_them_while_the_other_member_is_away_until_an_operator_gives_up_that_store()
+    {
+        var first = await StartAsync("a", hasDatabase: false);
+        var other = await StartAsync("b", hasDatabase: true);
+        var hosting = first.Services.GetRequiredService<IggyBackendFactory>();
+        await MeshFixture.Eventually("it knows of the database", () => hosting.Backend!.Link.Misconfiguration is not null);
+        await other.StopAsync();
+        await MeshFixture.Eventually("it is alone", () => MeshOf(first).Members.Count(static member => member.State == MemberState.Alive) == 1);
+
+        var receipt = await MeshOf(first).PublishAsync("orders", 1);
+        await hosting.Host(starts: true).TakeOverAsync(CancellationToken.None);
+
+        Assert.Equal((SendOutcome.Rejected, SendFailure.NoRoute), (receipt.Outcome, receipt.Reason));
+        await MeshFixture.Eventually("it stores messages", async () => (await MeshOf(first).PublishAsync("orders", 2)).Outcome == SendOutcome.Persisted);
+    }
+
+    [Fact]
+    public async Task A_stream_of_its_silo_refuses_an_event_with_the_cause()
+    {
+        await StartAsync("b", hasDatabase: true);
+        _hosts.Postgres = null;
+        var silo = _hosts.Build("c", HostKind.Silo);
+        await silo.StartAsync();
+        var orders = silo.Services.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<byte[]>(ChirpsStreams.Durable("orders"));
+
+        var refusal = await Assert.ThrowsAnyAsync<Exception>(() => orders.OnNextAsync([1]).WaitAsync(StoreLink.StartTimeout));
+
+        Assert.Contains(Cause, refusal.Message, StringComparison.Ordinal);
+        await silo.StopAsync();
     }
 
     /// <summary>Such a node opens its outbox at the start, before it has met a member.</summary>

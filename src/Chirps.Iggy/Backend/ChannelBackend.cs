@@ -120,7 +120,7 @@ internal sealed class ChannelBackend(
                 outbox = outbox with { Refused = kept, RefusedDirectory = refused.Directory };
             }
 
-            var problems = string.Join("; ", new[] { link.Misconfiguration ?? ExplainSending(outbox), _host?.Loss, StoreWatch?.Problem, reading.Health.Text }.OfType<string>());
+            var problems = string.Join("; ", new[] { ExplainSending(outbox), _host?.Loss, StoreWatch?.Problem, reading.Health.Text }.OfType<string>());
             var caveat = link.Caveat ?? _temporary.RiskOf(link.Host);
             return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox) { Problem = problems.Length > 0 ? problems : null, Caveat = caveat };
         }
@@ -357,6 +357,11 @@ internal sealed class ChannelBackend(
 
     private string? ExplainSending(OutboxReport outbox)
     {
+        if (link.Misconfiguration is not null)
+        {
+            return link.Problem;
+        }
+
         var waiting = outbox.Messages == 1 ? "1 message waits" : $"{outbox.Messages} messages wait";
         return link.Problem is { } why ? $"{why.TrimEnd('.')}; {waiting} in the outbox, which {_outbox?.Condition ?? "has space left"}" : null;
     }

@@ -83,7 +83,7 @@ internal sealed partial class IggyHost
             return;
         }
 
-        if (_link.Misconfiguration is { } misconfiguration)
+        if (ConfiguredMember.Find(_node) is { IsLive: true } && _link.Misconfiguration is { } misconfiguration)
         {
             throw Refused(misconfiguration);
         }

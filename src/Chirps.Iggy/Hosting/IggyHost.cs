@@ -224,7 +224,8 @@ internal sealed partial class IggyHost : IAsyncDisposable
         }
 
         // An answer that is not taken stays complete, and would end every wait at once.
-        Task[] events = _firstSeed.Pending is { IsCompleted: false } answer ? [changed, answer] : [changed];
+        Task?[] answers = [_firstSeed.Pending, _node.Joined];
+        Task[] events = [changed, .. answers.OfType<Task>().Where(static answer => !answer.IsCompleted)];
         await Waits.ForAnyAsync(events, wait.Time, _time, _stopping.Token).ConfigureAwait(false);
     }
 

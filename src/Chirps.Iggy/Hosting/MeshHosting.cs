@@ -15,7 +15,7 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
     /// <summary>The other members that may host, as far as they publish that.</summary>
     public IReadOnlyList<HostCandidate> Candidates { get; init; } = [];
 
-    /// <summary>One of the other members whose store is configured; <see langword="null"/> if there is none. No node then creates an embedded store.</summary>
+    /// <summary>One of the other members whose store is configured, also one that is away; <see langword="null"/> if there is none. No node then creates an embedded store.</summary>
     public ConfiguredMember? Configured { get; init; }
 
     /// <summary>Whether a member has offered a server.</summary>
@@ -46,7 +46,7 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
         return new MeshHosting(servers, [.. users.Values])
         {
             Candidates = [.. states.Select(HostCandidate.Read).OfType<HostCandidate>()],
-            Configured = states.Select(ConfiguredMember.Read).FirstOrDefault(static member => member is not null),
+            Configured = ConfiguredMember.Find(node),
         };
     }
 
@@ -62,9 +62,21 @@ internal sealed record MeshHosting(IReadOnlyList<AnnouncedServer> Servers, IRead
 /// <summary>A member whose settings name its store.</summary>
 /// <param name="Member">The member.</param>
 /// <param name="Setting">The key of that setting.</param>
-internal sealed record ConfiguredMember(MemberId Member, string Setting)
+/// <param name="IsLive">Whether the member runs.</param>
+internal sealed record ConfiguredMember(MemberId Member, string Setting, bool IsLive)
 {
-    public static ConfiguredMember? Read(NodeStateView state) => SharedSettings.StoreSettingOf(state) is { } setting ? new ConfiguredMember(state.Owner, setting) : null;
+    /// <summary>Returns one among the other members, and prefers a live one. One that restarts must count, because a store that is created meanwhile would stay.</summary>
+    public static ConfiguredMember? Find(INodeContext node)
+    {
+        var view = node.Membership;
+        var configured =
+            from state in node.ClusterState
+            where state.Owner != node.Self && view.TryGet(state.Owner, out _)
+            let setting = SharedSettings.StoreSettingOf(state)
+            where setting is not null
+            select new ConfiguredMember(state.Owner, setting, view.IsLive(state));
+        return configured.MaxBy(static member => member.IsLive);
+    }
 }
 
 /// <summary>A member and the server that it uses.</summary>

@@ -59,7 +59,8 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
                 return null;
             }
 
-            return $"this node rejects durable messages, because it lacks the store that {other.Member} has set with Chirps:{other.Setting}. Give all nodes that setting";
+            var remedy = other.IsLive ? "Give all nodes that setting" : "Give all nodes that setting, or give up that store with: chirps iggy take-over";
+            return $"this node rejects durable messages, because it lacks the store that {other.Member} has set with Chirps:{other.Setting}. {remedy}";
         }
     }
 
@@ -91,6 +92,9 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
         { } server when !server.Client.IsConnected || IsLost(server)
             => $"the durable server at {Address}{(server.Host.IsDefault ? "" : $", hosted by {server.Host},")} cannot be reached: {Explain(server)}",
         { } server => server.Client.MissingMajority,
+
+        // A node that only joins such a mesh, as a voter may, needs no store.
+        null when Misconfiguration is { } misconfiguration => _isUsed ? misconfiguration : null,
         null => $"no durable server is available: {HostingProblem ?? ExplainNone()}",
     };
 
@@ -435,11 +439,6 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
 
     private string ExplainNone()
     {
-        if (Misconfiguration is { } misconfiguration)
-        {
-            return misconfiguration;
-        }
-
         if (StartingHost() is { IsDefault: false } starting)
         {
             return starting == Node.Membership.Self.Id ? "this node is starting one" : $"{starting} is starting one. If this lasts, see its log";
@@ -493,7 +492,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
             var isOpeningStore = waited < _plannedOutageMax && !StartingHost().IsDefault;
             if (_isUsed && !isOpeningStore)
             {
-                LogNoHost(Log, ExplainNone());
+                LogNoHost(Log, Misconfiguration ?? ExplainNone());
                 return;
             }
         }
