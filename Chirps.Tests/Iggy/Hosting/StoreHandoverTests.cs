@@ -1,11 +1,14 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
+using Chirps.Tests.Hosting;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.Iggy.Hosting;
 
@@ -163,6 +166,49 @@ public sealed class StoreHandoverTests : IAsyncLifetime
         await JoinAsync(late, winner);
 
         Assert.Equal(position.Id, (await SteerAsync(winner, static record => record)).Position?.Id);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
+    public async Task A_resume_counts_although_only_the_former_store_had_the_pause()
+    {
+        var (winner, late) = await StartApartAsync();
+        await SteerAsync(late, static record => record with { Paused = true });
+        await PublishAsync(winner, "orders", 10, 1);
+        await Store(winner).RegisterAsync("orders", new ReaderRecord(ReaderKind.Group, "billing"), default);
+        await _mesh.Channels(winner).ResumeGroupAsync("orders", "billing");
+
+        await JoinAsync(late, winner);
+
+        Assert.False((await SteerAsync(winner, static record => record)).Paused);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
+    public async Task The_backlog_of_a_paused_group_waits_although_the_group_runs_on_the_remaining_store()
+    {
+        await using var hosts = new MeshHosts();
+        var winner = (await hosts.StartHostAsync("b", configure: static options => options.Backends.Iggy.Partitions = 1)).Services;
+        var (mesh, channels) = (winner.GetRequiredService<IMesh>(), winner.GetRequiredService<IDurableChannels>());
+        var handled = new ConcurrentQueue<int>();
+        using var billing = mesh.Consume<int>("orders", "billing", (order, _, _) =>
+        {
+            handled.Enqueue(order);
+            return default;
+        });
+        await mesh.PublishAsync("orders", 10);
+        await MeshFixture.Eventually("the group runs", () => !handled.IsEmpty);
+        var late = (await hosts.StartHostAsync("a", configure: static options => options.Mesh.Seeds.Nodes = [])).Services;
+        await MeshFixture.Eventually("its store runs", async () => (await late.GetRequiredService<IMesh>().PublishAsync("others", 0)).Outcome == SendOutcome.Persisted);
+        await late.GetRequiredService<IMesh>().PublishAsync("orders", 0);
+        var former = late.GetRequiredService<IggyBackendFactory>();
+        await former.Reading.Steering.ChangeAsync(former.Backend!.Link.Store!, "orders", "billing", static record => record with { Paused = true }, default);
+
+        await late.GetRequiredService<IMesh>().JoinAsync([mesh.Self.Address]);
+
+        await MeshFixture.Eventually("the backlog has arrived", async () => await channels.FindAsync("orders") is { Messages: 2 });
+        await MeshFixture.Eventually("no member has a partition", async () => (await channels.LagAsync("orders")).Single().Partitions[0].Owner is null);
+        Assert.Equal([10], handled);
     }
 
     private Task<SteeringRecord> SteerAsync(MeshNode node, Func<SteeringRecord, SteeringRecord> change)

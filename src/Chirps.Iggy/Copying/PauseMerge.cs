@@ -8,12 +8,13 @@ namespace Chirps.Iggy.Copying;
 /// <remarks>A group is never resumed here, and keeps its position in the target: one from the source would refer to other offsets.</remarks>
 internal static class PauseMerge
 {
-    /// <summary>Pauses the groups that are paused in the source, unless they were resumed in the target after that pause. Can be repeated.</summary>
+    /// <summary>Pauses the groups that are paused in the source, unless they were resumed in the target after that pause. Returns when their members have noticed it. Can be repeated.</summary>
     /// <exception cref="StoreException">A server failed.</exception>
     public static async Task RunAsync(IChannelStore source, IChannelStore target, CancellationToken cancellationToken)
     {
         var former = await ReadAsync(source, cancellationToken).ConfigureAwait(false);
         var remaining = await ReadAsync(target, cancellationToken).ConfigureAwait(false);
+        var mayHaveMembers = false;
         foreach (var (key, paused) in former.Where(static one => one.Value.Record.Paused))
         {
             var (record, changedAt) = remaining.GetValueOrDefault(key, Decision.None(key));
@@ -24,6 +25,13 @@ internal static class PauseMerge
 
             var next = record with { Paused = true, Revision = record.Revision + 1 };
             await SteeringLog.AppendAsync(target, next, Guid.CreateVersion7(), cancellationToken).ConfigureAwait(false);
+            var readers = await target.TryListReadersAsync(key.Channel, cancellationToken).ConfigureAwait(false);
+            mayHaveMembers |= readers.Any(reader => reader.Name == key.Group);
+        }
+
+        if (mayHaveMembers)
+        {
+            await Task.Delay(GroupMember.NoticeTime, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -46,7 +54,8 @@ internal static class PauseMerge
             var last = decisions.GetValueOrDefault(key, Decision.None(key));
             if (record.Revision > last.Record.Revision)
             {
-                decisions[key] = new Decision(record, record.Paused == last.Record.Paused ? last.ChangedAt : stored.StoredAt);
+                var isMove = record.Position?.Id != last.Record.Position?.Id;
+                decisions[key] = new Decision(record, isMove ? last.ChangedAt : stored.StoredAt);
             }
         }
 

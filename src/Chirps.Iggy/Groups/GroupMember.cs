@@ -8,6 +8,9 @@ namespace Chirps.Iggy.Consumers;
 /// <summary>A member of a group, for <c>Consume</c> and for streams. It joins the group, and runs a function for each partition that it is granted. Thread-safe.</summary>
 internal sealed partial class GroupMember : IAsyncDisposable
 {
+    /// <summary>Within this time, a member notices a pause that no node has announced: its next check, with a list that may be 2 s old.</summary>
+    public static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(13);
+
     /// <summary>How often to check whether operators have added partitions or created the channel again.</summary>
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(10);
 

@@ -36,7 +36,7 @@ internal sealed partial class StoreHandover(INodeContext node, string stream, Co
     /// <exception cref="ChannelException">A channel has changed during its copy.</exception>
     public async Task CopyHistoryAsync(CopyEndpoint source, CancellationToken cancellationToken)
     {
-        // Early, so that the members of the other store have noticed a pause when the unread messages arrive.
+        // While this store still serves, because it can take some seconds.
         await PauseMerge.RunAsync(source.StoreOf(stream), _target, cancellationToken).ConfigureAwait(false);
         var copy = CopyFrom(source);
         for (var round = 0; round < RoundsMax; round++)

@@ -35,8 +35,16 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
     public async Task ResumeAsync(CancellationToken cancellationToken)
     {
         // A pause outlasts the deletion of its channel.
-        var isPaused = (await FindAsync(cancellationToken).ConfigureAwait(false)).Paused;
-        await (isPaused ? SetPausedAsync(false, cancellationToken) : CheckGroupAsync(cancellationToken)).ConfigureAwait(false);
+        var record = await FindAsync(cancellationToken).ConfigureAwait(false);
+        if (record.Paused)
+        {
+            await SetPausedAsync(false, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        // Recorded although it changes nothing here, because a former host may return with an earlier pause.
+        await CheckGroupAsync(cancellationToken).ConfigureAwait(false);
+        await SteeringLog.AppendAsync(store, record with { Revision = record.Revision + 1 }, backend.Link.NewMessageId(), cancellationToken).ConfigureAwait(false);
     }
 
     public async Task<GroupMove> MoveAsync(DateTimeOffset? time, GroupMoveSettings settings, CancellationToken cancellationToken)
