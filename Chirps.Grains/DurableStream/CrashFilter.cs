@@ -1,6 +1,6 @@
+using Chirps.Channels.Crashes;
+using Chirps.Channels.Groups;
 using Chirps.Grains.OrleansInternals;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Grains.DurableStream;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Chirps.Channels.Groups;
 using Chirps.Grains.Delivery;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Orleans.Streams;
 
 namespace Chirps.Grains.DurableStream;

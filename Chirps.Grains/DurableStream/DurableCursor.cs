@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Chirps.Channels.Crashes;
+using Chirps.Channels.Reading;
 using Chirps.Iggy.Channels;
 using Chirps.Node;
 using Orleans.Streams;

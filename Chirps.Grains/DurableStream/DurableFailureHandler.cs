@@ -1,4 +1,6 @@
-using Chirps.Iggy.Backend;
+using Chirps.Channels.DeadLetters;
+using Chirps.Channels.Publishing;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;

@@ -1,5 +1,7 @@
+using Chirps.Channels.Monitoring;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Grains.DurableStream;

@@ -1,4 +1,5 @@
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Grains.DurableStream;

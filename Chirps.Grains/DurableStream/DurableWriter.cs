@@ -1,5 +1,6 @@
+using Chirps.Channels.Publishing;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -1,4 +1,4 @@
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Reading;
 
 namespace Chirps.Grains.DurableStream;
 

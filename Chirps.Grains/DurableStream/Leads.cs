@@ -1,5 +1,6 @@
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 
 namespace Chirps.Grains.DurableStream;
 

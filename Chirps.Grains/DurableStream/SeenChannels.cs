@@ -1,6 +1,7 @@
 using System.Globalization;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 
 namespace Chirps.Grains.DurableStream;
 

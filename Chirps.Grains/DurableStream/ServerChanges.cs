@@ -1,4 +1,5 @@
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
 
 namespace Chirps.Grains.DurableStream;
 

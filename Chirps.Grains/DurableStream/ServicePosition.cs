@@ -1,3 +1,4 @@
+using Chirps.Channels.Stores;
 using Chirps.Grains.Cluster;
 using Chirps.Iggy.Channels;
 using Orleans.Storage;

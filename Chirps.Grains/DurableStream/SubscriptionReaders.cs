@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Chirps.Channels.Stores;
 using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Grains.DurableStream;

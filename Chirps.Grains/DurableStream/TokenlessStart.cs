@@ -1,6 +1,8 @@
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
 using Chirps.Grains.OrleansInternals;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;

@@ -1,4 +1,4 @@
-using Chirps.Iggy.StreamSubscriptions;
+using Chirps.Channels.StreamSubscriptions;
 
 namespace Chirps.Grains.EventStream;
 

@@ -26,7 +26,7 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
 
     public bool IsBusy => _head is not null || _lookup is { IsCompleted: false } || Array.Exists(_pumps, static pump => pump.IsRunning);
 
-    /// <inheritdoc cref="Iggy.Consumers.IPartitionHandler.HandleAsync"/>
+    /// <inheritdoc cref="Chirps.Channels.Groups.IPartitionHandler.HandleAsync"/>
     public async ValueTask<Task?> DeliverAsync(StreamMessage message, CancellationToken cancellationToken)
     {
         try

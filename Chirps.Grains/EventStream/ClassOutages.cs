@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Chirps.Iggy.Consumers;
+using Chirps.Channels.Groups;
 
 namespace Chirps.Grains.EventStream;
 

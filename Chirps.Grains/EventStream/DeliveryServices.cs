@@ -1,8 +1,9 @@
+using Chirps.Channels.Groups;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Retries;
 using Chirps.Grains.Cluster;
 using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

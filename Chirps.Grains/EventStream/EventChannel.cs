@@ -1,8 +1,8 @@
+using Chirps.Channels.Groups;
+using Chirps.Channels.Stores;
 using Chirps.Grains.DurableStream;
 using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Chirps.Iggy.Consumers;
-using Chirps.Iggy.StreamSubscriptions;
+using Chirps.Channels.Groups;
+using Chirps.Channels.StreamSubscriptions;
 
 namespace Chirps.Grains.EventStream;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Chirps.Iggy.StreamSubscriptions;
+using Chirps.Channels.StreamSubscriptions;
 
 namespace Chirps.Grains.EventStream;
 

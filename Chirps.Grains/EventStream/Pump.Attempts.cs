@@ -1,7 +1,8 @@
+using Chirps.Channels.Groups;
+using Chirps.Channels.Retries;
 using Chirps.Grains.Delivery;
 using Chirps.Grains.DurableStream;
 using Chirps.Grains.OrleansInternals;
-using Chirps.Iggy.Consumers;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;

@@ -1,7 +1,7 @@
 using System.Globalization;
+using Chirps.Channels.Groups;
 using Chirps.Engine.Messaging;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Consumers;
 using Orleans.Serialization;
 
 namespace Chirps.Grains.EventStream;

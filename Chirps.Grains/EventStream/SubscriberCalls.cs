@@ -1,6 +1,6 @@
+using Chirps.Channels.Groups;
+using Chirps.Channels.Stores;
 using Chirps.Grains.OrleansInternals;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Orleans.Streams;
 
 namespace Chirps.Grains.EventStream;

@@ -6,10 +6,10 @@ namespace Chirps.Tests.Architecture;
 public sealed partial class StoreContractUseTests
 {
     /// <summary>Iggy without a mesh, its adapter, and the hosting of the embedded server.</summary>
-    private static readonly string[] _folders = ["src/Chirps.Iggy.Core/", "src/Chirps.Iggy/IggyAdapter/", "src/Chirps.Iggy/Hosting/"];
+    private static readonly string[] _folders = ["src/Chirps.Iggy.Core/", "src/Chirps.Iggy/Iggy/Adapter/", "src/Chirps.Iggy/Iggy/Hosting/"];
 
     /// <summary>Released entry points outside these folders.</summary>
-    private static readonly string[] _released = ["src/Chirps.Iggy/Compatibility/TypeForwards.cs"];
+    private static readonly string[] _released = ["src/Chirps.Iggy/TypeForwards.cs"];
 
     [Theory]
     [InlineData("src")]

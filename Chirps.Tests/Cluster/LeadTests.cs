@@ -1,5 +1,5 @@
+using Chirps.Channels.Reading;
 using Chirps.Grains.DurableStream;
-using Chirps.Iggy.Channels;
 
 namespace Chirps.Tests.Cluster;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Chirps.Channels.Stores;
 using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
 using Chirps.Tests.StreamProvider;

@@ -1,3 +1,4 @@
+using Chirps.Channels.Publishing;
 using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;

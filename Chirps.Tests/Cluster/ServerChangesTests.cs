@@ -1,5 +1,5 @@
 using Chirps.Grains.DurableStream;
-using Chirps.Iggy.Channels;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Tests.Iggy.Embedded;

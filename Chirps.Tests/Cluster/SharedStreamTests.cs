@@ -1,6 +1,6 @@
+using Chirps.Channels.Groups;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Iggy;
 using Chirps.Tests.Node;

@@ -1,4 +1,5 @@
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;

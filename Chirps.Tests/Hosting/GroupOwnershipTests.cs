@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Chirps.Channels.Groups;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;

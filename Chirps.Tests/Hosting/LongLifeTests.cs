@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Chirps.Channels.Groups;
 using Chirps.Engine.Membership;
 using Chirps.Hosting.Page;
-using Chirps.Iggy.Consumers;
 using Chirps.Node;
 using Chirps.Node.Raft;
 using Chirps.Tests.Fakes;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
+using Chirps.Channels.Groups;
+using Chirps.Channels.Groups.Protocol;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Tests.Fakes;

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
+using Chirps.Channels.Groups;
+using Chirps.Channels.Groups.Protocol;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Iggy;

@@ -1,7 +1,8 @@
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
+using Chirps.Channels.StreamSubscriptions;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol.Messages;
-using Chirps.Iggy.StreamSubscriptions;
 using Chirps.Tests.Iggy;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;

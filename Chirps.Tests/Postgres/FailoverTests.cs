@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Durable;
 using Chirps.Postgres;
 using Chirps.Tests.Fakes;

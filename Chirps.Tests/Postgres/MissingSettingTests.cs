@@ -1,11 +1,12 @@
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Orleans.Streams;
 
 namespace Chirps.Tests.Postgres;
 

@@ -1,4 +1,4 @@
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Chirps.Postgres;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Iggy.Stores;

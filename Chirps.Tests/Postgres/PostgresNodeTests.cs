@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Node;

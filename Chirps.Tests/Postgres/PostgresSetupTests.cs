@@ -1,5 +1,5 @@
+using Chirps.Channels.Stores;
 using Chirps.Hosting;
-using Chirps.Iggy.Channels;
 using Chirps.Node;
 using Chirps.Postgres;
 using Chirps.Testing;

@@ -1,5 +1,6 @@
+using Chirps.Channels.Publishing;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Postgres;

@@ -1,5 +1,5 @@
 using System.Text;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Client;
 using Chirps.Node;
 using Chirps.Postgres;

@@ -3,7 +3,7 @@ using System.Reflection.Metadata;
 using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
 using System.Text.RegularExpressions;
-using Chirps.Iggy.Backend;
+using Chirps.Channels.Monitoring;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests.Released;

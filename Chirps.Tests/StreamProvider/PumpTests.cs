@@ -1,5 +1,5 @@
+using Chirps.Channels.StreamSubscriptions;
 using Chirps.Grains.EventStream;
-using Chirps.Iggy.StreamSubscriptions;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 

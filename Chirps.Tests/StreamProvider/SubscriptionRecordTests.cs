@@ -1,5 +1,5 @@
+using Chirps.Channels.StreamSubscriptions;
 using Chirps.Grains.EventStream;
-using Chirps.Iggy.StreamSubscriptions;
 using Orleans.Streams;
 
 namespace Chirps.Tests.StreamProvider;

@@ -1,6 +1,8 @@
+using Chirps.Channels.Stores;
 using Chirps.Hosting.Configuration;
 using Chirps.Hosting.Http;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Chirps.Node.Raft;
 using Microsoft.Extensions.Configuration;

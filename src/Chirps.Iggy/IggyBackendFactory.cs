@@ -1,6 +1,12 @@
 using System.Collections.Concurrent;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Backend;
+using Chirps.Channels.Monitoring;
+using Chirps.Channels.Queuing;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,4 @@
-using Chirps.Iggy.Backend;
+using Chirps.Channels.Stores;
 using Chirps.Node;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

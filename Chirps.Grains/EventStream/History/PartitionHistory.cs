@@ -1,7 +1,8 @@
 using System.Text;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Groups;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Client;
-using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 

@@ -1,5 +1,5 @@
+using Chirps.Channels.StreamSubscriptions;
 using Chirps.Grains.DurableStream;
-using Chirps.Iggy.StreamSubscriptions;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
 using Orleans.Streams;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Chirps.Channels.StreamSubscriptions;
 using Chirps.Grains.OrleansInternals;
-using Chirps.Iggy.StreamSubscriptions;
 using Orleans.Metadata;
 using Orleans.Streams;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using Chirps.Channels.StreamSubscriptions;
 using Chirps.Grains.Cluster;
 using Chirps.Grains.OrleansInternals;
-using Chirps.Iggy.StreamSubscriptions;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Chirps.Iggy.StreamSubscriptions;
+using Chirps.Channels.StreamSubscriptions;
 using Orleans.Streams;
 
 namespace Chirps.Grains.EventStream;

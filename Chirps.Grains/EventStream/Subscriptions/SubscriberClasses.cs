@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
+using Chirps.Channels.Monitoring;
+using Chirps.Channels.Stores;
+using Chirps.Channels.StreamSubscriptions;
 using Chirps.Grains.OrleansInternals;
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.StreamSubscriptions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Metadata;

@@ -1,4 +1,4 @@
-using Chirps.Iggy.StreamSubscriptions;
+using Chirps.Channels.StreamSubscriptions;
 using Orleans.Streams;
 
 namespace Chirps.Grains.EventStream;

@@ -1,8 +1,8 @@
+using Chirps.Channels.Stores;
+using Chirps.Channels.StreamSubscriptions;
 using Chirps.Grains.DurableStream;
 using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.StreamSubscriptions;
 using Orleans.Streams;
 using Orleans.Streams.Core;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.StreamSubscriptions;
+using Chirps.Channels.Monitoring;
+using Chirps.Channels.Stores;
+using Chirps.Channels.StreamSubscriptions;
 
 namespace Chirps.Grains.EventStream;
 

@@ -1,9 +1,9 @@
 using Chirps.Base;
+using Chirps.Channels.Backend;
 using Chirps.Consensus.Storage;
 using Chirps.Consensus.Voting;
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Backup;
-using Chirps.Iggy.Checking;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Chirps.Silo.Commands.Shell;
 

@@ -1,5 +1,4 @@
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Protocol;
 using Chirps.Tests.Iggy.Embedded;
 

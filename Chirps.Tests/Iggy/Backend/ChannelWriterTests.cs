@@ -1,4 +1,6 @@
-using Chirps.Iggy.Backend;
+using Chirps.Channels.Publishing;
+using Chirps.Channels.Stores;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;

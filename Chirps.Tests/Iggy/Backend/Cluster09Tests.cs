@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;

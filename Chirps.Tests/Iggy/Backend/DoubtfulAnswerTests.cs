@@ -1,4 +1,6 @@
+using Chirps.Channels.Stores;
 using Chirps.Engine.Membership;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;

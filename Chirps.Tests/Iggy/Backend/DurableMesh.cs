@@ -1,7 +1,10 @@
 using System.Text;
+using Chirps.Channels.Backend;
 using Chirps.Engine.Membership;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Chirps.Tests.Node;
 

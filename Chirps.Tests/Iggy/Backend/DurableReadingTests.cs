@@ -1,4 +1,5 @@
 using System.Text;
+using Chirps.Channels.Subscribing;
 using Chirps.Engine.Membership;
 using Chirps.Hosting.Http;
 using Chirps.Iggy.Backend;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Chirps.Channels.Subscribing;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
 using Chirps.Iggy.Backend;

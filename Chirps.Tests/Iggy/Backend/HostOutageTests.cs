@@ -1,6 +1,6 @@
 using System.Text;
 using Chirps.Engine.Membership;
-using Chirps.Iggy.Backend;
+using Chirps.Iggy.Hosting;
 using Chirps.Tests.Node;
 
 namespace Chirps.Tests.Iggy.Backend;

@@ -196,7 +196,7 @@ public sealed class HostedServerTests : IAsyncLifetime
     {
         Port = IPEndPoint.Parse(_mesh.Link(_nodes[0]).Address!).Port,
         UseTls = true,
-        Password = Chirps.Iggy.Backend.IggyStoreLink.HostedPassword,
+        Password = Chirps.Iggy.Adapter.IggyStoreLink.HostedPassword,
         Dialect = Chirps.Iggy.Protocol.IggyDialect.Classic,
     };
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Chirps.Engine.Membership;
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Hosting;
 using Chirps.Iggy.Protocol.Dialects;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Client;

@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
+using Chirps.Channels.Stores;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Node;

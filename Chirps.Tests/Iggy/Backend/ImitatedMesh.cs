@@ -1,6 +1,6 @@
 using System.Text;
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Backend;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Durable;
 using Chirps.Node;

@@ -1,3 +1,4 @@
+using Chirps.Channels.Subscribing;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;

@@ -1,4 +1,5 @@
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Tests.Iggy.Client;

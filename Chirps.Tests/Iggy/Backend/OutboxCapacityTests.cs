@@ -1,4 +1,4 @@
-using Chirps.Iggy.Backend;
+using Chirps.Channels.Queuing;
 using static Chirps.Tests.Iggy.Backend.OutboxKit;
 
 namespace Chirps.Tests.Iggy.Backend;

@@ -1,5 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Text;
+using Chirps.Channels.Publishing;
+using Chirps.Channels.Queuing;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
 using Chirps.Iggy.Backend;

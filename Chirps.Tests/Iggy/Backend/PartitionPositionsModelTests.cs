@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Subscribing;
 using Chirps.Engine.Time;
-using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 

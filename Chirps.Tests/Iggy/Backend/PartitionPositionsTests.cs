@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
-using Chirps.Iggy.Backend;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Subscribing;
 using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
 

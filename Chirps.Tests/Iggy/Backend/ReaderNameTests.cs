@@ -1,3 +1,4 @@
+using Chirps.Channels.Monitoring;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Tests.Node;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Chirps.Channels.Queuing;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Iggy.Backend;

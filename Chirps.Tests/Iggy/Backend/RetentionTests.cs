@@ -1,6 +1,6 @@
+using Chirps.Channels.Stores;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Records;
 using Chirps.Node;

@@ -1,4 +1,4 @@
-using Chirps.Iggy.Backend;
+using Chirps.Iggy.Adapter;
 
 namespace Chirps.Tests.Iggy.Backend;
 

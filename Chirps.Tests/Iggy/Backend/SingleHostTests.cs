@@ -1,5 +1,5 @@
 using System.Net;
-using Chirps.Iggy.Backend;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Chirps.Node.Credentials;
 using Chirps.Tests.Credentials.Invitations;

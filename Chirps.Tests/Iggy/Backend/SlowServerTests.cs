@@ -1,6 +1,7 @@
+using Chirps.Channels.Groups.Protocol;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
-using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol;
 using Chirps.Node;

@@ -1,6 +1,6 @@
+using Chirps.Channels.Groups;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Consumers;
 
 namespace Chirps.Tests.Iggy.Consumers;
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using Chirps.Iggy.Consumers;
+using Chirps.Channels.Groups;
+using Chirps.Channels.Groups.Protocol;
 using Chirps.Tests.Simulation;
 
 namespace Chirps.Tests.Iggy.Consumers;

@@ -1,4 +1,4 @@
-using Chirps.Iggy.Consumers;
+using Chirps.Channels.Groups.Protocol;
 
 namespace Chirps.Tests.Iggy.Consumers;
 

@@ -1,6 +1,7 @@
+using Chirps.Channels.Groups;
+using Chirps.Channels.Retries;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Consumers;
 
 namespace Chirps.Tests.Iggy.Consumers;
 

@@ -1,6 +1,6 @@
 using System.Formats.Tar;
+using Chirps.Channels.Backend;
 using Chirps.Iggy.Backup;
-using Chirps.Iggy.Checking;
 using Chirps.Iggy.Embedded;
 using Chirps.Tests.Iggy.Backend;
 using static Chirps.Tests.Iggy.Disks.StoreKit;

@@ -1,6 +1,6 @@
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Iggy.Embedded;

@@ -1,5 +1,5 @@
+using Chirps.Channels.Backend;
 using Chirps.Iggy.Backup;
-using Chirps.Iggy.Checking;
 using Chirps.Iggy.Embedded.Catalog;
 using Chirps.Iggy.Protocol;
 using Chirps.Tests.Iggy.Backend;

@@ -1,5 +1,5 @@
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Checking;
+using Chirps.Channels.Backend;
+using Chirps.Channels.Queuing;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Iggy.Embedded;
 using static Chirps.Tests.Iggy.Backend.OutboxKit;

@@ -1,5 +1,5 @@
 using Chirps.Engine.Membership;
-using Chirps.Iggy.Backend;
+using Chirps.Iggy.Hosting;
 using Chirps.Tests.Iggy.Backend;
 
 namespace Chirps.Tests.Iggy.Disks;

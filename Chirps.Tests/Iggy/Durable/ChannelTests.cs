@@ -1,4 +1,5 @@
 using System.Text;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;

@@ -1,3 +1,4 @@
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;

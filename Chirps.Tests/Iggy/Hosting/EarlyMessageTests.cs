@@ -1,4 +1,4 @@
-using Chirps.Iggy.Backend;
+using Chirps.Channels.Monitoring;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;

@@ -1,6 +1,7 @@
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
-using Chirps.Iggy.Backend;
+using Chirps.Iggy.Hosting;
+using Chirps.Iggy.Hosting.Core;
 using Chirps.Node;
 
 namespace Chirps.Tests.Iggy.Hosting;

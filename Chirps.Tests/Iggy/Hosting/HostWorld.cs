@@ -25,7 +25,7 @@ public enum Flaw
     HandsOverNothing,
 }
 
-/// <summary>Machines whose processes run <see cref="Chirps.Iggy.Backend.HostCore"/>, with one channel, its publishers and one reader. Time passes in ticks.</summary>
+/// <summary>Machines whose processes run <see cref="Chirps.Iggy.Hosting.Core.HostCore"/>, with one channel, its publishers and one reader. Time passes in ticks.</summary>
 internal sealed class HostWorld(ulong seed, Flaw flaw = Flaw.None)
 {
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);

@@ -1,6 +1,9 @@
+using Chirps.Channels.Stores;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Time;
-using Chirps.Iggy.Backend;
+using Chirps.Iggy.Adapter;
+using Chirps.Iggy.Hosting;
+using Chirps.Iggy.Hosting.Core;
 using Chirps.Node;
 
 namespace Chirps.Tests.Iggy.Hosting;

@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Chirps.Channels.Steering;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Iggy.Backend;

@@ -1,6 +1,7 @@
 using Chirps.Consensus;
 using Chirps.Consensus.Voting;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Hosting;
 using Chirps.Node;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Iggy.Backend;

@@ -1,8 +1,8 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
+using Chirps.Channels.Backend;
 using Chirps.Iggy.Backup;
-using Chirps.Iggy.Checking;
 using Chirps.Iggy.Protocol;
 using Chirps.Silo.Commands;
 using Chirps.Tests.Iggy.Disks;

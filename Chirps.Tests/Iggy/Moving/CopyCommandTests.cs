@@ -1,11 +1,12 @@
 using System.Globalization;
 using System.Text;
+using Chirps.Channels.Copying;
+using Chirps.Channels.Stores;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
-using Chirps.Iggy.Copying;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Records;
 using Chirps.Silo.Commands;

@@ -1,7 +1,7 @@
 using Chirps.Engine.Membership;
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Backup;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Hosting;
 using Chirps.Iggy.Protocol;
 using Chirps.Node;
 using Chirps.Silo.Commands;

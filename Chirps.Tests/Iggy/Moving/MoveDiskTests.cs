@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using Chirps.Engine.Membership;
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Backup;
 using Chirps.Iggy.Embedded;
+using Chirps.Iggy.Hosting;
 using Chirps.Iggy.Protocol;
 using Chirps.Tests.Iggy.Embedded;
 using Microsoft.Extensions.Logging.Abstractions;

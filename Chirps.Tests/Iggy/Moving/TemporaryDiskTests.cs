@@ -1,4 +1,4 @@
-using Chirps.Iggy.Backend;
+using Chirps.Iggy.Hosting;
 using Chirps.Iggy.Protocol;
 using Chirps.Node;
 using Chirps.Tests.Fakes;

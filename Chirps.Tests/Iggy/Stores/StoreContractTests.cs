@@ -1,6 +1,8 @@
 using System.Text;
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Monitoring;
+using Chirps.Channels.Publishing;
+using Chirps.Channels.Reading;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol.Messages;
 using Chirps.Tests.Iggy.Embedded;

@@ -1,6 +1,8 @@
+using Chirps.Channels.Copying;
+using Chirps.Channels.Monitoring;
 using Chirps.Engine.Membership;
+using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Copying;
 using Chirps.Node;
 using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Iggy.Embedded;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Chirps.Channels.Replaying;
 using Chirps.Iggy.Durable;
 
 namespace Chirps.Hosting.Http;

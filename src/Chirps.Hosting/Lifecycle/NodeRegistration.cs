@@ -1,5 +1,5 @@
+using Chirps.Channels.Stores;
 using Chirps.Hosting.Configuration;
-using Chirps.Iggy.Backend;
 using Chirps.Node;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

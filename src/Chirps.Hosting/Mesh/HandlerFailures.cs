@@ -1,7 +1,9 @@
+using Chirps.Channels.Backend;
+using Chirps.Channels.DeadLetters;
+using Chirps.Channels.Groups;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;
 

@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Chirps.Channels.Groups;
+using Chirps.Channels.Publishing;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Node.Metrics;

@@ -1,6 +1,7 @@
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Consumers;
+using Chirps.Channels.Crashes;
+using Chirps.Channels.Groups;
+using Chirps.Channels.Retries;
+using Chirps.Channels.Subscribing;
 using Chirps.Node;
 using Chirps.Node.Metrics;
 using Chirps.Node.Tracing;

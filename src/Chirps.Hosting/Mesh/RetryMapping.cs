@@ -1,4 +1,4 @@
-using Chirps.Iggy.Consumers;
+using Chirps.Channels.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Hosting;

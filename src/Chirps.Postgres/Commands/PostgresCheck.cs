@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Checking;
+using Chirps.Channels.Stores;
+using Chirps.Iggy.Adapter.Checking;
 using Npgsql;
 
 namespace Chirps.Postgres;

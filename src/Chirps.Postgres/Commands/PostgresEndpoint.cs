@@ -1,6 +1,6 @@
 using System.Text;
-using Chirps.Iggy.Channels;
-using Chirps.Iggy.Copying;
+using Chirps.Channels.Copying;
+using Chirps.Channels.Stores;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Postgres;

@@ -1,4 +1,4 @@
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 

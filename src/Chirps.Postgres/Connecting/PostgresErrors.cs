@@ -1,4 +1,4 @@
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Npgsql;
 
 namespace Chirps.Postgres;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Npgsql;
 
 namespace Chirps.Postgres;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Postgres;

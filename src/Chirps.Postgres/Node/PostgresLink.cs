@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Protocol;
 using Chirps.Node;
 using Microsoft.Extensions.Logging;

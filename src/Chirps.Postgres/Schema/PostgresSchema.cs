@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Chirps.Iggy.Channels;
+using Chirps.Channels.Stores;
 using Npgsql;
 
 namespace Chirps.Postgres;

@@ -1,5 +1,5 @@
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 
 namespace Chirps.Postgres;
 

@@ -1,6 +1,6 @@
 using System.Buffers;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol.Messages;
 using Npgsql;

@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Chirps.Channels.Publishing;
+using Chirps.Channels.Stores;
+using Chirps.Channels.StreamSubscriptions;
 using Chirps.Engine.Membership;
 using Chirps.Grains;
 using Chirps.Iggy.Backend;
-using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
-using Chirps.Iggy.StreamSubscriptions;
 using Chirps.Node;
 using DemoTools;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,0 +1,168 @@
+using System.Buffers.Binary;
+using System.ComponentModel;
+using System.Text;
+using Chirps.Channels.Format;
+using Chirps.Engine.Membership;
+using Chirps.Engine.Time;
+using Chirps.Iggy.Protocol.Messages;
+using Chirps.Node.Tracing;
+
+namespace Chirps.Iggy.Backend;
+
+/// <summary>Converts durable messages to Iggy messages: the payload is unchanged, everything else is in user headers. The format is documented in <c>docs/reference/durable-format.md</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class DurableCodec
+{
+    /// <summary>The header of the message id: 16 bytes in the order of its text.</summary>
+    public const string IdKey = "chirps.id";
+
+    /// <summary>The header of the sender: text.</summary>
+    public const string SenderKey = "chirps.from";
+
+    /// <summary>The header of the topic: text.</summary>
+    public const string TopicKey = "chirps.topic";
+
+    /// <summary>The header of the hybrid timestamp: unsigned 64-bit integer.</summary>
+    public const string TimestampKey = "chirps.hlc";
+
+    /// <summary>The header of the target: text. Only in messages to one node.</summary>
+    public const string TargetKey = "chirps.to";
+
+    /// <summary>The header of the ordering key: text. Only if the sender has set one.</summary>
+    public const string OrderingKeyKey = "chirps.key";
+
+    /// <summary>The header of the trace: W3C Trace Context as text. Only in messages that belong to a trace. Invalid values are ignored.</summary>
+    public const string TraceKey = "traceparent";
+
+    /// <summary>The header of the only group that should handle the message: text. Only in dead letters that were resent.</summary>
+    public const string GroupKey = "chirps.group";
+
+    /// <summary>The header of the id that handlers see, if <see cref="IdKey"/> has a new one. Only in dead letters that were resent.</summary>
+    /// <remarks>It cannot be the other way around: 0.4.0 derives the id of a dead letter from <see cref="IdKey"/>, so the server would drop the second one of a message.</remarks>
+    private const string OriginalIdKey = "chirps.original";
+
+    private const int IdBytes = 16;
+
+    /// <summary>Creates an Iggy message. It references <paramref name="payload"/>, which must not be modified until the message is sent.</summary>
+    /// <exception cref="ArgumentException">The id is empty, or a text does not have 1 to 255 bytes.</exception>
+    public static IggyMessage ToIggy(in DurableHeader header, ReadOnlyMemory<byte> payload)
+    {
+        if (header.MessageId == Guid.Empty)
+        {
+            throw new ArgumentException("A durable message needs an id.", nameof(header));
+        }
+
+        Span<byte> id = stackalloc byte[IdBytes];
+        header.StoredId.TryWriteBytes(id, bigEndian: true, out _);
+        var headers = new UserHeadersBuilder()
+            .Add(IdKey, HeaderKind.Raw, id)
+            .Add(SenderKey, header.Sender.ToString())
+            .Add(TopicKey, header.Topic)
+            .Add(TimestampKey, header.Timestamp.Value);
+        if (!header.Target.IsDefault)
+        {
+            headers.Add(TargetKey, header.Target.ToString());
+        }
+
+        if (header.OrderingKey is { } key)
+        {
+            headers.Add(OrderingKeyKey, key);
+        }
+
+        if (header.Trace.IsPresent)
+        {
+            headers.Add(TraceKey, MeshTracing.ToText(header.Trace));
+        }
+
+        if (header.Group is { } only)
+        {
+            headers.Add(GroupKey, only);
+        }
+
+        if (header.ResentId is not null)
+        {
+            header.MessageId.TryWriteBytes(id, bigEndian: true, out _);
+            headers.Add(OriginalIdKey, HeaderKind.Raw, id);
+        }
+
+        StoredHeaders.AddTo(headers, header.Headers);
+        header.Dead?.AddTo(headers);
+        var iggyId = IdOf(header.StoredId);
+        return new IggyMessage(payload) { Id = header.Dead?.IdOf(iggyId) ?? iggyId, UserHeaders = headers.Encoded };
+    }
+
+    /// <summary>Reads the headers written by <see cref="ToIggy"/>. Unknown headers are ignored.</summary>
+    /// <param name="userHeaders">The user headers of the Iggy message.</param>
+    /// <param name="header">The content of the headers; the default value if they are not valid.</param>
+    /// <param name="fault">The reason if the headers are not valid.</param>
+    public static bool TryRead(ReadOnlySpan<byte> userHeaders, out DurableHeader header, out DurableFault fault)
+    {
+        header = default;
+        var known = new KnownHeaders(userHeaders);
+        if (!known.AreValid)
+        {
+            fault = DurableFault.Malformed;
+            return false;
+        }
+
+        if (known.Id.Value.IsEmpty || known.Sender.Value.IsEmpty || known.Topic.Value.IsEmpty || known.Timestamp.Value.IsEmpty)
+        {
+            fault = DurableFault.Foreign;
+            return false;
+        }
+
+        var target = default(MemberId);
+        fault = DurableFault.Malformed;
+        if (known.Id.Value.Length != IdBytes
+            || !MemberId.TryParse(known.Sender.Value, out var from)
+            || !TryReadText(known.Topic, out var name)
+            || known.Timestamp.ValueKind != HeaderKind.Unsigned64
+            || (!known.Target.Value.IsEmpty && !MemberId.TryParse(known.Target.Value, out target)))
+        {
+            return false;
+        }
+
+        if (!TryReadText(known.OrderingKey, out var key) && !known.OrderingKey.Value.IsEmpty)
+        {
+            return false;
+        }
+
+        var trace = TryReadText(known.Trace, out var text) ? MeshTracing.FromText(text) : default;
+        fault = DurableFault.None;
+        header = new DurableHeader(new Guid(known.Id.Value, bigEndian: true), from, name, new HybridTimestamp(known.Timestamp.Unsigned64), target, key, trace)
+        {
+            // A resent message that fails again keeps this header in its dead letter, which is for every reader of the dead letters.
+            Group = TryReadText(known.Group, out var only) && !UserHeaders.TryFind(userHeaders, "chirps.dead.reason"u8, out _) ? only : null,
+            Headers = StoredHeaders.Read(userHeaders),
+        };
+        if (known.OriginalId is { Value.Length: IdBytes } original && original.Value.ContainsAnyExcept((byte)0))
+        {
+            header = header with { MessageId = new Guid(original.Value, bigEndian: true), ResentId = header.MessageId };
+        }
+
+        return true;
+    }
+
+    /// <summary>Converts the id of an Iggy message to a message id.</summary>
+    internal static Guid MessageIdOf(UInt128 id)
+    {
+        Span<byte> bytes = stackalloc byte[IdBytes];
+        BinaryPrimitives.WriteUInt128BigEndian(bytes, id);
+        return new Guid(bytes, bigEndian: true);
+    }
+
+    /// <summary>Converts a message id to the id of an Iggy message.</summary>
+    internal static UInt128 IdOf(Guid id)
+    {
+        Span<byte> bytes = stackalloc byte[IdBytes];
+        id.TryWriteBytes(bytes, bigEndian: true, out _);
+        return BinaryPrimitives.ReadUInt128BigEndian(bytes);
+    }
+
+    /// <summary>Reads UTF-8 text. Chirps only writes valid UTF-8, so another program wrote anything else.</summary>
+    private static bool TryReadText(in UserHeader header, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out string? text)
+    {
+        text = !header.Value.IsEmpty && System.Text.Unicode.Utf8.IsValid(header.Value) ? Encoding.UTF8.GetString(header.Value) : null;
+        return text is not null;
+    }
+}

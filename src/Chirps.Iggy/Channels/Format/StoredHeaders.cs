@@ -1,0 +1,100 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using Chirps.Engine.Messaging;
+using Chirps.Iggy.Protocol;
+using Chirps.Iggy.Protocol.Messages;
+
+namespace Chirps.Channels.Format;
+
+/// <summary>Converts the headers that a program has set to user headers of Iggy and back. Each has the key <c>chirps.header.NAME</c>, so other clients show it, and older nodes ignore it.</summary>
+/// <remarks>Iggy allows values of 1 to 255 bytes. A longer one continues under <c>chirps.header.NAME/2</c> and so on, and an empty one is the raw byte 0.</remarks>
+internal static class StoredHeaders
+{
+    private const string Prefix = "chirps.header.";
+    private const char PartSeparator = '/';
+
+    private static ReadOnlySpan<byte> Utf8Prefix => "chirps.header."u8;
+
+    /// <summary>Adds the headers of a valid <see cref="HeaderBlock"/>, which may be empty.</summary>
+    public static void AddTo(UserHeadersBuilder stored, ReadOnlySpan<byte> block)
+    {
+        while (HeaderBlock.TryTake(ref block, out var utf8Name, out var value))
+        {
+            var name = Encoding.UTF8.GetString(utf8Name);
+            if (value.IsEmpty)
+            {
+                stored.Add(KeyOf(name, part: 1), HeaderKind.Raw, [0]);
+            }
+
+            for (var part = 1; !value.IsEmpty; part++)
+            {
+                var length = PartLength(value);
+                stored.Add(KeyOf(name, part), HeaderKind.Text, value[..length]);
+                value = value[length..];
+            }
+        }
+    }
+
+    /// <summary>Returns the headers as a <see cref="HeaderBlock"/>; <see langword="null"/> if there are none, or another program has written some that break its rules.</summary>
+    public static byte[]? Read(ReadOnlySpan<byte> stored)
+    {
+        if (stored.IndexOf(Utf8Prefix) < 0)
+        {
+            return null;
+        }
+
+        var headers = new List<KeyValuePair<string, string>>();
+        var bytesLeft = HeaderBlock.TextBytesMax;
+        foreach (var header in new UserHeaders(stored))
+        {
+            if (!header.Key.StartsWith(Utf8Prefix) || header.Key.Contains((byte)PartSeparator))
+            {
+                continue;
+            }
+
+            var name = Encoding.UTF8.GetString(header.Key[Utf8Prefix.Length..]);
+            var value = header.ValueKind == HeaderKind.Text ? ReadValue(stored, name, header.Value) : "";
+            bytesLeft -= value.Length;
+            if (headers.Count == HeaderBlock.CountMax || bytesLeft < 0)
+            {
+                return null;
+            }
+
+            headers.Add(new(name, value));
+        }
+
+        return HeaderBlock.Encode([.. headers]);
+    }
+
+    private static string KeyOf(string name, int part) => part == 1 ? Prefix + name : string.Create(CultureInfo.InvariantCulture, $"{Prefix}{name}{PartSeparator}{part}");
+
+    /// <summary>Returns the length of the next part of a value. It ends between two characters, because Iggy's text must be valid UTF-8.</summary>
+    private static int PartLength(ReadOnlySpan<byte> value)
+    {
+        var length = Math.Min(value.Length, IggyLimits.NameBytesMax);
+        while (Rune.DecodeLastFromUtf8(value[..length], out _, out _) != OperationStatus.Done)
+        {
+            length--;
+        }
+
+        return length;
+    }
+
+    /// <summary>Joins the parts of a value. They are searched by key, because other clients may not preserve the order.</summary>
+    private static string ReadValue(ReadOnlySpan<byte> stored, string name, ReadOnlySpan<byte> first)
+    {
+        var value = Encoding.UTF8.GetString(first);
+        var last = first;
+        for (var part = 2; IsFull(last) && value.Length <= HeaderBlock.TextBytesMax && UserHeaders.TryFind(stored, Encoding.UTF8.GetBytes(KeyOf(name, part)), out var next); part++)
+        {
+            value += next.Text;
+            last = next.Value;
+        }
+
+        return value;
+    }
+
+    /// <summary>Whether another part may follow this one: the next character, of up to 4 bytes, may not have fitted.</summary>
+    private static bool IsFull(ReadOnlySpan<byte> part) => part.Length > IggyLimits.NameBytesMax - 4;
+}

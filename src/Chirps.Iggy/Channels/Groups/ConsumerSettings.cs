@@ -1,0 +1,44 @@
+using Chirps.Channels.Retries;
+
+namespace Chirps.Channels.Groups;
+
+/// <summary>The settings of a consumer of a channel.</summary>
+/// <param name="Channel">The channel.</param>
+/// <param name="Group">The group whose members share the messages.</param>
+/// <param name="Concurrency">The maximum number of messages that this member handles at the same time.</param>
+/// <param name="Retry">When a failed message is retried.</param>
+/// <param name="Handle">Handles a message. The number is that of the attempt, starting at 1. Throws <see cref="UnreadableMessageException"/> if the message cannot be deserialized.</param>
+/// <param name="GivenUp">Called for each message that is no longer retried, with the last error.</param>
+internal sealed record ConsumerSettings(
+    string Channel, string Group, int Concurrency, RetryRule Retry, Func<ConsumedMessage, int, CancellationToken, ValueTask>? Handle, Action<ConsumedMessage, Exception>? GivenUp)
+{
+    /// <summary>After how long <see cref="Handle"/> cancels the token of a handler; <see langword="null"/> for no limit.</summary>
+    public TimeSpan? Timeout { get; init; }
+
+    /// <summary>After how long a running handler is reported.</summary>
+    public TimeSpan WarnAfter { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>By how much outages may extend the retries of a key; <see langword="null"/> if they are not even reported.</summary>
+    public TimeSpan? OutageExtension { get; init; }
+
+    /// <summary>The time at which a new group begins; <see langword="null"/> for the oldest message.</summary>
+    public DateTimeOffset? Start { get; init; }
+
+    /// <summary>How long running handlers may delay the release of their partition.</summary>
+    public required TimeSpan HandoverTimeout { get; init; }
+
+    /// <summary>Returns whether the host stops, and so the consumer.</summary>
+    public Func<bool> IsStopping { get; init; } = static () => false;
+
+    /// <summary>Replaces <see cref="Handle"/>. Gets a partition and the offset of the first message that its handler previews.</summary>
+    public Func<int, ulong, IPartitionHandler>? OpenPartition { get; init; }
+}
+
+/// <summary>The exception that is thrown when a message cannot be deserialized as the type that its handler expects. It is not retried.</summary>
+internal sealed class UnreadableMessageException(Exception cause) : Exception(cause.Message, cause);
+
+/// <summary>The error of a message whose attempts have ended with their processes.</summary>
+internal sealed class CrashedHandlerException(int crashes) : Exception($"The process ended or stalled during each of the last {crashes} attempts to handle the message.");
+
+/// <summary>The exception that is thrown when a handler has probably failed only because its host stops. The attempt does not count.</summary>
+internal sealed class StoppedHandlerException(Exception cause) : Exception(cause.Message, cause);

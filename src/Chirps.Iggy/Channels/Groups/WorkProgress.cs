@@ -1,0 +1,56 @@
+using System.Globalization;
+
+namespace Chirps.Channels.Groups;
+
+/// <summary>The progress of a group in a partition, which says more than one offset can. The format is documented in <c>docs/reference/wire-format.md</c>.</summary>
+/// <param name="Next">All messages before this offset are processed, except those that <paramref name="Keys"/> names.</param>
+/// <param name="StoredAt">When the message before <paramref name="Next"/> was stored, in microseconds. If the partition has another message there, the progress is not valid.</param>
+/// <param name="Keys">The keys with unprocessed messages.</param>
+internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<KeyProgress> Keys)
+{
+    /// <summary>All earlier messages are processed.</summary>
+    public ulong Done => Keys.Select(static key => key.From).Append(Next).Min();
+
+    /// <summary>Parses the result of <see cref="ToString"/>.</summary>
+    /// <returns><see langword="null"/> if the text is not valid.</returns>
+    public static WorkProgress? Parse(string? text)
+    {
+        if (text?.Split(' ') is not [var first, var second, .. var entries] || !TryRead(first, out var next) || next == 0 || !TryRead(second, out var storedAt))
+        {
+            return null;
+        }
+
+        var keys = new List<KeyProgress>(entries.Length);
+        foreach (var entry in entries)
+        {
+            if (entry.Split(':') is not [var hash, var offset, var attempts, var crashes, var failing, .. var rest]
+                || !ulong.TryParse(hash, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var key) || !TryRead(offset, out var from) || from >= next)
+            {
+                return null;
+            }
+
+            var pause = rest is [var left, ..] ? Count(left, long.MaxValue / 2) : null;
+            keys.Add(new KeyProgress(key, from, (int)(Count(attempts, int.MaxValue) ?? 0), (int)(Count(crashes, int.MaxValue) ?? 0), Count(failing, long.MaxValue / 2), pause));
+        }
+
+        return new WorkProgress(next, storedAt, keys);
+    }
+
+    /// <inheritdoc/>
+    public override string ToString() => string.Join(' ', Keys
+        .Select(static key => string.Create(CultureInfo.InvariantCulture, $"{key.Key:x}:{key.From}:{key.Attempts}:{key.Crashes}:{key.FailingFor}{(key.Pause is null ? "" : ":")}{key.Pause}"))
+        .Prepend(string.Create(CultureInfo.InvariantCulture, $"{Next} {StoredAt}")));
+
+    private static bool TryRead(string text, out ulong number) => ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
+
+    private static long? Count(string text, long max) => TryRead(text, out var number) ? (long)Math.Min(number, (ulong)max) : null;
+}
+
+/// <summary>A key with unprocessed messages. They are handled in order, so one offset describes any number of them.</summary>
+/// <param name="Key">The hash of the key.</param>
+/// <param name="From">All messages of the key from this offset on are unprocessed.</param>
+/// <param name="Attempts">The number of attempts for the message at that offset.</param>
+/// <param name="Crashes">How many of the last attempts have not returned.</param>
+/// <param name="FailingFor">The milliseconds since the first failure of the key; <see langword="null"/> if it is not failing.</param>
+/// <param name="Pause">The remaining milliseconds of a pause that the application has chosen.</param>
+internal readonly record struct KeyProgress(ulong Key, ulong From, int Attempts = 0, int Crashes = 0, long? FailingFor = null, long? Pause = null);

@@ -1,0 +1,46 @@
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Protocol.Messages;
+using Chirps.Node;
+
+namespace Chirps.Channels.Publishing;
+
+/// <summary>A message that is being published to a channel.</summary>
+/// <param name="channel">The channel.</param>
+/// <param name="header">The metadata.</param>
+/// <param name="payload">The payload. Must not be modified.</param>
+/// <exception cref="ArgumentException">A text in the header does not have 1 to 255 bytes.</exception>
+internal sealed class OutgoingMessage(string channel, in DurableHeader header, ReadOnlyMemory<byte> payload)
+{
+    private readonly TaskCompletionSource<SendResult> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public string Channel { get; } = channel;
+
+    public Guid Id { get; } = header.MessageId;
+
+    /// <summary>The key that determines the partition.</summary>
+    public string OrderingKey { get; } = header.OrderingKey ?? header.Topic;
+
+    /// <summary>The message as the server gets it.</summary>
+    public IggyMessage Encoded { get; } = DurableCodec.ToIggy(header, payload);
+
+    /// <summary>The size of the payload and of the sender's headers.</summary>
+    public int Bytes { get; } = payload.Length + header.HeaderBytes;
+
+    /// <summary>Whether the sender has set the id, and so may send the message again.</summary>
+    public bool HasChosenId { get; init; }
+
+    /// <summary>Why the message was not stored, for callers that report it.</summary>
+    public Exception? Failure { get; set; }
+
+    /// <summary>The number of its sends that are running or may have succeeded.</summary>
+    public int UncertainSends { get; set; }
+
+    public Task<SendResult> Result => _result.Task;
+
+    /// <summary>That of the <see cref="Result"/>, which must have been set.</summary>
+    public Outcome Outcome => _result.Task.Result.Outcome;
+
+    /// <summary>Sets the result. Later calls have no effect.</summary>
+    public void Complete(Outcome outcome, FailureReason reason = FailureReason.None, uint? partition = null, ulong? offset = null)
+        => _result.TrySetResult(new SendResult(outcome, Id, reason, offset, (int?)partition));
+}

@@ -1,0 +1,176 @@
+using Chirps.Channels.Stores;
+
+namespace Chirps.Channels.Reading;
+
+/// <summary>
+/// Watches all channels of a server with one request, for readers that are idle. While there are few readers, or while one gets messages, it asks the server itself, which is quicker. Thread-safe.
+/// </summary>
+internal sealed class ChannelWatch(ReadServices services)
+{
+    /// <summary>How long a server holds a request before it answers that nothing has changed. Shorter than the timeout of a request.</summary>
+    public static readonly TimeSpan HoldTime = TimeSpan.FromSeconds(20);
+
+    /// <summary>Each channel lengthens the pause between two lists by this much, so that their cost does not grow with the number of channels.</summary>
+    private static readonly TimeSpan _pausePerChannel = TimeSpan.FromMicroseconds(500);
+
+    /// <summary>The longest wait. The list does not show every change, for example a channel that was emptied and filled with as much again.</summary>
+    private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan _listAge = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, List<TaskCompletionSource>> _waiters = new(StringComparer.Ordinal);
+    private Dictionary<string, (ChannelSummary Summary, long ChangedIn)> _channels = new(StringComparer.Ordinal);
+    private (StoreConnection? Connection, long At, Task<Dictionary<string, ChannelSummary>>? Channels) _cached;
+    private long _version;
+    private int _readers;
+    private int _heldPolls;
+    private bool _isRunning;
+
+    /// <summary>Counts the lists. Read it before polling, and pass it to <see cref="WaitAsync"/>.</summary>
+    public long Version => Interlocked.Read(ref _version);
+
+    /// <summary>Whether all readers ask the store themselves.</summary>
+    public bool HasFewReaders(IChannelStore store) => Volatile.Read(ref _readers) <= store.Traits.DirectReadersMax;
+
+    /// <summary>Counts readers that start or stop.</summary>
+    public void AddReaders(int count) => Interlocked.Add(ref _readers, count);
+
+    /// <summary>Reserves one of the polls that the server holds.</summary>
+    public bool TryHoldPoll(IChannelStore store, bool isUrgent)
+    {
+        lock (_gate)
+        {
+            var isFree = isUrgent || _heldPolls < store.Traits.WaitsMax;
+            _heldPolls += isFree ? 1 : 0;
+            return isFree;
+        }
+    }
+
+    public void ReleasePoll()
+    {
+        lock (_gate)
+        {
+            _heldPolls--;
+        }
+    }
+
+    /// <summary>Returns a channel as a recent list shows it; <see langword="null"/> if it is missing, or the server refuses the list.</summary>
+    public async Task<ChannelSummary?> FindAsync(IChannelStore store, string channel)
+    {
+        Task<Dictionary<string, ChannelSummary>> listing;
+        lock (_gate)
+        {
+            var connection = StoreConnection.Of(store);
+            if (_cached.Channels is null or { IsFaulted: true } || _cached.Connection != connection || TimeProvider.System.GetElapsedTime(_cached.At) >= _listAge)
+            {
+                _cached = (connection, TimeProvider.System.GetTimestamp(), ListAsync(store));
+            }
+
+            listing = _cached.Channels!;
+        }
+
+        try
+        {
+            return (await listing.ConfigureAwait(false)).GetValueOrDefault(channel);
+        }
+        catch (StoreException exception) when (exception.IsRefusal)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Waits until a channel may have changed since a version, or until one of the events. Does not throw.</summary>
+    public async Task WaitAsync(string channel, long version, Task[] events, CancellationToken cancellationToken)
+    {
+        var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_gate)
+        {
+            if (_channels.TryGetValue(channel, out var known) && known.ChangedIn > version)
+            {
+                return;
+            }
+
+            _waiters.TryAdd(channel, []);
+            _waiters[channel].Add(waiter);
+            if (!_isRunning)
+            {
+                _isRunning = true;
+                _ = Task.Run(() => services.GuardAsync("Watching channels", RunAsync, CancellationToken.None), CancellationToken.None);
+            }
+        }
+
+        await services.PauseAsync(_waitMax, [.. events, waiter.Task], cancellationToken).ConfigureAwait(false);
+        lock (_gate)
+        {
+            _waiters[channel].Remove(waiter);
+            if (_waiters[channel].Count == 0)
+            {
+                _waiters.Remove(channel);
+            }
+        }
+    }
+
+    private static bool IsSame(ChannelSummary one, ChannelSummary other)
+        => (one.CreatedAt, one.Partitions, one.Messages, one.SizeBytes) == (other.CreatedAt, other.Partitions, other.Messages, other.SizeBytes);
+
+    private static async Task<Dictionary<string, ChannelSummary>> ListAsync(IChannelStore store)
+        => (await store.ListAsync(CancellationToken.None).ConfigureAwait(false)).ToDictionary(static channel => channel.Name, StringComparer.Ordinal);
+
+    private async Task RunAsync()
+    {
+        (StoreConnection? Connection, ulong Change) seen = default;
+        while (HasWaiters())
+        {
+            var pause = services.PollInterval * 10;
+            try
+            {
+                var store = services.Source.Required();
+                var connection = StoreConnection.Of(store);
+                var isSame = seen.Connection is null || seen.Connection == connection;
+                var lastChange = isSame ? seen.Change : 0;
+                var change = store.Traits.ReportsChanges ? await store.WaitForChangeAsync(lastChange, HoldTime).ConfigureAwait(false) : 0;
+                var summaries = await ListAsync(store).ConfigureAwait(false);
+                seen = (connection, change);
+                Apply(summaries, wakesAll: !isSame);
+                pause = TimeSpan.FromTicks(Math.Max((change > 0 ? services.PollInterval : pause).Ticks, _pausePerChannel.Ticks * summaries.Count));
+            }
+            catch (Exception)
+            {
+                // The readers then ask the server themselves, and report the error.
+                seen = default;
+                Apply(null, wakesAll: true);
+            }
+
+            await services.PauseAsync(pause, [], CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    private bool HasWaiters()
+    {
+        lock (_gate)
+        {
+            _isRunning = _waiters.Count > 0;
+            return _isRunning;
+        }
+    }
+
+    private void Apply(Dictionary<string, ChannelSummary>? summaries, bool wakesAll)
+    {
+        lock (_gate)
+        {
+            var (version, before) = (Interlocked.Increment(ref _version), _channels);
+            _channels = summaries?.ToDictionary(static one => one.Key, one => (one.Value, ChangedIn(one.Value)), StringComparer.Ordinal) ?? before;
+            foreach (var (channel, waiters) in _waiters)
+            {
+                var hasChanged = _channels.TryGetValue(channel, out var known) ? known.ChangedIn == version : before.ContainsKey(channel);
+                if (wakesAll || hasChanged)
+                {
+                    waiters.ForEach(static waiter => waiter.TrySetResult());
+                }
+            }
+
+            long ChangedIn(ChannelSummary summary) => before.TryGetValue(summary.Name, out var known) && IsSame(known.Summary, summary) ? known.ChangedIn : version;
+        }
+    }
+}

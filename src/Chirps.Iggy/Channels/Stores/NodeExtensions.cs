@@ -1,0 +1,20 @@
+using Chirps.Engine.Membership;
+using Chirps.Engine.State;
+using Chirps.Node;
+
+namespace Chirps.Channels.Stores;
+
+/// <summary>What durable messages need to know about the members of a node's mesh, with every store.</summary>
+internal static class NodeExtensions
+{
+    /// <summary>Whether this node does the tasks that one node does for the whole mesh: it is the live member with the lowest name.</summary>
+    public static bool IsCaretaker(this INodeContext node)
+        => node.Membership.Members.Where(static member => member.Status == MemberStatus.Alive).All(member => member.Id.CompareTo(node.Self) >= 0);
+
+    /// <summary>Whether the mesh may have a live node of version 0.3 or older.</summary>
+    public static bool HasOlderNodes(this INodeContext node)
+        => !node.Joined.IsCompleted || node.Membership.Members.Any(member => member.IsPresent && member.Id != node.Self && MemberVersion.IsAtMost03(node.ClusterState.Of(member.Id)));
+
+    /// <summary>Returns the key-values of live and suspect members. Ignores those of earlier processes.</summary>
+    public static IEnumerable<NodeStateView> LiveStates(this INodeContext node) => node.ClusterState.Where(node.Membership.IsLive);
+}

@@ -1,0 +1,22 @@
+using Chirps.Iggy.Client;
+
+namespace Chirps.Channels.Stores;
+
+/// <summary>A message that was read. It shows later whether the partition is still the same or its offsets have started again.</summary>
+/// <param name="Offset">Its offset.</param>
+/// <param name="StoredAt">When the store got it, in microseconds since the Unix epoch. Distinguishes it from another message at the same offset.</param>
+/// <param name="Bytes">The size of its payload.</param>
+internal sealed record ReadMark(ulong Offset, ulong StoredAt, int Bytes)
+{
+    /// <returns><see langword="null"/> if there are no messages.</returns>
+    public static ReadMark? OfLast(PolledMessages messages)
+    {
+        var (offset, storedAt, bytes) = (0ul, 0ul, 0);
+        foreach (var message in messages)
+        {
+            (offset, storedAt, bytes) = (message.Offset, message.BrokerMicroseconds, message.Payload.Length);
+        }
+
+        return messages.Count == 0 ? null : new ReadMark(offset, storedAt, bytes);
+    }
+}

@@ -1,0 +1,19 @@
+namespace Chirps.Iggy.Adapter.Checking;
+
+/// <summary>The result of one step of <see cref="ServerCheck"/>.</summary>
+/// <param name="Check">The name of the step.</param>
+/// <param name="Outcome">Whether it passed.</param>
+/// <param name="Detail">What was found.</param>
+/// <param name="Remedy">What the operator can do; <see langword="null"/> if the step passed.</param>
+internal sealed record CheckResult(string Check, CheckOutcome Outcome, string Detail, string? Remedy = null);
+
+/// <summary>Whether a step of <see cref="ServerCheck"/> passed.</summary>
+internal enum CheckOutcome
+{
+    Ok,
+
+    /// <summary>Nodes can use the server, with a risk.</summary>
+    Warning,
+
+    Failed,
+}

@@ -1,0 +1,84 @@
+using Chirps.Channels.Stores;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Client;
+using Chirps.Iggy.Protocol;
+
+namespace Chirps.Iggy.Adapter;
+
+/// <content>Progress, which is the stored offset of a consumer, and the records of readers.</content>
+internal sealed partial class IggyStore
+{
+    public Task<ulong?> LoadProgressAsync(string channel, uint partition, string reader, CancellationToken cancellationToken)
+        => OffsetsOf(channel).LoadAsync(ConsumerOf(reader), partition, cancellationToken).AsTask().WithStoreErrors();
+
+    public async Task StoreProgressAsync(string channel, uint partition, string reader, ulong done, ReadMark? read, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var consumer = ConsumerOf(reader);
+            await (consumer.IsGroup ? StoreAsMemberAsync(channel, partition, consumer, done, cancellationToken) : OffsetsOf(channel).StoreAsync(consumer, partition, done, cancellationToken))
+                .ConfigureAwait(false);
+        }
+        catch (IggyException exception) when (exception.Status == IggyStatus.InvalidOffset)
+        {
+            throw new StoreException(StoreFault.NoSuchOffset, exception.Message, exception);
+        }
+        catch (Exception exception) when (IggyErrors.Is(exception))
+        {
+            throw IggyErrors.Translate(exception);
+        }
+    }
+
+    public Task<ulong?[][]> ListProgressAsync(string channel, int partitions, IReadOnlyList<string> readers, CancellationToken cancellationToken)
+        => ListOffsetsAsync(channel, partitions, readers, cancellationToken).WithStoreErrors();
+
+    public Task RegisterAsync(string channel, ReaderRecord reader, CancellationToken cancellationToken)
+        => ReaderRecords.AddAsync(Client, Stream, channel, reader, cancellationToken).WithStoreErrors();
+
+    public async Task<IReadOnlyList<ReaderRecord>> ListReadersAsync(string channel, CancellationToken cancellationToken)
+    {
+        var records = await ReaderRecords.LoadAsync(Client, Stream, channel, cancellationToken).WithStoreErrors().ConfigureAwait(false);
+        var stored = _settings.StoredReaders?.Invoke(channel) ?? [];
+        return [.. records.All, .. stored.Select(static name => new ReaderRecord(ReaderKind.Unlisted, name))];
+    }
+
+    public async Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken)
+    {
+        var partitions = (await DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false))?.Partitions.Count ?? 0;
+        var records = await ReaderRecords.LoadAsync(Client, Stream, channel, cancellationToken).WithStoreErrors().ConfigureAwait(false);
+        return await records.RemoveAsync(reader, partitions, cancellationToken).WithStoreErrors().ConfigureAwait(false);
+    }
+
+    private static IggyConsumer ConsumerOf(string reader)
+        => reader.StartsWith(DurableChannels.ForeignGroupPrefix, StringComparison.Ordinal) ? IggyConsumer.Group(reader[DurableChannels.ForeignGroupPrefix.Length..]) : IggyConsumer.Of(reader);
+
+    private StoredOffsets OffsetsOf(string channel) => new(Client, Stream, channel);
+
+    private async Task<ulong?[][]> ListOffsetsAsync(string channel, int partitions, IReadOnlyList<string> readers, CancellationToken cancellationToken)
+    {
+        var records = await ReaderRecords.LoadAsync(Client, Stream, channel, cancellationToken).ConfigureAwait(false);
+        var progress = new ulong?[readers.Count][];
+        foreach (var (index, consumer) in readers.Select(ConsumerOf).Index())
+        {
+            progress[index] = new ulong?[partitions];
+            for (var partition = 0u; partition < partitions; partition++)
+            {
+                progress[index][partition] = await OffsetsOf(channel).LoadOffsetAsync(consumer, partition, cancellationToken).ConfigureAwait(false)
+                    ?? await records.FindReleasedAsync(consumer, partition, cancellationToken).ConfigureAwait(false);
+            }
+        }
+
+        return progress;
+    }
+
+    /// <summary>Only a member may store the offsets of a consumer group.</summary>
+    private async Task StoreAsMemberAsync(string channel, uint partition, IggyConsumer group, ulong done, CancellationToken cancellationToken)
+    {
+        await Client.JoinGroupAsync(Stream, channel, group.Id, cancellationToken).ConfigureAwait(false);
+
+        // The poll waits until the server knows the member.
+        (await Client.PollAsync(group, Stream, channel, null, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false)).Dispose();
+        await OffsetsOf(channel).StoreAsync(group, partition, done, cancellationToken).ConfigureAwait(false);
+        await Client.LeaveGroupAsync(Stream, channel, group.Id, cancellationToken).ConfigureAwait(false);
+    }
+}
