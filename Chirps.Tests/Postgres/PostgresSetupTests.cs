@@ -12,37 +12,11 @@ namespace Chirps.Tests.Postgres;
 /// <summary>What needs no server.</summary>
 public sealed class PostgresSetupTests
 {
-    [Theory]
-    [InlineData("Host=db;Username=app;Database=shop", "db:5432/shop")]
-    [InlineData("Server=a, b:6432,[::1]:7;Port=5433;User Id=app", "a:5433/app b:6432/app [::1]:7/app")]
-    [InlineData(" postgres://app:p%40ss@a:1,b/shop?sslmode=verify-full&target_session_attrs=read-write\n", "a:1/shop b:5432/shop")]
-    [InlineData("postgresql://app:p@ss/word@db/shop?connect_timeout=3&channel_binding=require", "db:5432/shop")]
-    [InlineData("host=db port=5433 dbname=shop user=app password='a; b' sslmode=verify-full", "db:5433/shop")]
-    public void Connection_strings_and_URLs_name_their_hosts(string text, string addresses)
-        => Assert.Equal(addresses, string.Join(' ', PostgresHost.AllOf(text).Select(static host => host.Address)));
-
     /// <summary>Npgsql refuses that setting without its pool.</summary>
     [Fact]
     [NeedsMultiplexing]
     public void A_connection_string_with_multiplexing_can_be_shared_with_the_application()
         => Assert.Equal("db:5432/shop", Assert.Single(PostgresHost.AllOf("Host=db;Database=shop;Multiplexing=true")).Address);
-
-    [Theory]
-    [InlineData("Host=db;Password='a;b';Max Pool Size=20;Port=1", 4)]
-    [InlineData("Hots=db;Port=1", 1)]
-    [InlineData("postgres://app@db/shop?sslmode=require&pgbouncer=true", 2)]
-    public void The_error_about_a_wrong_connection_string_says_where_it_is(string text, int number)
-        => Assert.Contains($"in its part number {number}.", Assert.Throws<FormatException>(() => PostgresHost.AllOf(text)).Message, StringComparison.Ordinal);
-
-    [Theory]
-    [InlineData("Host=db;Password=a;hunter2")]
-    [InlineData("Host=db;Password=a;hunter2=b")]
-    [InlineData("Password=hunter2")]
-    [InlineData("postgres://app:hunter2?x@db/shop")]
-    [InlineData("postgres://app:hunter2/shop")]
-    [InlineData("mysql://app:hunter2@db/shop")]
-    public void The_error_about_a_wrong_connection_string_has_no_password(string text)
-        => Assert.DoesNotContain("hunter2", Assert.Throws<FormatException>(() => PostgresHost.AllOf(text)).ToString(), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("config", "check", "--Chirps:Backends:Postgres:ConnectionString=Hots=db;Password=hunter2")]

@@ -3,106 +3,111 @@ using Npgsql;
 
 namespace Chirps.Postgres;
 
-/// <summary>Reads a connection string of Npgsql, or a URL or settings as hosted databases and <c>psql</c> write them.</summary>
+/// <summary>Reads a connection string of Npgsql, or one of <see cref="LibpqText"/>. It refuses a text whose password may have ended up in a value that messages show.</summary>
 internal static partial class ConnectionText
 {
-    /// <summary>The parameters of libpq whose names Npgsql does not know.</summary>
-    private static readonly Dictionary<string, string> _keywords = new(StringComparer.OrdinalIgnoreCase)
-    {
-        ["user"] = "Username",
-        ["dbname"] = "Database",
-        ["sslrootcert"] = "Root Certificate",
-        ["sslcert"] = "SSL Certificate",
-        ["sslkey"] = "SSL Key",
-        ["connect_timeout"] = "Timeout",
-        ["application_name"] = "Application Name",
-        ["channel_binding"] = "Channel Binding",
-    };
+    private const string Forms = "Use Host=db;Database=shop;Username=app;Password=… with quotes around a value that contains a semicolon, "
+        + "or postgres://app:password@db:5432/shop with special characters as %XX";
 
-    public static bool IsUrl(string text) => text.TrimStart().Split("://") is [var scheme, _, ..] && scheme.ToLowerInvariant() is "postgres" or "postgresql";
+    public static bool IsUrl(string text) => LibpqText.IsUrl(Unwrap(text));
 
-    /// <exception cref="FormatException">The text is none of these. The message never quotes it, because it can contain a password.</exception>
-    public static NpgsqlConnectionStringBuilder Parse(string text)
+    /// <param name="text">The text.</param>
+    /// <param name="variables">Returns a variable of the environment; <see langword="null"/> for those of this process.</param>
+    /// <exception cref="FormatException">The text is not valid. The message never quotes it, because it can contain a password.</exception>
+    public static NpgsqlConnectionStringBuilder Parse(string text, Func<string, string?>? variables = null)
     {
-        var settings = TryParse(text.Trim()) ?? throw new FormatException(
-            $"has an unknown keyword or an invalid value{PlaceOfError(text.Trim())}. Use Host=db;Database=shop;Username=app;Password=… with quotes around a value that contains a semicolon, "
-                + "or postgres://app:password@db:5432/shop with special characters as %XX");
-        return string.IsNullOrWhiteSpace(settings.Host) ? throw new FormatException("names no Host") : settings;
+        text = Unwrap(text);
+        var libpq = new LibpqText(variables ?? Environment.GetEnvironmentVariable);
+        if (LibpqText.IsUrl(text))
+        {
+            return Checked(libpq.ReadUrl(text));
+        }
+
+        // Npgsql also reads "host=db user=app", as one long host. And libpq reads "Options=-c x=1;Host=db", as two settings.
+        var settings = TryParseNpgsql(text);
+        var isNpgsql = settings is not null && ProblemOf(settings) is null;
+        if (!isNpgsql && LibpqText.IsSettings(text))
+        {
+            return Checked(libpq.ReadSettings(text));
+        }
+
+        return Checked(settings ?? throw ErrorOfNpgsql(text));
     }
 
-    private static NpgsqlConnectionStringBuilder? TryParse(string text)
+    /// <summary>Whether a list of hosts has only names, addresses and folders of sockets.</summary>
+    public static bool AreHosts(string hosts) => Array.TrueForAll(SplitHosts(hosts), HostSyntax().IsMatch);
+
+    public static string[] SplitHosts(string hosts) => hosts.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
+    /// <summary>Whether Npgsql has refused a keyword or a value. Such an exception quotes them.</summary>
+    public static bool IsRefusal(Exception exception)
+        => exception is ArgumentException or FormatException or KeyNotFoundException or InvalidCastException or OverflowException;
+
+    /// <summary>Describes a setting that was refused. Anything but a keyword may be a part of a password.</summary>
+    public static FormatException ErrorIn(string key, int number)
+    {
+        var isKeyword = new NpgsqlConnectionStringBuilder().ContainsKey(key);
+        var problem = isKeyword ? $"an invalid value of {key}" : "an unknown keyword";
+        return new FormatException($"has {problem} in its part number {number}. {Forms}");
+    }
+
+    /// <summary>Removes what consoles print around the text.</summary>
+    private static string Unwrap(string text) => Wrapped().Match(text.Trim()).Groups["text"].Value;
+
+    private static NpgsqlConnectionStringBuilder Checked(NpgsqlConnectionStringBuilder settings)
+        => ProblemOf(settings) is { } problem ? throw new FormatException($"{problem}. {Forms}") : settings;
+
+    private static string? ProblemOf(NpgsqlConnectionStringBuilder settings)
+    {
+        if (SplitHosts(settings.Host ?? "").Length == 0)
+        {
+            return "names no Host";
+        }
+
+        if (!AreHosts(settings.Host!))
+        {
+            return "has a host or port that is not valid";
+        }
+
+        // The errors of the server quote both names.
+        return PasswordInside().IsMatch($"{settings.Database} {settings.Username}") ? "lacks a separator before the password" : null;
+    }
+
+    private static NpgsqlConnectionStringBuilder? TryParseNpgsql(string text)
     {
         try
         {
-            return IsUrl(text) ? ParseUrl(text) : ParseSettings(text);
+            return new NpgsqlConnectionStringBuilder(text);
         }
-        catch (Exception exception) when (exception is ArgumentException or FormatException or KeyNotFoundException or InvalidCastException or OverflowException)
+        catch (Exception exception) when (IsRefusal(exception))
         {
             return null;
         }
     }
 
-    /// <summary>Counts the settings of the longest start of the text that is valid.</summary>
-    private static string PlaceOfError(string text)
+    /// <summary>Finds the setting after the longest start of the text that is valid.</summary>
+    private static FormatException ErrorOfNpgsql(string text)
     {
-        var (separators, first) = IsUrl(text) ? ("?&", 0) : (";", 1);
-        var ends = Enumerable.Range(0, text.Length).Where(index => separators.Contains(text[index], StringComparison.Ordinal)).ToList();
-        var number = ends.FindLastIndex(end => TryParse(text[..end]) is not null) + 1 + first;
-        return number == 0 || ends.Count == 0 ? "" : $" in its part number {number}";
+        var ends = Enumerable.Range(0, text.Length).Where(index => text[index] == ';').ToList();
+        var valid = ends.FindLastIndex(end => TryParseNpgsql(text[..end]) is not null) + 1;
+        var rest = valid == 0 ? text : text[(ends[valid - 1] + 1)..];
+        return ErrorIn(rest.Split('=')[0].Trim(), valid + 1);
     }
 
-    private static NpgsqlConnectionStringBuilder ParseSettings(string text)
-    {
-        if (SettingsOfLibpq().Match(text) is not { Success: true, Groups: var groups })
-        {
-            return new NpgsqlConnectionStringBuilder(text);
-        }
+    [GeneratedRegex("""^(psql\s+)?(?<quote>['"]?)(jdbc:)?(?<text>.*)\k<quote>$""", RegexOptions.ExplicitCapture | RegexOptions.Singleline)]
+    private static partial Regex Wrapped();
 
-        var settings = new NpgsqlConnectionStringBuilder();
-        foreach (var (key, value) in groups["key"].Captures.Zip(groups["value"].Captures))
-        {
-            Set(settings, key.Value, Escape().Replace(value.Value, "$1"));
-        }
+    [GeneratedRegex(
+        """
+        ^( [\w.-]+ (:\d+)?                            # a name or IPv4 address
+         | \[ [0-9a-f:.]+ (%[\w.-]+)? \] (:\d+)?      # IPv6
+         | ([0-9a-f]{0,4}:){2,7} [0-9a-f.]* (%[\w.-]+)?
+         | ([/@]|[a-z]:[\\/]) [^=@]*                  # a socket
+         )$
+        """,
+        RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex HostSyntax();
 
-        return settings;
-    }
-
-    private static NpgsqlConnectionStringBuilder ParseUrl(string url)
-    {
-        var settings = new NpgsqlConnectionStringBuilder();
-        var (place, query) = Cut(url[(url.IndexOf("://", StringComparison.Ordinal) + 3)..], '?');
-        if (place.LastIndexOf('@') is >= 0 and var at)
-        {
-            var (user, password) = Cut(place[..at], ':');
-            (settings.Username, settings.Password, place) = (Uri.UnescapeDataString(user), Uri.UnescapeDataString(password), place[(at + 1)..]);
-        }
-
-        var (hosts, database) = Cut(place, '/');
-        (settings.Host, settings.Database) = (Uri.UnescapeDataString(hosts), database.Length > 0 ? Uri.UnescapeDataString(database) : null);
-
-        foreach (var (key, value) in query.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(static pair => Cut(pair, '=')))
-        {
-            Set(settings, key, Uri.UnescapeDataString(value));
-        }
-
-        return settings;
-    }
-
-    private static void Set(NpgsqlConnectionStringBuilder settings, string key, string value)
-    {
-        // Chirps looks for the primary itself.
-        if (key != "target_session_attrs")
-        {
-            settings[_keywords.GetValueOrDefault(key, key)] = key == "sslmode" ? value.Replace("-", "", StringComparison.Ordinal) : value;
-        }
-    }
-
-    /// <summary>Two or more settings that spaces separate: <c>host=db password='a b'</c>.</summary>
-    [GeneratedRegex(@"^((?<key>[a-z_]+)=('(?<value>([^'\\]|\\.)*)'|(?<value>[^\s;']+))(\s+|$)){2,}$", RegexOptions.ExplicitCapture)]
-    private static partial Regex SettingsOfLibpq();
-
-    [GeneratedRegex(@"\\(.)")]
-    private static partial Regex Escape();
-
-    private static (string Before, string After) Cut(string text, char separator) => text.Split(separator, 2) is [var before, var after] ? (before, after) : (text, "");
+    [GeneratedRegex(@"(password|pwd|psw)\s*=|://", RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase)]
+    private static partial Regex PasswordInside();
 }

@@ -21,7 +21,7 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
     public static PostgresHost[] AllOf(string text)
     {
         var all = ConnectionText.Parse(text);
-        return [.. all.Host!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(host => Create(all, host))];
+        return [.. ConnectionText.SplitHosts(all.Host!).Select(host => Create(all, host))];
     }
 
     public static PostgresHost Of(NpgsqlDataSource source)
@@ -89,7 +89,13 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
 
     private static string AddressOf(NpgsqlConnectionStringBuilder settings)
     {
+        // The text of an application's data source was not checked, and can have a password in its host.
         var host = settings.Host ?? "";
+        if (!ConnectionText.AreHosts(host))
+        {
+            return "a host that is not valid";
+        }
+
         var place = host switch
         {
             _ when Uri.CheckHostName(host) == UriHostNameType.IPv6 => $"[{host.Trim('[', ']')}]:{settings.Port}",
