@@ -61,9 +61,9 @@ public sealed class MissingSettingTests(SharedServer shared) : IAsyncLifetime
         _hosts.Postgres = null;
         var silo = _hosts.Build("c", HostKind.Silo);
         await silo.StartAsync();
-        var orders = silo.Services.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<byte[]>(ChirpsStreams.Durable("orders"));
+        var orders = silo.Services.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
 
-        var refusal = await Assert.ThrowsAnyAsync<Exception>(() => orders.OnNextAsync([1]).WaitAsync(StoreLink.StartTimeout));
+        var refusal = await Assert.ThrowsAnyAsync<Exception>(() => orders.OnNextAsync(new DurableEntry(new byte[] { 1 })).WaitAsync(StoreLink.StartTimeout));
 
         Assert.Contains(Cause, refusal.Message, StringComparison.Ordinal);
         await silo.StopAsync();
