@@ -17,7 +17,6 @@ internal sealed class DurableWatch(DurableStreamOptions options, ReadServices re
 
     private readonly Lock _gate = new();
     private readonly List<DurableReceiver> _receivers = [];
-    private readonly ServerChanges _changes = new();
     private readonly ChangeSignal _checkRequested = new(); // ends a longer pause
     private Task? _change; // completes with the next change at the server; null while changes are not reported
     private bool _isRunning;
@@ -84,7 +83,7 @@ internal sealed class DurableWatch(DurableStreamOptions options, ReadServices re
 
         try
         {
-            _change = _changes.Next(store);
+            _change = store.TryWait(StoreWait.AnyChange);
             var channels = await store.ListAsync(CancellationToken.None);
             await Seen.TakeAsync(store, channels);
             return (await Task.WhenAll(receivers.Select(receiver => receiver.TakeAsync(store, channels)))).Contains(true);

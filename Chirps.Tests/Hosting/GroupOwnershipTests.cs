@@ -244,7 +244,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         var a = await StartAsync("a");
         var consumers = Enumerable.Range(0, 40).Select(number => a.Mesh.Consume<int>($"jobs-{number}", "workers", (job, message, _) => Record(a.Mesh, job, message))).ToArray();
         var services = a.Host.Services.GetRequiredService<IggyBackendFactory>().Reading;
-        await MeshFixture.Eventually("they no longer poll", () => !services.Channels.HasFewReaders(services.Source.Store!) && services.Channels.Version > 2);
+        await MeshFixture.Eventually("they no longer poll", () => !services.Channels.HasFewReaders && services.Channels.Version > 2);
 
         await a.Mesh.PublishAsync("jobs-39", 1);
 

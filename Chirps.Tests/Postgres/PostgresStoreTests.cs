@@ -160,7 +160,7 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
     {
         await using var other = await StoreKit.OpenAsync(Settings());
         await _kit.ReadAsync(new ReadHistory(Channel, 0), 0);
-        var waiting = Store.WaitForMessageAsync(Channel, 0, 0, TimeSpan.FromHours(1));
+        var waiting = Store.TryWait(new StoreWait(new ReadHistory(Channel, 0) { HasRead = true }, 0, Urgency.Idle))!;
         await Store.PollAsync(_none);
         Assert.False(waiting.IsCompleted);
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Adapter.Checking;
 using Chirps.Iggy.Client;
 using Chirps.Silo.Commands.Display;

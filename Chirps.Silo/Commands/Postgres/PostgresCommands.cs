@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Chirps.Iggy.Adapter.Checking;
+using Chirps.Channels.Stores;
 using Chirps.Node;
 using Chirps.Postgres;
 using Chirps.Silo.Commands.Iggy;

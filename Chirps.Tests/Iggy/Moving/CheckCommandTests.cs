@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Adapter.Checking;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Embedded.Catalog;

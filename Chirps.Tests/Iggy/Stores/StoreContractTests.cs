@@ -119,7 +119,7 @@ public abstract class StoreContractTests : IAsyncLifetime
         using var cursor = new PartitionCursor(new ReadServices(new FixedSource(Store), new DurableHealth(Log, TimeProvider.System), TimeProvider.System, Log), _channel, 0);
         await cursor.ReadAsync(Store, 0, 10, _none);
 
-        var waiting = cursor.WaitAsync(Store, 0, [], _none);
+        var waiting = cursor.WaitAsync(Store, 0, [], [], _none);
         await AppendAsync(5);
         await waiting.WaitAsync(MeshFixture.WaitTimeout);
 

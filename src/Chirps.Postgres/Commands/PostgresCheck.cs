@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Chirps.Channels.Stores;
-using Chirps.Iggy.Adapter.Checking;
 using Npgsql;
 
 namespace Chirps.Postgres;

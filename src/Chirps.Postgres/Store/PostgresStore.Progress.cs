@@ -47,6 +47,9 @@ internal sealed partial record PostgresStore
     public Task RegisterAsync(string channel, ReaderRecord reader, CancellationToken cancellationToken)
         => RunAsync(Write("select chirps.register($1, $2, $3, $4)", channel, (int)reader.Kind, Bytes(reader.Name)), Rows.NoneAsync, cancellationToken);
 
+    /// <remarks>Progress does not hold up retention.</remarks>
+    public Task RegisterIfNeededAsync(string channel, string reader, CancellationToken cancellationToken) => Task.CompletedTask;
+
     public async Task<IReadOnlyList<ReaderRecord>> ListReadersAsync(string channel, CancellationToken cancellationToken)
     {
         var list = Read(

@@ -31,11 +31,12 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
     public StoreConnection Connection => new(Database, Database.Sessions) { Failovers = Database.Failovers };
 
-    public StoreTraits Traits => new() { WaitsMax = int.MaxValue, DirectReadersMax = int.MaxValue, WaitTime = _waitTime, ChecksEachRead = true, SortsIds = true };
-
     private TimeSpan? Timeout { get; init; }
 
     public IChannelStore WithTimeout(TimeSpan timeout) => this with { Timeout = timeout };
+
+    /// <remarks>The ids of all messages are in a sorted index. With random ids, each append would write another page of it.</remarks>
+    public Guid NewMessageId() => Guid.CreateVersion7();
 
     public async ValueTask<Appended> AppendAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, AppendWait wait, CancellationToken cancellationToken)
     {
@@ -115,13 +116,8 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
         return (await ShareAsync(_messageReads, find, rows => ReadRows.ReadAsync(rows, partition), cancellationToken).ConfigureAwait(false)).Messages;
     }
 
-    public async Task<PolledMessages?> WaitForMessageAsync(string channel, uint partition, ulong from, TimeSpan time)
-    {
-        await Waits.WaitAsync(new PartitionName(channel, partition), from, time).ConfigureAwait(false);
-        return null;
-    }
-
-    public Task<ulong> WaitForChangeAsync(ulong seen, TimeSpan time) => throw new NotSupportedException($"The store has no {nameof(StoreTraits.ReportsChanges)}.");
+    /// <remarks>A wait for a partition costs the database nothing, so even idle readers get one. Changes of other kinds are not announced.</remarks>
+    public Task<PolledMessages?>? TryWait(StoreWait wait) => wait.History is { } history ? WaitAsync(history, wait) : null;
 
     /// <summary>Wakes the readers of all changed partitions, with one statement.</summary>
     public async Task<PendingRange> PollAsync(CancellationToken cancellationToken)
@@ -167,6 +163,18 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     private static string Text(NpgsqlDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
 
     private static long Signed(ulong value) => (long)Math.Min(value, long.MaxValue);
+
+    private async Task<PolledMessages?> WaitAsync(ReadHistory history, StoreWait wait)
+    {
+        // A reader must read before it waits, because only a read begins its trail.
+        if (history.HasRead)
+        {
+            var partition = new PartitionName(history.Channel, history.Partition);
+            await Waits.WaitAsync(partition, wait.From, wait.Longest ?? _waitTime).ConfigureAwait(false);
+        }
+
+        return null;
+    }
 
     private async Task<bool> MovePendingAsync(AppendWait limit, CancellationToken cancellationToken)
     {

@@ -2,7 +2,6 @@ using Chirps.Channels.Backend;
 using Chirps.Channels.Publishing;
 using Chirps.Channels.Stores;
 using Chirps.Engine.Membership;
-using Chirps.Iggy.Adapter.Checking;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
 
@@ -15,7 +14,7 @@ namespace Chirps.Channels.Copying;
 /// <param name="advanced">Called after each batch.</param>
 internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, CopySettings settings, Action<CopyReport> advanced)
 {
-    private static readonly string[] _skippedPrefixes = [DurableChannels.RetriesPrefix, DurableChannels.RemovedPrefix, ServerCheck.Prefix];
+    private static readonly string[] _skippedPrefixes = [DurableChannels.RetriesPrefix, DurableChannels.RemovedPrefix, DurableChannels.CheckPrefix];
 
     private readonly string _stream = settings.Stream;
     private readonly IChannelStore _source = source.StoreOf(settings.Stream);

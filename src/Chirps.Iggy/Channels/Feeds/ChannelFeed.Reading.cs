@@ -13,7 +13,7 @@ namespace Chirps.Iggy.Channels;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ChannelFeed
 {
-    private static readonly TimeSpan _freeWaitTime = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(2);
 
     private readonly List<FeedPartition> _partitions = [];
     private volatile ChannelPlace? _begin;
@@ -22,6 +22,7 @@ public sealed partial class ChannelFeed
     private long _behind;
     private bool _hasFailed; // whether a partition is waiting for its next attempt
     private bool _isMissing; // whether the last round has found no channel
+    private bool _mayBeBehind; // whether the ends may come from a replica
     private StoreConnection _recorded; // the connection on which the reader's name was recorded last
 
     private async Task ReadAsync()
@@ -64,42 +65,42 @@ public sealed partial class ChannelFeed
     /// <summary>Waits until the channel may have changed. Polls instead while a partition is behind or has failed, and where that is quicker and cheap.</summary>
     private Task WaitAsync(IChannelStore? store, long version, Task sharesChanged)
     {
-        var hasFreeWaits = store?.Traits.HasFreeWaits == true;
-        var isPolled = store is null || (!store.Traits.ReportsChanges && !hasFreeWaits && _services.Channels.HasFewReaders(store)) || _hasFailed || Interlocked.Read(ref _behind) > 0;
-        List<Task> events = [sharesChanged];
+        if (store is null)
+        {
+            return _services.PauseAsync(_options.PollInterval, [sharesChanged], _stopping.Token);
+        }
+
+        var arrivals = _isMissing ? [] : BeginWaits(store);
+        Task[] events = [sharesChanged, .. arrivals.OfType<Task>()];
+        var isListSlower = arrivals.Contains(null) && _services.Channels.HasFewReaders && store.TryWait(StoreWait.AnyChange) is null;
+        return isListSlower || _hasFailed || Interlocked.Read(ref _behind) > 0
+            ? _services.PauseAsync(_options.PollInterval, events, _stopping.Token)
+            : _services.Channels.WaitAsync(_channel, version, events, _stopping.Token);
+    }
+
+    /// <returns>For each partition that this feed reads, its wait; <see langword="null"/> where there is none.</returns>
+    private List<Task?> BeginWaits(IChannelStore store)
+    {
+        List<Task?> arrivals = [];
         foreach (var (index, partition) in _partitions.Index())
         {
-            if (store is null || partition.Cursor is not { IsDue: true } cursor || partition.End != _next[index])
+            if (partition.Cursor is { } cursor)
             {
-                continue;
-            }
-
-            if (hasFreeWaits && cursor.IsPollOverdue(store))
-            {
-                // Its wait has ended since the last round. A deleted channel is polled, because no round can read it.
-                if (!_isMissing)
-                {
-                    return Task.CompletedTask;
-                }
-
-                isPolled = true;
-            }
-            else if ((hasFreeWaits || cursor.IsBusy) && cursor.HoldPoll(store, _next[index]) is { } held)
-            {
-                // The server answers a held poll with the next message itself, without a notice before.
-                events.Add(held);
+                var isAtEnd = cursor.IsDue && partition.End == _next[index];
+                var urgency = cursor.IsBusy ? Urgency.Normal : Urgency.Idle;
+                arrivals.Add(isAtEnd ? cursor.TryWait(store, _next[index], urgency) : null);
             }
         }
 
-        return isPolled ? _services.PauseAsync(_options.PollInterval, [.. events], _stopping.Token) : _services.Channels.WaitAsync(_channel, version, [.. events], _stopping.Token);
+        return arrivals;
     }
 
     /// <summary>Gets the state of the channel and reads the available messages.</summary>
     /// <returns>Whether there were any.</returns>
     private async Task<bool> ReadAsync(IChannelStore store, CancellationToken cancellationToken)
     {
-        // Messages of held polls do not wait for the request below.
-        var any = Enumerable.Range(0, _partitions.Count).Any(HasHeldMessages) && await ReadRoundAsync(store, cancellationToken).ConfigureAwait(false);
+        // Messages that a wait has brought do not wait for the request below.
+        var any = Enumerable.Range(0, _partitions.Count).Any(HasAwaitedMessages) && await ReadRoundAsync(store, cancellationToken).ConfigureAwait(false);
 
         // The start needs exact ends. Later, an outdated one only delays a poll.
         if (await store.DescribeAsync(_channel, _begin is null ? ExactEnds.All : ExactEnds.None, cancellationToken).ConfigureAwait(false) is not { } channel)
@@ -109,7 +110,7 @@ public sealed partial class ChannelFeed
             return false;
         }
 
-        _isMissing = false;
+        (_isMissing, _mayBeBehind) = (false, channel.Summary.MayBeBehind);
 
         // Only once: after a change of the connection or the host, reading continues at _next.
         if (_begin is null)
@@ -150,7 +151,7 @@ public sealed partial class ChannelFeed
 
         while (_partitions.Count < _next.Length)
         {
-            _partitions.Add(new FeedPartition(_start.Group is null ? new PartitionCursor(_services, _channel, (uint)_partitions.Count) { FreeWaitTime = _freeWaitTime } : null));
+            _partitions.Add(new FeedPartition(_start.Group is null ? new PartitionCursor(_services, _channel, (uint)_partitions.Count) { WaitMax = _waitMax } : null));
         }
 
         for (var index = 0; index < partitions.Count; index++)
@@ -197,13 +198,13 @@ public sealed partial class ChannelFeed
     private async Task<bool> ReadAsync(IChannelStore store, int partition, PartitionCursor cursor, CancellationToken cancellationToken)
     {
         var hasMoved = await cursor.CheckAsync(store, _next[partition], cancellationToken).ConfigureAwait(false) is { } first && GoBack(partition, first);
-        var mayHaveMore = _partitions[partition].End != _next[partition] || HasHeldMessages(partition) || cursor.IsPollOverdue(store);
+        var mayHaveMore = _partitions[partition].End != _next[partition] || cursor.HasWaitEnded(_next[partition]) || (_mayBeBehind && cursor.IsPollOverdue);
         hasMoved = hasMoved || (mayHaveMore && await PollAsync(store, partition, cursor, cancellationToken).ConfigureAwait(false));
         cursor.Succeed();
         return hasMoved;
     }
 
-    private bool HasHeldMessages(int partition) => _partitions[partition].Cursor?.HasHeldMessages(_next[partition]) == true;
+    private bool HasAwaitedMessages(int partition) => _partitions[partition].Cursor?.HasAwaitedMessages(_next[partition]) == true;
 
     /// <summary>Moves back, because the offsets of a partition have started again.</summary>
     private bool GoBack(int partition, ulong first)
@@ -252,7 +253,7 @@ public sealed partial class ChannelFeed
         var items = new List<ChannelItem>(polled.Count);
         foreach (var message in polled)
         {
-            // The messages were larger than the average, or a held poll has returned more than there is room for. The remaining ones are requested again.
+            // The messages were larger than the average, or a wait has brought more than there is room for. The remaining ones are requested again.
             if (items.Count > 0 && (bytes <= 0 || items.Count >= room))
             {
                 break;

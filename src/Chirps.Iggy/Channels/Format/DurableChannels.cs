@@ -62,6 +62,9 @@ public static class DurableChannels
     /// <summary>The prefix of channels that are being removed. For an inbox, the name of its node follows.</summary>
     internal const string RemovedPrefix = "chirps.removed.";
 
+    /// <summary>The prefix of channels that the check of a server creates and deletes.</summary>
+    internal const string CheckPrefix = ReservedPrefix + "check.";
+
     private const string LeadPrefix = SiloPrefix + "/ahead/";
     private const string SubscriptionsPrefix = "chirps.subscriptions/";
     private const string ArchivePrefix = "chirps.archive.";

@@ -290,7 +290,7 @@ internal sealed partial class GroupSession
                 Applied.Raise();
                 if (next >= cursor.End)
                 {
-                    await cursor.WaitAsync(store, next.Value, store.Traits.CanWait ? [reconnected] : [reconnected, appended], stopping).ConfigureAwait(false);
+                    await cursor.WaitAsync(store, next.Value, [reconnected], hints: [appended], stopping).ConfigureAwait(false);
                 }
             }
             catch (Exception exception)

@@ -236,7 +236,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         else if (!needsRefill && !answer.IsRestart && (!hasMoved || next >= Cursor.End))
         {
             _spare?.Clear();
-            await Cursor.WaitAsync(store, next, [reconnected, refill], stopping).ConfigureAwait(false);
+            await Cursor.WaitAsync(store, next, [reconnected, refill], hints: [], stopping).ConfigureAwait(false);
         }
     }
 

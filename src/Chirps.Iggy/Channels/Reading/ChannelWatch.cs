@@ -7,8 +7,7 @@ namespace Chirps.Channels.Reading;
 /// </summary>
 internal sealed class ChannelWatch(ReadServices services)
 {
-    /// <summary>How long a server holds a request before it answers that nothing has changed. Shorter than the timeout of a request.</summary>
-    public static readonly TimeSpan HoldTime = TimeSpan.FromSeconds(20);
+    private const int FewReaders = 32;
 
     /// <summary>Each channel lengthens the pause between two lists by this much, so that their cost does not grow with the number of channels.</summary>
     private static readonly TimeSpan _pausePerChannel = TimeSpan.FromMicroseconds(500);
@@ -24,36 +23,16 @@ internal sealed class ChannelWatch(ReadServices services)
     private (StoreConnection? Connection, long At, Task<Dictionary<string, ChannelSummary>>? Channels) _cached;
     private long _version;
     private int _readers;
-    private int _heldPolls;
     private bool _isRunning;
 
     /// <summary>Counts the lists. Read it before polling, and pass it to <see cref="WaitAsync"/>.</summary>
     public long Version => Interlocked.Read(ref _version);
 
     /// <summary>Whether all readers ask the store themselves.</summary>
-    public bool HasFewReaders(IChannelStore store) => Volatile.Read(ref _readers) <= store.Traits.DirectReadersMax;
+    public bool HasFewReaders => Volatile.Read(ref _readers) <= FewReaders;
 
     /// <summary>Counts readers that start or stop.</summary>
     public void AddReaders(int count) => Interlocked.Add(ref _readers, count);
-
-    /// <summary>Reserves one of the polls that the server holds.</summary>
-    public bool TryHoldPoll(IChannelStore store, bool isUrgent)
-    {
-        lock (_gate)
-        {
-            var isFree = isUrgent || _heldPolls < store.Traits.WaitsMax;
-            _heldPolls += isFree ? 1 : 0;
-            return isFree;
-        }
-    }
-
-    public void ReleasePoll()
-    {
-        lock (_gate)
-        {
-            _heldPolls--;
-        }
-    }
 
     /// <summary>Returns a channel as a recent list shows it; <see langword="null"/> if it is missing, or the server refuses the list.</summary>
     public async Task<ChannelSummary?> FindAsync(IChannelStore store, string channel)
@@ -119,30 +98,31 @@ internal sealed class ChannelWatch(ReadServices services)
 
     private async Task RunAsync()
     {
-        (StoreConnection? Connection, ulong Change) seen = default;
+        StoreConnection? listedOn = null;
         while (HasWaiters())
         {
             var pause = services.PollInterval * 10;
+            Task? change = null;
             try
             {
                 var store = services.Source.Required();
                 var connection = StoreConnection.Of(store);
-                var isSame = seen.Connection is null || seen.Connection == connection;
-                var lastChange = isSame ? seen.Change : 0;
-                var change = store.Traits.ReportsChanges ? await store.WaitForChangeAsync(lastChange, HoldTime).ConfigureAwait(false) : 0;
+                change = store.TryWait(StoreWait.AnyChange);
                 var summaries = await ListAsync(store).ConfigureAwait(false);
-                seen = (connection, change);
-                Apply(summaries, wakesAll: !isSame);
-                pause = TimeSpan.FromTicks(Math.Max((change > 0 ? services.PollInterval : pause).Ticks, _pausePerChannel.Ticks * summaries.Count));
+                Apply(summaries, wakesAll: listedOn is not null && listedOn != connection);
+                listedOn = connection;
+                var shortest = change is null ? pause : services.PollInterval;
+                pause = TimeSpan.FromTicks(Math.Max(shortest.Ticks, _pausePerChannel.Ticks * summaries.Count));
             }
             catch (Exception)
             {
                 // The readers then ask the server themselves, and report the error.
-                seen = default;
+                (listedOn, change) = (null, null);
                 Apply(null, wakesAll: true);
             }
 
             await services.PauseAsync(pause, [], CancellationToken.None).ConfigureAwait(false);
+            await (change ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

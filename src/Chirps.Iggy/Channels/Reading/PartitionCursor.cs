@@ -13,10 +13,10 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <summary>A partition counts as busy for this long after a message.</summary>
     private static readonly TimeSpan _busyTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>A held poll that starts within this time after an answer continues it. Later, the partition may have been replaced in between.</summary>
+    /// <summary>A wait that starts within this time after an answer continues it. Later, the partition may have been replaced in between.</summary>
     private static readonly TimeSpan _continuation = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>How long no poll is held after the server has refused one.</summary>
+    /// <summary>How long the cursor polls after a wait has failed.</summary>
     private static readonly TimeSpan _refusalPause = TimeSpan.FromSeconds(5);
 
     /// <summary>How long the counts of a server that may be behind can keep a reader from polling.</summary>
@@ -26,20 +26,19 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     private readonly ReadHistory _history = new(channel, partition);
     private readonly PartitionPause _pause = new();
     private readonly DurableProblem _problem = services.Health.Track(ProblemKind.Read, channel, (int)partition);
-    private HeldPoll? _held;
+    private BegunWait? _wait;
     private long? _refusedAt;
     private long _busyUntil;
     private long _answeredAt;
     private long _listVersion;
     private bool _hasLost; // whether the server has counted messages but returned none of them
     private bool _isCounted;
-    private volatile bool _hasWaitEnded; // since the last poll
 
-    /// <summary>If set, the partition always counts as busy, and servers that hold no polls are polled at this interval.</summary>
+    /// <summary>If set, the partition always counts as busy, and stores that do not wait are polled at this interval.</summary>
     public TimeSpan? BusyPollInterval { get; init; }
 
-    /// <summary>If set, limits a free wait. It outlasts its cursor, which matters for readers that come and go.</summary>
-    public TimeSpan? FreeWaitTime { get; init; }
+    /// <summary>If set, limits a wait. It outlasts its cursor, which matters for readers that come and go.</summary>
+    public TimeSpan? WaitMax { get; init; }
 
     /// <inheritdoc cref="ReadHistory.End"/>
     public ulong End => _history.End;
@@ -56,6 +55,9 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <summary>Whether it has had messages recently, so that more are likely.</summary>
     public bool IsBusy => BusyPollInterval is not null || Clock.GetTimestamp() < Volatile.Read(ref _busyUntil);
 
+    /// <summary>Whether the last answer is too old to rely on counts that may be behind.</summary>
+    public bool IsPollOverdue => Clock.GetElapsedTime(_answeredAt) >= _unpolledMax;
+
     private static TimeProvider Clock => TimeProvider.System;
 
     /// <summary>The newest message that was read.</summary>
@@ -63,11 +65,6 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
 
     /// <summary>Whether the partition was checked on the current connection.</summary>
     public bool IsChecked(IChannelStore store) => _history.IsCheckedOn(store.Connection);
-
-    /// <summary>Whether to poll although the counts of the channel show nothing new. They may come from a replica that stays behind.</summary>
-    /// <remarks>A free wait begins at the last read, and only a read begins a <see cref="ReadTrail"/>.</remarks>
-    public bool IsPollOverdue(IChannelStore store)
-        => (store.Traits.HasReplicas && Clock.GetElapsedTime(_answeredAt) >= _unpolledMax) || (store.Traits.HasFreeWaits && (_answeredAt == 0 || _hasWaitEnded));
 
     /// <summary>Sets an end that is known from elsewhere, so that an empty answer before it is not believed.</summary>
     public void Expect(ulong end) => _history.End = end;
@@ -82,7 +79,7 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     public void Begin()
     {
         _history.Begin();
-        DropHeld();
+        DropWait();
     }
 
     /// <summary>Returns the offset at which a reader without progress starts.</summary>
@@ -104,10 +101,9 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <returns>Where to continue if the offsets have started again; otherwise <see langword="null"/>.</returns>
     public async ValueTask<ulong?> CheckAsync(IChannelStore store, ulong position, CancellationToken cancellationToken)
     {
-        var isDue = store.Traits.ChecksEachRead ? !IsChecked(store) : _history.IsCheckDue(store.Connection);
-        if (isDue && await store.CheckAsync(_history, cancellationToken).ConfigureAwait(false) is { } first)
+        if (_history.IsCheckDue(store.Connection) && await store.CheckAsync(_history, cancellationToken).ConfigureAwait(false) is { } first)
         {
-            DropHeld();
+            DropWait();
             return first;
         }
 
@@ -140,12 +136,13 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     /// <exception cref="StoreException">The store failed, or can read nothing from the offset on.</exception>
     public async Task<PartitionAnswer> PollAsync(IChannelStore store, ulong from, int count, CancellationToken cancellationToken)
     {
-        (_listVersion, _hasWaitEnded) = (services.Channels.Version, false);
-        var answer = await store.ReadAsync(_history, from, count, TakeHeld(store, from), cancellationToken).ConfigureAwait(false);
+        _listVersion = services.Channels.Version;
+        var answer = await store.ReadAsync(_history, from, count, TakeAwaited(store, from), cancellationToken).ConfigureAwait(false);
+        _history.HasRead = !answer.IsRestart;
         _answeredAt = Clock.GetTimestamp();
         if (answer.IsRestart)
         {
-            DropHeld();
+            DropWait();
         }
         else if (answer.IsLost)
         {
@@ -162,7 +159,12 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
     }
 
     /// <summary>Waits until there may be a message at or after an offset, or until one of the events. Does not throw.</summary>
-    public Task WaitAsync(IChannelStore store, ulong from, Task[] events, CancellationToken cancellationToken)
+    /// <param name="store">The store.</param>
+    /// <param name="from">The first wanted offset.</param>
+    /// <param name="events">End the wait.</param>
+    /// <param name="hints">Suggest that there is a message. They are needed only while the store does not wait itself.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    public Task WaitAsync(IChannelStore store, ulong from, Task[] events, Task[] hints, CancellationToken cancellationToken)
     {
         if (!_isCounted)
         {
@@ -173,53 +175,53 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
         // An answer that arrived on a new connection was discarded.
         if (!IsChecked(store))
         {
-            return services.PauseAsync(services.PollInterval, events, cancellationToken);
+            return services.PauseAsync(services.PollInterval, [.. events, .. hints], cancellationToken);
         }
 
-        if (!IsBusy && !services.Channels.HasFewReaders(store))
+        var urgency = CurrentUrgency();
+        if (TryWait(store, from, urgency) is { } arrival)
         {
-            return services.Channels.WaitAsync(channel, _listVersion, events, cancellationToken);
+            return services.PauseAsync(Timeout.InfiniteTimeSpan, [.. events, arrival], cancellationToken);
         }
 
-        return HoldPoll(store, from) is { } held
-            ? services.PauseAsync(Timeout.InfiniteTimeSpan, [.. events, held], cancellationToken)
-            : services.PauseAsync(BusyPollInterval ?? services.PollInterval, events, cancellationToken);
+        return urgency == Urgency.Idle && store.IsConnected
+            ? services.Channels.WaitAsync(channel, _listVersion, [.. events, .. hints], cancellationToken)
+            : services.PauseAsync(BusyPollInterval ?? services.PollInterval, [.. events, .. hints], cancellationToken);
     }
 
-    /// <summary>Sends a poll that the server holds until there is a message at or after an offset.</summary>
-    /// <returns>Completes with the answer; <see langword="null"/> if the server holds no polls, or no more.</returns>
-    public Task? HoldPoll(IChannelStore store, ulong from)
+    /// <summary>Lets the store wait for a message at or after an offset. Returns the same wait until it has ended and that offset is polled.</summary>
+    /// <returns>The wait, which does not fail; <see langword="null"/> if the caller must poll.</returns>
+    public Task? TryWait(IChannelStore store, ulong from, Urgency urgency)
     {
         lock (_gate)
         {
-            if (!store.Traits.CanWait || StoreConnection.Of(store) is not { } connection || (_refusedAt is { } refused && Clock.GetElapsedTime(refused) < _refusalPause))
+            var isRefused = _refusedAt is { } refusedAt && Clock.GetElapsedTime(refusedAt) < _refusalPause;
+            if (isRefused || StoreConnection.Of(store) is not { } connection)
             {
                 return null;
             }
 
-            if (_held is { Answer.IsCompleted: false } held && held.Connection == connection && held.From == from)
+            if (_wait is { } begun && begun.Connection == connection && begun.From == from)
             {
-                return held.Answer;
+                return begun.Answer;
             }
 
-            DropHeld();
-            if (services.Channels.TryHoldPoll(store, isUrgent: BusyPollInterval is not null))
+            DropWait();
+            var isContinuation = Clock.GetElapsedTime(_answeredAt) < _continuation;
+            if (store.TryWait(new StoreWait(_history, from, urgency) { Longest = WaitMax }) is { } answer)
             {
-                _held = new HeldPoll(connection, from, Clock.GetElapsedTime(_answeredAt) < _continuation, HoldAsync(store, from));
+                _wait = new BegunWait(connection, from, isContinuation, ObserveAsync(answer));
             }
 
-            return _held?.Answer;
+            return _wait?.Answer;
         }
     }
 
-    /// <summary>Whether a held poll has found messages at an offset.</summary>
-    public bool HasHeldMessages(ulong from)
-    {
-        lock (_gate)
-        {
-            return _held is { Answer: { IsCompletedSuccessfully: true, Result.Count: > 0 } } held && held.From == from;
-        }
-    }
+    /// <summary>Whether a wait at an offset has ended, so that a poll is due.</summary>
+    public bool HasWaitEnded(ulong from) => _wait is { Answer.IsCompleted: true } wait && wait.From == from;
+
+    /// <summary>Whether a wait at an offset has brought messages, so that the next poll needs no request.</summary>
+    public bool HasAwaitedMessages(ulong from) => _wait is { Answer: { IsCompleted: true, Result.Count: > 0 } } wait && wait.From == from;
 
     /// <summary>Records that a round of reading has succeeded.</summary>
     public void Succeed()
@@ -260,23 +262,31 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
 
     public void Dispose()
     {
-        DropHeld();
+        DropWait();
         _problem.Dispose();
         services.Channels.AddReaders(_isCounted ? -1 : 0);
         _isCounted = false;
     }
 
-    /// <summary>The poll is never canceled, because it counts against the limit of the server until it is answered.</summary>
-    private async Task<PolledMessages?> HoldAsync(IChannelStore store, ulong from)
+    private Urgency CurrentUrgency()
+    {
+        if (BusyPollInterval is not null)
+        {
+            return Urgency.High;
+        }
+
+        return IsBusy || services.Channels.HasFewReaders ? Urgency.Normal : Urgency.Idle;
+    }
+
+    private async Task<PolledMessages?> ObserveAsync(Task<PolledMessages?> answer)
     {
         try
         {
-            var time = store.Traits.HasFreeWaits ? FreeWaitTime ?? store.Traits.WaitTime : store.Traits.WaitTime;
-            return await store.WaitForMessageAsync(channel, partition, from, time ?? ChannelWatch.HoldTime).ConfigureAwait(false);
+            return await answer.ConfigureAwait(false);
         }
         catch (Exception exception)
         {
-            // The next ordinary poll reports an error that lasts.
+            // The next poll reports an error that lasts.
             Volatile.Write(ref _busyUntil, 0);
             var isLasting = exception is not StoreException or StoreException { IsAnswer: true, IsMissing: false };
             lock (_gate)
@@ -289,36 +299,37 @@ internal sealed class PartitionCursor(ReadServices services, string channel, uin
 
             return null;
         }
-        finally
-        {
-            _hasWaitEnded = true;
-            services.Channels.ReleasePoll();
-        }
     }
 
-    private PolledMessages? TakeHeld(IChannelStore store, ulong from)
+    /// <summary>Forgets the wait at an offset if it has ended, and returns its messages if they can be trusted.</summary>
+    private PolledMessages? TakeAwaited(IChannelStore store, ulong from)
     {
         lock (_gate)
         {
-            if (_held is not { IsContinuation: true, Answer: { IsCompletedSuccessfully: true, Result: { Count: > 0 } polled } } held
-                || held.From != from || held.Connection != StoreConnection.Of(store))
+            if (_wait is not { } wait || !HasWaitEnded(from))
             {
                 return null;
             }
 
-            _held = null;
-            return polled;
+            if (wait.IsContinuation && wait.Connection == StoreConnection.Of(store) && HasAwaitedMessages(from))
+            {
+                _wait = null;
+                return wait.Answer.Result;
+            }
+
+            DropWait();
+            return null;
         }
     }
 
-    private void DropHeld()
+    private void DropWait()
     {
         lock (_gate)
         {
-            _ = _held?.Answer.ContinueWith(static answer => answer.Result?.Dispose(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-            _held = null;
+            _ = _wait?.Answer.ContinueWith(static answer => answer.Result?.Dispose(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            _wait = null;
         }
     }
 
-    private sealed record HeldPoll(StoreConnection Connection, ulong From, bool IsContinuation, Task<PolledMessages?> Answer);
+    private sealed record BegunWait(StoreConnection Connection, ulong From, bool IsContinuation, Task<PolledMessages?> Answer);
 }

@@ -11,6 +11,9 @@ internal sealed record ChannelSummary(string Name, ulong CreatedAt, int Partitio
 {
     /// <summary>The retention; <see langword="null"/> if there is no limit, or only that of the store.</summary>
     public TimeSpan? Limit => Retention == TimeSpan.Zero || Retention == TimeSpan.MaxValue ? null : Retention;
+
+    /// <summary>Whether the counts can come from a replica that lacks the newest messages. Only <see cref="ExactEnds"/> and reads show those.</summary>
+    public bool MayBeBehind { get; init; }
 }
 
 /// <summary>A channel with its partitions.</summary>

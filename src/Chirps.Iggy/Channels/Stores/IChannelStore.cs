@@ -18,11 +18,11 @@ internal interface IChannelStore
     /// <summary>The current connection, or the last one.</summary>
     StoreConnection Connection { get; }
 
-    /// <summary>What the store supports, as of the current connection.</summary>
-    StoreTraits Traits { get; }
-
     /// <summary>Returns a view of this store whose operations have another timeout.</summary>
     IChannelStore WithTimeout(TimeSpan timeout);
+
+    /// <summary>Returns a unique id, of the kind that this store appends fastest.</summary>
+    Guid NewMessageId();
 
     /// <summary>Stores the first messages of a batch in order: at least one, and usually all. They then survive a crash of the store.</summary>
     /// <param name="channel">An existing channel.</param>
@@ -40,7 +40,7 @@ internal interface IChannelStore
     /// <param name="history">What the reader has read before.</param>
     /// <param name="from">The first wanted offset.</param>
     /// <param name="count">The maximum number of messages. Fewer are returned if they are large.</param>
-    /// <param name="awaited">The result of <see cref="WaitForMessageAsync"/> for this offset, which is returned if it is valid, whatever its size, and disposed otherwise.</param>
+    /// <param name="awaited">The result of <see cref="TryWait"/> for this offset, which is returned if it is valid, whatever its size, and disposed otherwise.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     Task<PartitionAnswer> ReadAsync(ReadHistory history, ulong from, int count, PolledMessages? awaited, CancellationToken cancellationToken);
 
@@ -48,15 +48,12 @@ internal interface IChannelStore
     /// <exception cref="StoreException"><see cref="StoreFault.Damaged"/> if one of them cannot be read.</exception>
     Task<PolledMessages> FindAsync(string channel, uint partition, Seek seek, int count, CancellationToken cancellationToken);
 
-    /// <summary>Waits until a partition may have a message at or after an offset, or the time is up. Requires <see cref="StoreTraits.WaitsMax"/>.</summary>
-    /// <returns>Messages that save the next <see cref="ReadAsync"/> its request, and must not be used otherwise; or <see langword="null"/>.</returns>
-    Task<PolledMessages?> WaitForMessageAsync(string channel, uint partition, ulong from, TimeSpan time);
-
-    /// <summary>Waits until any channel may have changed, or the time is up. Requires <see cref="StoreTraits.ReportsChanges"/>.</summary>
-    /// <param name="seen">The previous result on this connection; 0 to return at once.</param>
-    /// <param name="time">The longest wait.</param>
-    /// <returns>A number that changes with every change.</returns>
-    Task<ulong> WaitForChangeAsync(ulong seen, TimeSpan time);
+    /// <summary>Begins to wait until there may be something new. The store chooses how. A wait cannot be canceled, and can end without news.</summary>
+    /// <returns>
+    /// The wait; <see langword="null"/> if the store declines it, so that the caller must poll.
+    /// If its result has messages, they save the next <see cref="ReadAsync"/> its request, and must not be used otherwise.
+    /// </returns>
+    Task<PolledMessages?>? TryWait(StoreWait wait);
 
     /// <summary>Creates a channel unless it exists.</summary>
     /// <returns>Its number of partitions.</returns>
@@ -65,7 +62,7 @@ internal interface IChannelStore
     /// <returns><see langword="null"/> if the channel does not exist.</returns>
     Task<ChannelState?> DescribeAsync(string channel, ExactEnds exact, CancellationToken cancellationToken);
 
-    /// <summary>Lists all channels with one request. The counts may be behind; see <see cref="StoreTraits.HasReplicas"/>.</summary>
+    /// <summary>Lists all channels with one request.</summary>
     Task<IReadOnlyList<ChannelSummary>> ListAsync(CancellationToken cancellationToken);
 
     /// <summary>Sets the <see cref="ChannelSummary.Retention"/> of a channel.</summary>
@@ -106,6 +103,9 @@ internal interface IChannelStore
 
     /// <summary>Records a reader, so that <see cref="ListReadersAsync"/> returns it, with or without progress. Repeating it has no effect.</summary>
     Task RegisterAsync(string channel, ReaderRecord reader, CancellationToken cancellationToken);
+
+    /// <summary>Records a name that other nodes cannot derive, if its progress would otherwise keep expired messages from being deleted.</summary>
+    Task RegisterIfNeededAsync(string channel, string reader, CancellationToken cancellationToken);
 
     /// <summary>Returns the recorded readers; none if the channel does not exist. A store may add others that have progress, as <see cref="ReaderKind.Unlisted"/>.</summary>
     Task<IReadOnlyList<ReaderRecord>> ListReadersAsync(string channel, CancellationToken cancellationToken);

@@ -8,14 +8,11 @@ namespace Chirps.Channels.Stores;
 /// </summary>
 internal sealed class ReadHistory(string channel, uint partition)
 {
-    /// <summary>How often to check, on the same connection, whether the offsets have started again.</summary>
-    public const long CheckMilliseconds = 5000;
-
     private readonly Lock _gate = new();
     private volatile ReadMark? _newest;
     private volatile ReadMark? _earlier;
     private StoreConnection? _checkedOn;
-    private long _checkedAt;
+    private long _checkDueAt;
     private long _end;
     private bool _isMarked; // whether the message before the start position was requested
 
@@ -45,6 +42,9 @@ internal sealed class ReadHistory(string channel, uint partition)
     /// <summary>When the store last made sure that an empty answer was true, as <see cref="Environment.TickCount64"/>.</summary>
     public long ConfirmedAt { get; set; } = Environment.TickCount64;
 
+    /// <summary>Whether a store has answered a read since the offsets have last started again.</summary>
+    public bool HasRead { get; set; }
+
     /// <summary>Whether <see cref="Mark"/> is still needed.</summary>
     public bool NeedsMark => !_isMarked && _newest is null;
 
@@ -60,7 +60,7 @@ internal sealed class ReadHistory(string channel, uint partition)
     {
         lock (_gate)
         {
-            return _checkedOn != connection || Environment.TickCount64 - _checkedAt >= CheckMilliseconds;
+            return _checkedOn != connection || Environment.TickCount64 >= _checkDueAt;
         }
     }
 
@@ -70,6 +70,7 @@ internal sealed class ReadHistory(string channel, uint partition)
         lock (_gate)
         {
             (_newest, _earlier, _checkedOn, _isMarked) = (null, null, null, false);
+            HasRead = false;
             Trail.Clear();
         }
     }
@@ -96,14 +97,17 @@ internal sealed class ReadHistory(string channel, uint partition)
     /// <param name="connection">The connection before the check. After a reconnect in between, the check is repeated.</param>
     /// <param name="newest"><see cref="Newest"/> before the check.</param>
     /// <param name="isRestart">Whether the offsets have started again.</param>
-    public void Checked(StoreConnection connection, ReadMark? newest, bool isRestart)
+    /// <param name="validMilliseconds">When the next check on this connection is due; <see langword="null"/> if each read is a check.</param>
+    public void Checked(StoreConnection connection, ReadMark? newest, bool isRestart, long? validMilliseconds = null)
     {
         lock (_gate)
         {
-            (_checkedOn, _checkedAt, _earlier) = (connection, Environment.TickCount64, isRestart ? null : newest);
+            _checkedOn = connection;
+            _checkDueAt = (Environment.TickCount64 + validMilliseconds) ?? long.MaxValue;
+            _earlier = isRestart ? null : newest;
             if (isRestart)
             {
-                (_newest, _isMarked) = (null, false);
+                (_newest, _isMarked, HasRead) = (null, false, false);
             }
         }
     }

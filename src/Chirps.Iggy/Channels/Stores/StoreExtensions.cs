@@ -7,8 +7,8 @@ namespace Chirps.Channels.Stores;
 /// <summary>Operations that follow from those of <see cref="IChannelStore"/>, and throw like them.</summary>
 internal static class StoreExtensions
 {
-    /// <summary>Returns an id for a new message. It begins with the time if that makes the store faster.</summary>
-    public static Guid NewMessageId(this IStoreSource? source) => source?.Store is { Traits.SortsIds: true } ? Guid.CreateVersion7() : RandomIds.Next();
+    /// <summary>Returns an id for a new message, also while no store is known.</summary>
+    public static Guid NewMessageId(this IStoreSource? source) => source?.Store?.NewMessageId() ?? RandomIds.Next();
 
     /// <summary>Returns the id that a sender has chosen, or a new one if that is empty.</summary>
     public static Guid MessageIdFor(this IStoreSource? source, Guid chosen) => chosen == Guid.Empty ? source.NewMessageId() : chosen;
@@ -101,10 +101,6 @@ internal static class StoreExtensions
             // Some accounts may only read and write messages.
         }
     }
-
-    /// <summary>Records a name that other nodes cannot derive, where its progress would hold up retention.</summary>
-    public static Task RegisterIfNeededAsync(this IChannelStore store, string channel, string reader, CancellationToken cancellationToken)
-        => store.Traits.NeedsRegistration ? store.TryRegisterAsync(channel, ReaderKind.Unlisted, reader, cancellationToken) : Task.CompletedTask;
 
     /// <summary>Returns the recorded readers; none if the store refuses that, because some accounts may only read and write messages.</summary>
     public static async Task<IReadOnlyList<ReaderRecord>> TryListReadersAsync(this IChannelStore store, string channel, CancellationToken cancellationToken)

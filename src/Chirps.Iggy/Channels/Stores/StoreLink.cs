@@ -146,13 +146,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     /// <summary>Records that the store has not accepted messages to a channel.</summary>
     public void NotStored(string channel, Exception failure)
     {
-        if (_known is not { } known || failure is not StoreException refusal)
-        {
-            return;
-        }
-
-        var isPartitionAway = refusal.Fault == StoreFault.NotConnected && known.Store is { Traits.HasReplicas: true, IsConnected: true };
-        if (refusal.IsRefusal || isPartitionAway)
+        if (_known is { } known && failure is StoreException refusal && ConcernsOneChannel(refusal))
         {
             known.Refusals.Add(channel, refusal);
         }
@@ -164,6 +158,13 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="StoreException">The store failed. The next call continues.</exception>
     public virtual Task CleanUpAsync(IReadOnlyList<ChannelSummary> channels, int readersOfNode, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Makes sure that the progress of a reader whose node is gone does not keep expired messages from being deleted.</summary>
+    /// <exception cref="StoreException">The store failed.</exception>
+    public virtual Task RetireReaderAsync(string reader, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Whether other channels may work in spite of a failure.</summary>
+    protected virtual bool ConcernsOneChannel(StoreException failure) => failure.IsRefusal;
 
     /// <inheritdoc/>
     public ValueTask<int> PartitionsAsync(string channel, CancellationToken cancellationToken = default) => PartitionsAsync(channel, null, cancellationToken);

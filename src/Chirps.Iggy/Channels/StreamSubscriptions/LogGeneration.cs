@@ -33,7 +33,7 @@ internal sealed class LogGeneration(ReadServices services, ChannelSummary channe
     public async Task<bool> ReadAsync(IChannelStore store, ChannelSummary listed, SubscriptionSet set, CancellationToken cancellationToken)
     {
         var current = (listed, store.Connection);
-        if (_seen == current && !store.Traits.HasReplicas)
+        if (_seen == current && !listed.MayBeBehind)
         {
             return true;
         }

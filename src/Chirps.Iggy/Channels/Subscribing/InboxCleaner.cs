@@ -117,21 +117,13 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     }
 
     /// <summary>Deletes a node's offsets in the broadcasts, and records those of its silo in other channels. After its inbox, nothing else has its name.</summary>
-    private static async Task RetireOffsetsAsync(IChannelStore store, BroadcastOffsets offsets, MemberId owner, CancellationToken cancellationToken)
+    private async Task RetireOffsetsAsync(IChannelStore store, BroadcastOffsets offsets, MemberId owner, CancellationToken cancellationToken)
     {
         await offsets.DeleteAsync(owner, cancellationToken).ConfigureAwait(false);
         await BacklogGuard.ForgetAsync(store, DurableChannels.Broadcast, DurableChannels.ReaderOf(owner), cancellationToken).ConfigureAwait(false);
         var silo = DurableChannels.ReaderOfSilo(owner);
         await store.RemoveReadersAsync(DurableChannels.Broadcast, DurableChannels.SeenPrefixOf(silo), cancellationToken).ConfigureAwait(false);
-        var channels = store.Traits.NeedsRegistration ? await store.ListAsync(cancellationToken).ConfigureAwait(false) : [];
-        foreach (var channel in channels.Where(static channel => !DurableChannels.IsInbox(channel.Name)))
-        {
-            var progress = await store.ListProgressAsync(channel.Name, channel.Partitions, [silo], cancellationToken).ConfigureAwait(false);
-            if (Array.Exists(progress[0], static done => done is not null))
-            {
-                await store.RegisterIfNeededAsync(channel.Name, silo, cancellationToken).ConfigureAwait(false);
-            }
-        }
+        await _link.RetireReaderAsync(silo, cancellationToken).ConfigureAwait(false);
     }
 
     [LoggerMessage(3260, LogLevel.Information, "Removed the inbox of node {Node}, which is gone and has read all its messages")]

@@ -121,11 +121,6 @@ internal sealed partial class PartitionReader
     /// <summary>Records which topics have offsets of their own, if these could hold up retention, or no message shows their names to other nodes.</summary>
     private async Task RecordTopicsAsync(IChannelStore store, IEnumerable<string> topics)
     {
-        if (!store.Traits.NeedsRegistration)
-        {
-            return;
-        }
-
         var recorded = _recordedTopics;
         if (recorded.Count >= RecordedTopicsMax)
         {

@@ -14,6 +14,9 @@ internal sealed partial class PartitionReader : IAsyncDisposable
 {
     private const int BatchMessages = 512;
 
+    /// <summary>The longest pause while the store waits for the next message.</summary>
+    private static readonly TimeSpan _waitMax = TimeSpan.FromSeconds(20);
+
     /// <summary>How long after the last message or notification the server is polled at the configured interval.</summary>
     private static readonly TimeSpan _busyTime = TimeSpan.FromSeconds(1);
 
@@ -106,9 +109,9 @@ internal sealed partial class PartitionReader : IAsyncDisposable
                 _cursor.Succeed();
                 if (!_hasJustRead)
                 {
-                    var arrival = _end is { } end ? _cursor.HoldPoll(store, end) : null;
+                    var arrival = _end is { } end ? _cursor.TryWait(store, end, Urgency.Normal) : null;
                     var interval = _node.Options.Backends.Iggy.PollInterval * (_time.GetElapsedTime(_heardAt) < _busyTime ? 1 : QuietFactor);
-                    var pause = arrival is not null ? ChannelWatch.HoldTime : interval;
+                    var pause = arrival is not null ? _waitMax : interval;
                     await Waits.ForAnyAsync([changed, wake, arrival ?? notified], pause, _time, _stopping.Token).ConfigureAwait(false);
                 }
 
@@ -249,10 +252,10 @@ internal sealed partial class PartitionReader : IAsyncDisposable
 
         if (other is not { } position)
         {
-            // If the last answer has reached the end, a held poll gets the next message sooner than another ordinary one.
-            var isAtEnd = _hasJustRead && _cursor.End == foremost && store.Traits.CanWait;
+            // If the last answer has reached the end, a wait gets the next message sooner than another poll.
+            var isAtEnd = _hasJustRead && _cursor.End == foremost && _cursor.TryWait(store, foremost, Urgency.Normal) is not null;
             var hasMoved = !isAtEnd && await PollAsync(store, foremost).ConfigureAwait(false);
-            // The server can only wait for new messages from the end of the partition; see HoldPoll.
+            // The store can wait for new messages only at the end of the partition.
             _end = !hasMoved && _cursor.End <= foremost ? foremost : null;
             return hasMoved;
         }

@@ -70,8 +70,11 @@ internal sealed partial class IggyStore
 
     private static ulong ExpiryOf(TimeSpan retention) => retention == TimeSpan.MaxValue ? IggyLimits.Unlimited : (ulong)(retention.Ticks / TimeSpan.TicksPerMicrosecond);
 
-    private static ChannelSummary SummaryOf(TopicInfo topic)
-        => new(topic.Name, topic.CreatedMicroseconds, (int)topic.Partitions, topic.Messages, topic.SizeBytes, RetentionOf(topic.Settings.ExpiryMicroseconds));
+    private ChannelSummary SummaryOf(TopicInfo topic)
+        => new(topic.Name, topic.CreatedMicroseconds, (int)topic.Partitions, topic.Messages, topic.SizeBytes, RetentionOf(topic.Settings.ExpiryMicroseconds))
+        {
+            MayBeBehind = Client.IsCluster,
+        };
 
     private async Task PurgeAsync(string channel, CancellationToken cancellationToken)
     {

@@ -35,6 +35,24 @@ internal sealed partial class IggyStore
     public Task RegisterAsync(string channel, ReaderRecord reader, CancellationToken cancellationToken)
         => ReaderRecords.AddAsync(Client, Stream, channel, reader, cancellationToken).WithStoreErrors();
 
+    /// <remarks>Apache Iggy deletes no message that a stored offset has not passed, and does not list its consumers.</remarks>
+    public Task RegisterIfNeededAsync(string channel, string reader, CancellationToken cancellationToken)
+        => Client.IsEmbedded ? Task.CompletedTask : this.TryRegisterAsync(channel, ReaderKind.Unlisted, reader, cancellationToken);
+
+    /// <summary>Calls <see cref="RegisterIfNeededAsync"/> for each channel in which a reader has progress, except for inboxes.</summary>
+    public async Task RegisterInAllChannelsAsync(string reader, CancellationToken cancellationToken)
+    {
+        var channels = Client.IsEmbedded ? [] : await ListAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var channel in channels.Where(static channel => !DurableChannels.IsInbox(channel.Name)))
+        {
+            var progress = await ListProgressAsync(channel.Name, channel.Partitions, [reader], cancellationToken).ConfigureAwait(false);
+            if (Array.Exists(progress[0], static done => done is not null))
+            {
+                await RegisterIfNeededAsync(channel.Name, reader, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
     public async Task<IReadOnlyList<ReaderRecord>> ListReadersAsync(string channel, CancellationToken cancellationToken)
     {
         var records = await ReaderRecords.LoadAsync(Client, Stream, channel, cancellationToken).WithStoreErrors().ConfigureAwait(false);

@@ -8,15 +8,11 @@ namespace Chirps.Iggy.Adapter;
 /// <summary>The channels in one stream of an Iggy server or cluster, or of the embedded server. This part has the messages.</summary>
 internal sealed partial class IggyStore : IChannelStore
 {
-    /// <summary>The embedded server holds 64 requests of a connection. The rest is for the group log and for watches.</summary>
-    private const int HeldPollsMax = 56;
-
-    private const int HeldPollMessages = 256;
-    private const int FewReaders = 32;
-
     private readonly IggyClient _original;
     private readonly IggyStoreSettings _settings;
     private readonly IggyAppender _appender;
+    private readonly HeldPolls _heldPolls;
+    private readonly ServerChanges _changes;
 
     /// <param name="client">The client, which the caller owns.</param>
     /// <param name="stream">The stream whose topics are the channels.</param>
@@ -25,10 +21,16 @@ internal sealed partial class IggyStore : IChannelStore
     {
         (_original, Client, Stream, _settings) = (client, client, stream, settings ?? new());
         _appender = new IggyAppender(client, stream, _settings.OnCaveat);
+        _heldPolls = new HeldPolls(client, stream);
+        _changes = new ServerChanges(client);
     }
 
     private IggyStore(IggyStore original, TimeSpan timeout)
-        => (_original, Client, Stream, _settings, _appender) = (original._original, original.Client.WithTimeout(timeout), original.Stream, original._settings, original._appender);
+    {
+        Client = original.Client.WithTimeout(timeout);
+        (_original, Stream, _settings) = (original._original, original.Stream, original._settings);
+        (_appender, _heldPolls, _changes) = (original._appender, original._heldPolls, original._changes);
+    }
 
     public IggyClient Client { get; }
 
@@ -38,16 +40,9 @@ internal sealed partial class IggyStore : IChannelStore
 
     public StoreConnection Connection => new(_original, Client.Logins);
 
-    public StoreTraits Traits => new()
-    {
-        WaitsMax = Client.CanWait ? HeldPollsMax : 0,
-        DirectReadersMax = FewReaders,
-        ReportsChanges = Client.CanWaitForChange,
-        HasReplicas = Client.IsCluster,
-        NeedsRegistration = !Client.IsEmbedded,
-    };
-
     public IChannelStore WithTimeout(TimeSpan timeout) => new IggyStore(this, timeout);
+
+    public Guid NewMessageId() => RandomIds.Next();
 
     public ValueTask<Appended> AppendAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, AppendWait wait, CancellationToken cancellationToken)
         => _appender.AppendAsync(Client, channel, partition, messages, wait, cancellationToken);
@@ -69,8 +64,5 @@ internal sealed partial class IggyStore : IChannelStore
         return Client.PollConfirmedAsync(Stream, channel, partition, strategy, count, cancellationToken).WithStoreErrors();
     }
 
-    public async Task<PolledMessages?> WaitForMessageAsync(string channel, uint partition, ulong from, TimeSpan time)
-        => await Client.PollAndWaitAsync(ConfirmedPolls.Reader, Stream, channel, partition, from, HeldPollMessages, time).WithStoreErrors().ConfigureAwait(false);
-
-    public Task<ulong> WaitForChangeAsync(ulong seen, TimeSpan time) => Client.WaitForChangeAsync(seen, time).AsTask().WithStoreErrors();
+    public Task<PolledMessages?>? TryWait(StoreWait wait) => wait.History is { } history ? _heldPolls.TryHold(history, wait) : _changes.TryWait();
 }

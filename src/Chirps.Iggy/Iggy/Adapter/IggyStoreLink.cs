@@ -125,6 +125,9 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
         _stopping.Dispose();
     }
 
+    public override Task RetireReaderAsync(string reader, CancellationToken cancellationToken)
+        => Store is IggyStore store ? store.RegisterInAllChannelsAsync(reader, cancellationToken) : throw StoreException.NoStore();
+
     /// <summary>Warns of the server's limits, and completes interrupted deletions.</summary>
     public override async Task CleanUpAsync(IReadOnlyList<ChannelSummary> channels, int readersOfNode, CancellationToken cancellationToken)
     {
@@ -215,6 +218,10 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
         { IsCluster: true, ProtocolVersion: VsrDialect.ProtocolVersion } => "a cluster of Iggy 0.9 can lose a few of the newest ones if all its servers fail at once",
         _ => null,
     };
+
+    /// <remarks>In a cluster, each partition has its own primary, which can be away alone.</remarks>
+    protected override bool ConcernsOneChannel(StoreException failure)
+        => failure.IsRefusal || (failure.Fault == StoreFault.NotConnected && Client is { IsCluster: true, IsConnected: true });
 
     protected override void Start()
     {

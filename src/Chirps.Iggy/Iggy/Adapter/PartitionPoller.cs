@@ -9,6 +9,9 @@ namespace Chirps.Iggy.Adapter;
 /// </summary>
 internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
 {
+    /// <summary>How often to check, on the same connection, whether the offsets have started again.</summary>
+    private const long CheckMilliseconds = 5000;
+
     /// <summary>The number of attempts before messages count as lost that the embedded server counts but does not return. Other servers are asked repeatedly anyway.</summary>
     private const int LostTries = 5;
 
@@ -119,7 +122,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
         }
 
         // Otherwise, a reader at the start would never learn that all its reads fail.
-        return currentOffset == 0 && Environment.TickCount64 - history.ConfirmedAt >= ReadHistory.CheckMilliseconds;
+        return currentOffset == 0 && Environment.TickCount64 - history.ConfirmedAt >= CheckMilliseconds;
     }
 
     /// <summary>Accepts polled messages if they continue those that were read. Between two polls, the partition may have been replaced and filled beyond the position.</summary>
@@ -197,7 +200,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
             first = await SinceAsync(mark.StoredAt + 1, end, cancellationToken).ConfigureAwait(false);
         }
 
-        history.Checked(connection, newest, isRestart: first is not null);
+        history.Checked(connection, newest, isRestart: first is not null, CheckMilliseconds);
         return first;
     }
 

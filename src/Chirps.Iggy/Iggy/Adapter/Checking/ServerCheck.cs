@@ -1,3 +1,4 @@
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
@@ -10,13 +11,10 @@ namespace Chirps.Iggy.Adapter.Checking;
 /// <param name="report">Receives the result of each step.</param>
 internal sealed class ServerCheck(IggyClientOptions options, string stream, Action<CheckResult> report)
 {
-    /// <summary>The prefix of the topics and streams of checks.</summary>
-    public const string Prefix = DurableChannels.ReservedPrefix + "check.";
-
     private static readonly TimeSpan _stepsTimeout = TimeSpan.FromSeconds(45);
     private static readonly TimeSpan _requestTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly string _name = Prefix + Guid.NewGuid().ToString("N")[..12];
+    private readonly string _name = DurableChannels.CheckPrefix + Guid.NewGuid().ToString("N")[..12];
     private bool _hasFailed;
 
     /// <returns>Whether no step failed.</returns>
