@@ -53,12 +53,12 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
 
         mesh.Become("node-4", MemberState.Suspect, "node-2");
         mesh.Become("node-3", MemberState.Dead, "node-2");
-        mesh.Troubles = ["iggy: no server can be reached"];
+        mesh.Troubles = ["durable messages: no server can be reached"];
         mesh.Waiting = new PageOutbox(100, 100);
 
         await Expect(page.Locator("#verdict")).ToHaveTextAsync("node-1 is not ready. 4 problems:");
         await Expect(page.Locator("#problems .problem")).ToHaveTextAsync(
-            ["iggy: no server can be reached.", "node-3 is dead.", "node-4 is suspect.", "100 durable messages wait for their server, and new ones are rejected: the outbox is full."]);
+            ["durable messages: no server can be reached.", "node-3 is dead.", "node-4 is suspect.", "100 durable messages wait for their server, and new ones are rejected: the outbox is full."]);
         await Expect(page.Locator("#problems .remedy")).ToContainTextAsync(["chirps channels", "chirps status", "Wait", "empties by itself"]);
         await Expect(page.Locator("#detail .facts")).ToContainTextAsync("Incarnation0Phi0.4");
         await Expect(page.Locator("#detail h2")).ToContainTextAsync("node-3");

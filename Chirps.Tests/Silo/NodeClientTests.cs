@@ -74,7 +74,10 @@ public sealed class NodeClientTests : IAsyncLifetime
         var typed = await RunningSilo.TypeAsync(CancellationToken.None, [.. command, "--node", _address]);
 
         Assert.Equal((ExitCode.Negative, ""), (typed.Code, typed.Error));
-        Assert.Contains(command.Length == 1 ? "Not ready. iggy: no server can be reached." : """{"name":"iggy","isGood":false,"text":"no server can be reached"}""", typed.Output, StringComparison.Ordinal);
+        var expected = command.Length == 1
+            ? "Not ready. durable messages: no server can be reached."
+            : """{"name":"iggy","isGood":false,"text":"no server can be reached"}""";
+        Assert.Contains(expected, typed.Output, StringComparison.Ordinal);
     }
 
     [Theory]

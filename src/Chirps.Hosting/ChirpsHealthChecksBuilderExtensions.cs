@@ -29,12 +29,12 @@ public static class ChirpsHealthChecksBuilderExtensions
             var data = health.Checks.ToDictionary(check => check.Name, check => (object)check.Text, StringComparer.Ordinal);
             if (health.IsReady && health.Checks.FirstOrDefault(static check => check.IsDegraded) is { } degraded)
             {
-                return Task.FromResult(HealthCheckResult.Degraded($"{degraded.Name}: {degraded.Text}", data: data));
+                return Task.FromResult(HealthCheckResult.Degraded(degraded.Line, data: data));
             }
 
             return Task.FromResult(health.IsReady
                 ? HealthCheckResult.Healthy("ready", data)
-                : new HealthCheckResult(context.Registration.FailureStatus, string.Join("; ", health.Checks.Where(check => !check.IsGood).Select(check => $"{check.Name}: {check.Text}")), data: data));
+                : new HealthCheckResult(context.Registration.FailureStatus, string.Join("; ", health.Checks.Where(check => !check.IsGood).Select(check => check.Line)), data: data));
         }
     }
 }

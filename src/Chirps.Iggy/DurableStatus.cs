@@ -18,6 +18,8 @@ public sealed record DurableStatus(bool IsConnected, string? Address, MemberId H
 
     /// <summary>Whether the server is connected, or the outbox has space left.</summary>
     public bool IsReady => IsConnected || Outbox.HasRoom;
+
+    internal bool IsPostgres { get; init; }
 }
 
 /// <summary>The content and the limits of the outbox.</summary>

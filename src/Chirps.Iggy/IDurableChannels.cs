@@ -57,7 +57,7 @@ public interface IDurableChannels
     /// <exception cref="ChannelException">The server or the channel is not available, or the server refused the request.</exception>
     Task DeleteAsync(string channel, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
-    /// <summary>Sets how long a channel keeps its messages. Creates the channel if it does not exist. Without this, <c>Backends:Iggy:Retention</c> applies to new channels.</summary>
+    /// <summary>Sets how long a channel keeps its messages. Creates the channel if it does not exist. Without this, the store's option <c>Retention</c> applies to new channels.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="retention">The time; zero for no limit.</param>
     /// <param name="cancellationToken">Stops waiting.</param>

@@ -94,7 +94,7 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         _ = _subscribers.Take(Topics.Missed, _missedEmits.Receive);
         _ = _subscribers.Take(Topics.Revocations, Certificates.ReceiveRevocations);
         _staleSenders = new StaleSenders(this, _missedEmits, _logger);
-        _settings = new SettingsWatch(this, _logger);
+        _settings = new SettingsWatch(this, options.Backends, _logger);
         _log = new MembershipLog(options.Limits.MembershipFeed, _metrics.Losses);
         _state = new StateLog(options.State.Feed, _metrics.Losses);
         _connections = new PeerConnections(self, generation.Value, options, _subscribers, _metrics, this, thread, wallClock, loggers.CreateLogger<PeerConnections>());

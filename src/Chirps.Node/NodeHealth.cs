@@ -23,4 +23,7 @@ public sealed record HealthCheck(string Name, bool IsGood, string Text)
 {
     /// <summary>Whether some work stands still. That alone does not make the node not ready.</summary>
     internal bool IsDegraded { get; init; }
+
+    /// <summary>The result for people. The check <c>iggy</c> covers every store and its consumers, so the line does not use that name.</summary>
+    internal string Line => $"{(Name == IggyOptions.BackendName ? "durable messages" : Name)}: {Text}";
 }

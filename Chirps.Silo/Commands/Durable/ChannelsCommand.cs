@@ -203,7 +203,7 @@ internal static class ChannelsCommand
         table.Print(output);
         if (byPartition && answer.Channels[0].Retention is { } retention)
         {
-            output.WriteLine($"Messages are kept for {DisplayFormat.Age(retention)}. That is the least time: the server deletes only whole segments.");
+            output.WriteLine($"Messages are kept for {DisplayFormat.Age(retention)}. That is the least time{(server.IsPostgres ? "" : ": the server deletes only whole segments")}.");
         }
 
         if (byPartition && answer.Channels[0].OldestStoredAt is { } oldest)
@@ -215,7 +215,10 @@ internal static class ChannelsCommand
         PrintServer(output, answer);
         foreach (var channel in answer.Channels.Where(static channel => channel.KeepsExpired))
         {
-            output.WriteLine($"Warning: the server keeps expired segments of {DisplayFormat.Line(channel.Name)}. A stored offset holds them, which its log names, or its cleaner is off.");
+            var name = DisplayFormat.Line(channel.Name);
+            output.WriteLine(server.IsPostgres
+                ? $"Warning: the database keeps expired messages of {name}. If the nodes cannot delete them, they log event 3303."
+                : $"Warning: the server keeps expired segments of {name}. A stored offset holds them, which its log names, or its cleaner is off.");
         }
 
         if ((server.Problem ?? server.Caveat) is { } trouble)
@@ -234,7 +237,8 @@ internal static class ChannelsCommand
         var (server, outbox) = (answer.Server, answer.Outbox);
         var host = server.Host is null ? "" : $", hosted by {server.Host}";
         var state = server.Connected ? "connected" : "NOT connected";
-        output.WriteLine($"Server {server.Url ?? "unknown"}, stream {server.Stream}{host}: {state}. "
+        var (kind, space) = server.IsPostgres ? ("PostgreSQL", "cluster") : ("Server", "stream");
+        output.WriteLine($"{kind} {server.Url ?? "unknown"}, {space} {server.Stream}{host}: {state}. "
             + $"Outbox: {DisplayFormat.Count(outbox.Messages)} of {DisplayFormat.Count(outbox.MessagesMax)} messages, {DisplayFormat.Bytes(outbox.Bytes)}.");
     }
 

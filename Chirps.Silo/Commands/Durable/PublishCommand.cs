@@ -16,7 +16,7 @@ internal static class PublishCommand
         var channel = new Argument<string>("channel") { Description = "The channel; created if it does not exist" };
         var key = new Option<string?>("--key") { Description = "Ordering key: messages with equal keys keep their order", HelpName = "key" };
         var topic = new Option<string?>("--topic", "-t") { Description = "Topic in the message's header (default: the channel)", HelpName = "topic" };
-        var id = new Option<Guid?>("--id") { Description = "Message id (UUID); the embedded server stores a repeated id once, Iggy stores it again", HelpName = "uuid" };
+        var id = new Option<Guid?>("--id") { Description = "Message id (UUID); PostgreSQL and the embedded server store a repeated id once, Iggy stores it again", HelpName = "uuid" };
         var headers = HeaderOption.Make();
         var deadline = MessageOptions.Deadline();
         var count = new Option<int>("--count") { Description = "Number of times to publish it", DefaultValueFactory = _ => 1, HelpName = "n" };

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using Chirps.Hosting.Http;
+using Chirps.Node;
 using Chirps.Silo.Commands.Client;
 using Chirps.Silo.Commands.Display;
 
@@ -21,7 +22,11 @@ internal static class StatusCommand
             return isReady ? ExitCode.Ok : ExitCode.Negative;
         }
 
-        var told = string.Join("; ", checks.Where(static check => !check.IsGood || check.Text != "ok").OrderBy(static check => check.IsGood).Select(static check => $"{check.Name}: {check.Text}"));
+        var lines = checks
+            .Where(static check => !check.IsGood || check.Text != "ok")
+            .OrderBy(static check => check.IsGood)
+            .Select(static check => new HealthCheck(check.Name, check.IsGood, check.Text).Line);
+        var told = string.Join("; ", lines);
         var (state, color, link) = isReady ? ("Ready", "green", ", but") : ("Not ready", "red", ".");
         Terminal.WriteLine(call.Output, "", state, color, told.Length == 0 ? "." : $"{link} {told}.");
         if (members is not null)

@@ -11,8 +11,13 @@ internal sealed record ChannelsReply(ServerReply Server, OutboxReply Outbox, IRe
 /// <summary>The durable server.</summary>
 internal sealed record ServerReply(bool Connected, string? Url, string? Host, string Stream, string? Problem = null, string? Caveat = null)
 {
+    public bool IsPostgres { get; init; }
+
     public static ServerReply Of(DurableStatus status)
-        => new(status.IsConnected, status.Address, status.Host.IsDefault ? null : status.Host.ToString(), status.Stream, status.Problem, status.Caveat);
+        => new(status.IsConnected, status.Address, status.Host.IsDefault ? null : status.Host.ToString(), status.Stream, status.Problem, status.Caveat)
+        {
+            IsPostgres = status.IsPostgres,
+        };
 }
 
 /// <summary>The messages that wait for the server on the node's disk.</summary>

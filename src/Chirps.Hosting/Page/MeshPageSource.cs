@@ -67,11 +67,11 @@ internal sealed class MeshPageSource(IServiceProvider services, TimeProvider clo
                 dashboard,
                 tokenNeeded,
                 [.. report.Subscriptions.Select(one => new PageQueue(one.Topic, one.Queued, one.Capacity, one.Received, one.Dropped))],
-                [.. checks.Where(static check => !check.IsGood).Select(static check => $"{check.Name}: {check.Text}")],
+                [.. checks.Where(static check => !check.IsGood).Select(static check => check.Line)],
                 Waiting())
             {
                 Clusters = Clusters(node, view),
-                Notes = [.. checks.Where(static check => check.IsGood && check.Text != "ok").Select(static check => $"{check.Name}: {check.Text}")],
+                Notes = [.. checks.Where(static check => check.IsGood && check.Text != "ok").Select(static check => check.Line)],
             },
             [.. view.Members.Select(member => new PageMember(
                 member.Id.ToString(),

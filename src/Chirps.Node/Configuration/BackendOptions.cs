@@ -13,6 +13,15 @@ public sealed class BackendOptions
 
     /// <summary>PostgreSQL as that store.</summary>
     public PostgresOptions Postgres { get; set; } = new();
+
+    /// <summary>Returns the key to name in a message: the one that the user has set, or else the one in the section of the node's store.</summary>
+    /// <param name="key">Any key. Nodes know the options of all stores by their keys in <c>Backends:Iggy</c>.</param>
+    internal string KeyToName(string key)
+    {
+        var name = key[(key.LastIndexOf(':') + 1)..];
+        var isCommon = key.EndsWith($"Backends:Iggy:{name}", StringComparison.Ordinal);
+        return isCommon && Postgres.Decides(name, Iggy) ? PostgresOptions.KeyInPlaceOf(key) : key;
+    }
 }
 
 /// <summary>Section <c>Chirps:Backends:Quic</c>.</summary>

@@ -30,6 +30,10 @@ internal sealed partial class OptionsReloader(MeshOptions options, MeshRouter ro
             (TryApply(property, changed.Limits) ? applied : waiting).Add(key);
         }
 
+        // The options of PostgreSQL are copied into the section of Iggy, where the user has not changed them.
+        var changedKeys = waiting.ToHashSet();
+        waiting.RemoveAll(key => PostgresOptions.KeyInPlaceOf(key) is { } twin && twin != key && changedKeys.Contains(twin));
+
         if (!SameRoutes(options.Routes, changed.Routes))
         {
             (TryRoute(changed.Routes) ? applied : waiting).Add($"{MeshOptions.Section}:{nameof(MeshOptions.Routes)}");

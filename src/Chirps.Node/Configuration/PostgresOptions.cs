@@ -32,41 +32,41 @@ public sealed class PostgresOptions
     [Between("1s", "36500d"), Retention]
     public TimeSpan KeepHandled { get; set; } = TimeSpan.FromDays(7);
 
-    /// <summary>Replaces <c>Backends:Iggy:Partitions</c>: the number of partitions of a new channel.</summary>
+    /// <summary>The number of partitions of a new channel.</summary>
     /// <value>Not set by default; 1 to 1,000.</value>
     [Between(1, 1000)]
     public int? Partitions { get; set; }
 
-    /// <summary>Replaces <c>Backends:Iggy:Retention</c>: how long stored messages are kept. Without one, they fill the database.</summary>
+    /// <summary>How long stored messages are kept. Without one, they fill the database.</summary>
     /// <value>Not set by default; up to 36,500 days.</value>
     [Between("0ms", "36500d"), Retention]
     public TimeSpan? Retention { get; set; }
 
-    /// <summary>Replaces <c>Backends:Iggy:DeleteInboxesAfter</c>: how long unread messages wait for a node that is gone.</summary>
+    /// <summary>How long unread messages wait for a node that is gone.</summary>
     /// <value>Not set by default; up to 36,500 days.</value>
     [Between("0ms", "36500d"), Retention]
     public TimeSpan? DeleteInboxesAfter { get; set; }
 
-    /// <summary>Replaces <c>Backends:Iggy:SkipEarlierBroadcasts</c>: whether a new node gets only the broadcasts since its first start.</summary>
+    /// <summary>Whether a new node gets only the broadcasts since its first start.</summary>
     /// <value>Not set by default.</value>
     public bool? SkipEarlierBroadcasts { get; set; }
 
-    /// <summary>Replaces <c>Backends:Iggy:SendTimeout</c>: how long a Durable send waits for its result.</summary>
+    /// <summary>How long a Durable send waits for its result.</summary>
     /// <value>Not set by default; 1 millisecond to 1 day.</value>
     [Between("1ms", "1d")]
     public TimeSpan? SendTimeout { get; set; }
 
-    /// <summary>Replaces <c>Backends:Iggy:ClaimTimeout</c>: how long a member of a group keeps its partitions without reaching the database.</summary>
+    /// <summary>How long a member of a group keeps its partitions without reaching the database.</summary>
     /// <value>Not set by default; 1 second to 1 hour.</value>
     [Between("1s", "1h")]
     public TimeSpan? ClaimTimeout { get; set; }
 
-    /// <summary>Replaces <c>Backends:Iggy:OutboxMessages</c>: the number of messages that the outbox holds.</summary>
+    /// <summary>The number of messages that the outbox holds.</summary>
     /// <value>Not set by default; up to 10,000,000.</value>
     [Between(0, 10_000_000)]
     public int? OutboxMessages { get; set; }
 
-    /// <summary>Replaces <c>Backends:Iggy:OutboxBytes</c>: the number of bytes that the outbox holds.</summary>
+    /// <summary>The number of bytes that the outbox holds.</summary>
     /// <value>Not set by default; up to 2 GiB.</value>
     [Between(0, int.MaxValue)]
     public int? OutboxBytes { get; set; }
@@ -75,6 +75,20 @@ public sealed class PostgresOptions
     internal bool IsUsed { get; private set; }
 
     internal static bool IsSchemaName(string name) => name.Length is > 0 and <= 63 && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '_' or '-');
+
+    /// <summary>Returns the key in this section for one in that of Iggy.</summary>
+    internal static string KeyInPlaceOf(string key) => key.Replace("Backends:Iggy:", "Backends:Postgres:", StringComparison.Ordinal);
+
+    /// <summary>Whether the node uses this section, and an option is not set only in that of Iggy.</summary>
+    internal bool Decides(string option, IggyOptions common)
+    {
+        if (!IsUsed || typeof(PostgresOptions).GetProperty(option) is not { } own || typeof(IggyOptions).GetProperty(option) is not { } other)
+        {
+            return false;
+        }
+
+        return own.GetValue(this) is not null || Equals(other.GetValue(common), other.GetValue(new IggyOptions()));
+    }
 
     /// <summary>Makes this the store of a node. All stores read their common options from the section of Iggy.</summary>
     internal void Use(IggyOptions common)

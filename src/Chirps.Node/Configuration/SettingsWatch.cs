@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Node;
 
 /// <summary>Reports the <see cref="SharedSettings"/> in which members differ from this node.</summary>
-internal sealed partial class SettingsWatch(IMeshNode node, ILogger logger)
+internal sealed partial class SettingsWatch(IMeshNode node, BackendOptions backends, ILogger logger)
 {
     private volatile SettingDifference[] _differences = [];
     private MembershipView? _members;
@@ -22,7 +22,7 @@ internal sealed partial class SettingsWatch(IMeshNode node, ILogger logger)
         }
 
         (_members, _states) = (node.Membership, node.ClusterState);
-        var found = SharedSettings.Compare(node);
+        var found = SharedSettings.Compare(node, backends);
         foreach (var difference in found.ExceptBy(_differences.Select(WithoutMembers), WithoutMembers))
         {
             LogSettingDiffers(difference.Name, difference.Own, difference.Other, difference.Members);

@@ -65,7 +65,7 @@ internal static class SharedSettings
     }
 
     /// <summary>Compares what a node has published with what the live members have.</summary>
-    public static SettingDifference[] Compare(IMeshNode node)
+    public static SettingDifference[] Compare(IMeshNode node, BackendOptions backends)
     {
         var (view, states) = (node.Membership, node.ClusterState);
         var differences =
@@ -74,7 +74,8 @@ internal static class SharedSettings
             from state in states.Where(state => state.Find(own.Key) is { } other && !other.Value.Span.SequenceEqual(own.Value.Span) && view.IsLive(state))
             from difference in Compare(own.Value, state.Find(own.Key)!.Value)
             group state.Owner.ToString() by difference into members
-            select new SettingDifference(members.Key.Name, members.Key.Own, members.Key.Other, Names([.. members.Order(StringComparer.Ordinal)]));
+            let name = backends.KeyToName(members.Key.Name)
+            select new SettingDifference(name, members.Key.Own, members.Key.Other, Names([.. members.Order(StringComparer.Ordinal)]));
         return [.. differences.Take(DifferencesMax)];
     }
 

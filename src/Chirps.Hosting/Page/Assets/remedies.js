@@ -1,4 +1,4 @@
-// What to do about a line of /readyz. The first entry whose text begins the line applies. docs/operations/troubleshooting.md has the long form.
+// What to do about a line of `chirps status`. The first entry whose text begins the line applies. docs/operations/troubleshooting.md has the long form.
 
 const restart = "Restart this node, and report the exception in its log.";
 
@@ -19,8 +19,8 @@ const remedies = [
   ["loop", restart],
   ["membership", restart],
   ["handlers", "Find what the handler waits for. `SubscribeOptions.Timeout` cancels it after a time."],
-  ["iggy: group ", "Check what the handler needs, such as its database. In the log, event 3280 names the slow messages, and 3270 the errors."],
-  ["iggy", "`chirps channels` names the durable server. Start it if it is down; otherwise check its disk and its log."],
+  ["durable messages: group ", "Check what the handler needs, such as its database. In the log, event 3280 names the slow messages, and 3270 the errors."],
+  ["durable messages", "`chirps channels` names the durable server. Start it if it is down; otherwise check its disk and its log."],
   ["disk: no space", "Free space, or enlarge the volume."],
   ["voter", "Leases need a majority of the voters. `chirps leases` shows who votes."],
 ];

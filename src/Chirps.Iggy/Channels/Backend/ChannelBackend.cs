@@ -135,7 +135,12 @@ internal sealed class ChannelBackend(
 
             var problems = string.Join("; ", new[] { ExplainSending(outbox), _host?.Loss, StoreWatch?.Problem, reading.Health.Text }.OfType<string>());
             var caveat = link.Caveat ?? _temporary.RiskOf(link.Host);
-            return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox) { Problem = problems.Length > 0 ? problems : null, Caveat = caveat };
+            return new DurableStatus(link.IsConnected, link.Address, link.Host, link.Stream, outbox)
+            {
+                Problem = problems.Length > 0 ? problems : null,
+                Caveat = caveat,
+                IsPostgres = node.Options.Backends.Postgres.IsUsed,
+            };
         }
     }
 

@@ -109,7 +109,7 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
             await RetireOffsetsAsync(store, offsets, owner, cancellationToken).ConfigureAwait(false);
             await store.DeleteAsync(inbox, cancellationToken).ConfigureAwait(false);
             _node.Losses.Count(LossCause.Gap, (long)unread);
-            LogDeleted(_log, unread, owner.ToString(), limit);
+            LogDeleted(_log, unread, owner.ToString(), limit, _node.Options.Backends.KeyToName("Backends:Iggy:DeleteInboxesAfter"));
         }
 
         _link.Forget(inbox);
@@ -132,6 +132,6 @@ internal sealed partial class InboxCleaner : IAsyncDisposable
     [LoggerMessage(
         3261,
         LogLevel.Warning,
-        "Deleted {Count} unread messages with the inbox of node {Node}: the node is gone, and the oldest message waited for more than {Limit} (Backends:Iggy:DeleteInboxesAfter)")]
-    private static partial void LogDeleted(ILogger logger, ulong count, string node, TimeSpan limit);
+        "Deleted {Count} unread messages with the inbox of node {Node}: the node is gone, and the oldest message waited for more than {Limit} ({Setting})")]
+    private static partial void LogDeleted(ILogger logger, ulong count, string node, TimeSpan limit, string setting);
 }
