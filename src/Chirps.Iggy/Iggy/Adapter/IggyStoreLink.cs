@@ -334,7 +334,11 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
     {
         using var announcements = Node.WatchState(ReservedKeys.Iggy);
         using var members = Node.WatchMembership();
-        var watching = Task.WhenAll(Announced.FollowAsync(announcements.Changes, _stopping.Token), Announced.FollowAsync(members.Changes, _stopping.Token));
+        using var settings = Node.WatchState(SharedSettings.Durable); // a first message must not wait for a server that will never start
+        var watching = Task.WhenAll(
+            Announced.FollowAsync(announcements.Changes, _stopping.Token),
+            Announced.FollowAsync(members.Changes, _stopping.Token),
+            Announced.FollowAsync(settings.Changes, _stopping.Token));
         try
         {
             await published.ConfigureAwait(false);
