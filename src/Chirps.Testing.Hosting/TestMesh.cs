@@ -19,6 +19,8 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
     private readonly List<IMesh?> _nodes = [];
     private readonly List<IHost> _hosts = [];
     private readonly TestNetwork _network = new();
+    private readonly Dictionary<int, string> _silos = []; // the name of the silo of each node
+    private readonly HashSet<int> _vacant = []; // the nodes whose silos have ended
     private readonly Dictionary<IHost, Task> _killed = [];
     private Func<MeshOptions, int, IHost>? _build;
     private bool _isDisposed;
@@ -107,8 +109,8 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
         {
             for (var node = 0; node < nodes; node++)
             {
-                var (index, settings) = mesh.Next();
-                mesh._hosts.Add(mesh.Build(index, settings));
+                mesh.AddNode();
+                mesh._hosts.Add(mesh.Build(node, mesh.OptionsOf(node)));
             }
 
             // Concurrently, because a service may wait for the other nodes while it starts.
@@ -132,9 +134,13 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
         ? new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri(application.Urls.First()) }
         : throw new InvalidOperationException($"node-{node + 1} is not a web application: start the mesh with {nameof(StartWebAsync)}.");
 
-    /// <summary>Waits until every node sees all others alive.</summary>
+    /// <summary>Waits until every node sees all others alive. Silos that their cluster has stopped or killed are left out.</summary>
     /// <exception cref="TimeoutException">This takes longer than a minute.</exception>
-    public Task JoinedAsync() => UntilAsync("all nodes see each other", () => Enumerable.Range(0, Count).All(index => this[index].Members.Count(member => member.State == MemberState.Alive) == Count));
+    public Task JoinedAsync() => UntilAsync("all nodes see each other", () =>
+    {
+        var running = Running();
+        return Array.TrueForAll(running, node => this[node].Members.Count(static member => member.State == MemberState.Alive) == running.Length);
+    });
 
     /// <summary>Waits until one node sees another in a state.</summary>
     /// <exception cref="TimeoutException">This takes longer than a minute.</exception>
@@ -201,15 +207,32 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    /// <summary>Returns the options of the next node.</summary>
-    internal (int Index, MeshOptions Options) Next()
+    /// <summary>Returns the options of a silo's node. A silo with the name of one that has ended gets that one's node, with its data.</summary>
+    /// <param name="name">The name of the silo. Orleans can give one name to several.</param>
+    /// <param name="place">Its place among the first silos of the cluster, which start in any order; <see langword="null"/> for a later one.</param>
+    internal (int Index, MeshOptions Options) ForSilo(string name, int? place)
     {
         lock (_gate)
         {
-            var index = _nodes.Count;
-            _nodes.Add(null);
-            _network.Add();
+            var unused = place is { } wanted && !_silos.ContainsKey(wanted) ? wanted : _nodes.Count;
+            var index = _vacant.FirstOrDefault(node => _silos[node] == name, unused);
+            while (_nodes.Count <= index)
+            {
+                AddNode();
+            }
+
+            _silos[index] = name;
+            _vacant.Remove(index);
+            _network.Revive(index);
             return (index, OptionsOf(index));
+        }
+    }
+
+    internal void SiloEnded(int index)
+    {
+        lock (_gate)
+        {
+            _vacant.Add(index);
         }
     }
 
@@ -220,6 +243,23 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
         {
             _network.Connect(index, node.Transport.LocalEndPoint);
             _nodes[index] = mesh;
+        }
+    }
+
+    private void AddNode()
+    {
+        lock (_gate)
+        {
+            _nodes.Add(null);
+            _network.Add();
+        }
+    }
+
+    private int[] Running()
+    {
+        lock (_gate)
+        {
+            return [.. Enumerable.Range(0, _nodes.Count).Except(_vacant)];
         }
     }
 
