@@ -17,6 +17,7 @@ public static class ChirpsClientBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         AddressedReferences.AddTo(client.Services);
+        ClientSubscriptions.AddTo(client.Services, ChirpsStreams.Provider);
         ClientSubscriptions.AddTo(client.Services, ChirpsStreams.DurableProvider);
         DurableDeliveryFilter.AddTo(client.Services);
         client.AddPersistentStreams(ChirpsStreams.Provider, static (_, name) => new ClientStreamAdapter(name), static _ => { });

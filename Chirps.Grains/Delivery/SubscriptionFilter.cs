@@ -47,7 +47,24 @@ internal sealed partial class SubscriptionFilter(IServiceProvider services) : II
             };
         }
 
+        if (context.MethodName == RendezvousCalls.Register && stream.ProviderName == ChirpsStreams.Provider && RequestContext.Remove(DurableStream.ClientSubscriptions.RenewedKey))
+        {
+            return RenewAsync(context);
+        }
+
         return stream.ProviderName is { } name && services.GetKeyedService<EventChannel>(name) is { } channel ? channel.Calls.InvokeAsync(context, stream) : context.Invoke();
+    }
+
+    /// <summary>Tells a client of its gap only when it is subscribed again. So what it reads in <c>OnErrorAsync</c> is followed by all later events.</summary>
+    private async Task RenewAsync(IIncomingGrainCallContext context)
+    {
+        await context.Invoke();
+        var (subscription, orleans) = (context.Subscription(), services.GetRequiredService<OrleansStreams>());
+        if (orleans.Report.Missing is null)
+        {
+            var missed = DurableStream.ClientSubscriptions.Missed(subscription.Stream);
+            orleans.Report.Call(orleans.ConsumerOf(subscription.Consumer), subscription.SubscriptionId, missed).Ignore();
+        }
     }
 
     /// <summary>Makes an implicit subscription of <c>chirps-durable</c> continue after the message of its token. The provider's cursors do not know their subscriptions.</summary>

@@ -74,7 +74,12 @@ public static class DurableStreamExtensions
     {
         FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Consumer), static built =>
         [
-            built.GetRequiredService<LeadFilter>(), built.GetRequiredService<SubscriptionReaders>(), new CrashFilter(built), new GrainFailureFilter(), built.GetRequiredService<LateClients>(),
+            built.GetRequiredService<LeadFilter>(),
+            built.GetRequiredService<SubscriptionReaders>(),
+            new CrashFilter(built),
+            new MeshStream.MissedEventsFilter(built),
+            new GrainFailureFilter(),
+            built.GetRequiredService<LateClients>(),
             .. built.GetServices<IOutgoingGrainCallFilter>(),
         ]);
         FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Rendezvous), static built =>

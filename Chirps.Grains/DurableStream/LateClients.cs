@@ -9,7 +9,7 @@ namespace Chirps.Grains.DurableStream;
 /// <summary>
 /// A pulling agent that takes a stream over asks all subscribers for their positions. Until the last one has answered, it neither delivers nor stops, and a client that has ended never does.
 /// This answers for a late client that it has no position, and makes the agent ask again later. Meanwhile the client refuses deliveries from a wrong position.
-/// A stopping agent also waits for its running calls, so this ends the late ones. The next agent repeats them. Thread-safe.
+/// A stopping agent also waits for its running calls, so this ends the late ones, also for the provider <c>chirps</c>. Thread-safe.
 /// </summary>
 internal sealed class LateClients(IServiceProvider services) : IOutgoingGrainCallFilter, IDisposable
 {
@@ -17,6 +17,9 @@ internal sealed class LateClients(IServiceProvider services) : IOutgoingGrainCal
     private static readonly byte[] _provider = Encoding.UTF8.GetBytes(ChirpsStreams.DurableProvider);
 
     private readonly ConcurrentDictionary<(GrainId? Agent, GuidId? Subscription), bool> _late = new();
+
+    /// <summary>The agents of the provider <c>chirps</c>. Its subscribers have no positions, so a client is never asked.</summary>
+    private readonly ConcurrentDictionary<GrainId, bool> _meshAgents = new();
 
     /// <summary>Canceled shortly after delivery has stopped.</summary>
     private readonly CancellationTokenSource _stopped = new();
@@ -33,16 +36,23 @@ internal sealed class LateClients(IServiceProvider services) : IOutgoingGrainCal
         {
             case "RegisterProducer" when context.Argument<QualifiedStreamId>().ProviderName == ChirpsStreams.DurableProvider && Orleans.MissingForDurable is null:
                 return RegisterAsync(context, context.Argument<GrainId>());
+            case "RegisterProducer" when context.Argument<QualifiedStreamId>().ProviderName == ChirpsStreams.Provider:
+                _meshAgents[context.Argument<GrainId>()] = true;
+                return context.Invoke();
+            case "GetSequenceToken" when context.TargetId.IsExternalClient() && IsMeshAgent(context.SourceId):
             case "GetSequenceToken" when _late.TryRemove((context.SourceId, context.Argument<GuidId>()), out _):
                 context.Result = null;
                 return Task.CompletedTask;
             default:
-                return context.TargetId.IsExternalClient() && IsAgent(context.SourceId) ? CallUntilStoppedAsync(context) : context.Invoke();
+                var isOfChirps = IsAgent(context.SourceId) || IsMeshAgent(context.SourceId);
+                return isOfChirps && context.TargetId.IsExternalClient() ? CallUntilStoppedAsync(context) : context.Invoke();
         }
     }
 
     /// <summary>The key of an agent contains the name of its provider.</summary>
     public static bool IsAgent(GrainId? source) => source is { } id && id.IsSystemTarget() && id.Key.AsSpan().IndexOf(_provider) >= 0;
+
+    private bool IsMeshAgent(GrainId? source) => source is { } id && _meshAgents.ContainsKey(id);
 
     private async Task CallUntilStoppedAsync(IOutgoingGrainCallContext context)
     {
@@ -59,7 +69,7 @@ internal sealed class LateClients(IServiceProvider services) : IOutgoingGrainCal
             call.Ignore();
         }
 
-        throw new TimeoutException("The client did not answer before this silo stopped. It gets the message again from the next silo that delivers the channel.");
+        throw new TimeoutException("The client did not answer before this silo stopped. If the message is stored, it gets it again from the next silo.");
     }
 
     private async Task RegisterAsync(IOutgoingGrainCallContext context, GrainId agent)

@@ -18,6 +18,9 @@ internal sealed class MeshStreamCall(MeshStreamBatch batch, int first, int end, 
     private readonly long _begunAt = Environment.TickCount64;
     private bool _isGivenUp;
 
+    /// <summary>The position of the subscription.</summary>
+    public StreamCursor? Cursor { get; init; }
+
     /// <summary>The token of the first event.</summary>
     public override StreamSequenceToken SequenceToken => First == 0 ? batch.Token : new EventSequenceTokenV2(batch.Token.SequenceNumber, First);
 

@@ -14,6 +14,17 @@ internal sealed class StreamCursor(StreamRing ring) : IQueueCacheCursor
     private MeshStreamCall? _call;
     private int _most = 1; // events that the next call may carry
     private int _aloneUntil; // events before this index are sent one at a time: one of them failed in another process, and it is not known which
+    private bool _isGivenUp; // the events of the current call
+    private long _missed;
+
+    /// <summary>When it has last handled an event, or has got work after it had none. A timestamp of <see cref="MeshStreamRules.Clock"/>.</summary>
+    public long ProgressAt { get; set; } = ring.Rules.Clock.GetTimestamp();
+
+    /// <summary>Whether the subscriber is known to be a client outside of the silos.</summary>
+    public bool IsClient { get; set; }
+
+    /// <summary>The number of missed events of which the subscriber was not told yet.</summary>
+    public long Missed => Interlocked.Read(ref _missed);
 
     /// <summary>The batch that is being delivered, or the next one.</summary>
     public long Next { get; set; }
@@ -29,6 +40,8 @@ internal sealed class StreamCursor(StreamRing ring) : IQueueCacheCursor
     /// <summary>Whether another agent delivers the stream now.</summary>
     public bool IsEnded { get; set; }
 
+    public void AddMissed(long events) => Interlocked.Add(ref _missed, events);
+
     public bool MoveNext()
     {
         var next = FinishCall();
@@ -43,7 +56,7 @@ internal sealed class StreamCursor(StreamRing ring) : IQueueCacheCursor
         }
 
         var end = next < _aloneUntil ? next + 1 : Math.Min(next + _most, batch.Events.Length);
-        _call = new MeshStreamCall(batch, next, end, _id, ring.Rules);
+        _call = new MeshStreamCall(batch, next, end, _id, ring.Rules) { Cursor = this };
         return true;
     }
 
@@ -59,7 +72,11 @@ internal sealed class StreamCursor(StreamRing ring) : IQueueCacheCursor
     }
 
     /// <summary>Skips the event that was given up for this subscription.</summary>
-    public void RecordDeliveryFailure() => _call?.Isolate();
+    public void RecordDeliveryFailure()
+    {
+        _isGivenUp = true;
+        _call?.Isolate();
+    }
 
     public void Dispose() => ring.Close(this);
 
@@ -72,7 +89,12 @@ internal sealed class StreamCursor(StreamRing ring) : IQueueCacheCursor
             return 0;
         }
 
-        _call = null;
+        if (!_isGivenUp)
+        {
+            ProgressAt = ring.Rules.Clock.GetTimestamp();
+        }
+
+        (_call, _isGivenUp) = (null, false);
         if (call.Attempts > 1)
         {
             _aloneUntil = call.IsRemote ? Math.Max(_aloneUntil, call.EndWanted) : 0;

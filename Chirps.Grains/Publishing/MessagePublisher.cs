@@ -64,6 +64,7 @@ internal sealed partial class MessagePublisher(
             _isEnding = true;
         }
 
+        streams.Adapter.BeginStop();
         MessagePump[] pumps = [.. _pumps.Values, .. _ownPumps.Values];
         await Task.WhenAll(pumps.Select(static pump => pump.EndAsync())).WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // The pumps end at the rings of the streams, from which Orleans still has to deliver.

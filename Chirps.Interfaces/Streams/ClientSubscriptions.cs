@@ -6,7 +6,8 @@ using Orleans.Streams;
 
 namespace Chirps.Grains.DurableStream;
 
-/// <summary>Subscribes a client again if the silos have lost or removed its subscriptions while it had no connection. Its observers know where to continue. Thread-safe.</summary>
+/// <summary>Subscribes a client again if the silos have lost or removed its subscriptions while it had no connection. Thread-safe.</summary>
+/// <remarks>The observers of stored streams know where to continue. The silo tells the others that they may have missed events.</remarks>
 internal sealed partial class ClientSubscriptions(IServiceProvider services, ILogger<ClientSubscriptions> log) : IOutgoingGrainCallFilter, IClusterConnectionStatusObserver, IDisposable
 {
     /// <summary>Set in the request context of such a call.</summary>
@@ -19,9 +20,9 @@ internal sealed partial class ClientSubscriptions(IServiceProvider services, ILo
 
     private readonly HashSet<string> _providers = [.. services.GetServices<Provider>().Select(static provider => provider.Name)];
 
-    /// <summary>Each has the number of outages before it was made.</summary>
-    private readonly ConcurrentDictionary<Guid, (PubSubSubscriptionState State, int Outages)> _wanted = new();
+    private readonly ConcurrentDictionary<Guid, Wanted> _wanted = new();
     private readonly CancellationTokenSource _stopping = new();
+    private readonly SemaphoreSlim _turn = new(1);
     private int _outages;
     private int _connections;
 
@@ -51,7 +52,7 @@ internal sealed partial class ClientSubscriptions(IServiceProvider services, ILo
         await context.Invoke();
         if (added is not null && _providers.Contains(added.Stream.ProviderName) && added.Consumer.IsExternalClient())
         {
-            _wanted[added.SubscriptionId.Guid] = (added, Volatile.Read(ref _outages));
+            _wanted[added.SubscriptionId.Guid] = new Wanted(added, Volatile.Read(ref _outages));
         }
     }
 
@@ -77,21 +78,30 @@ internal sealed partial class ClientSubscriptions(IServiceProvider services, ILo
         var options = new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = _stopping.Token };
         for (var checks = 0; checks < ChecksPerConnection && connection == Volatile.Read(ref _connections); await Task.Delay(_pause, _stopping.Token))
         {
-            var checking = Parallel.ForEachAsync(_wanted.Values, options, (wanted, _) => CheckAsync(registry, wanted.State));
+            // One check at a time: the first call of a check makes a connection, which starts the next one.
+            await _turn.WaitAsync(_stopping.Token);
+            var checking = Parallel.ForEachAsync(_wanted.Values, options, (wanted, _) => CheckAsync(registry, wanted));
             await checking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _turn.Release();
             checks += checking.IsCompletedSuccessfully ? 1 : 0;
         }
     }
 
-    private async ValueTask CheckAsync(IStreamPubSub registry, PubSubSubscriptionState wanted)
+    private async ValueTask CheckAsync(IStreamPubSub registry, Wanted wanted)
     {
-        var (id, known) = (wanted.SubscriptionId.Guid, await registry.GetAllSubscriptions(wanted.Stream, wanted.Consumer));
-        if (known.Exists(one => one.SubscriptionId == id) || !_wanted.ContainsKey(id))
+        var (state, id) = (wanted.State, wanted.State.SubscriptionId.Guid);
+        var known = await registry.GetAllSubscriptions(state.Stream, state.Consumer);
+        var outages = Volatile.Read(ref _outages);
+        var isKnown = known.Exists(one => one.SubscriptionId == id);
+
+        // The events of the mesh are not stored, so an outage can lose some even if the subscription has lasted.
+        var hasGap = state.Stream.ProviderName == ChirpsStreams.Provider && wanted.RenewedAfter != outages;
+        if ((isKnown && !hasGap) || !_wanted.ContainsKey(id))
         {
             return;
         }
 
-        if (known.Exists(one => !_wanted.TryGetValue(one.SubscriptionId, out var other) || other.Outages == Volatile.Read(ref _outages)))
+        if (!isKnown && known.Exists(one => !_wanted.TryGetValue(one.SubscriptionId, out var other) || other.MadeAfter == outages))
         {
             // The application has subscribed again by itself.
             _wanted.TryRemove(id, out _);
@@ -99,11 +109,16 @@ internal sealed partial class ClientSubscriptions(IServiceProvider services, ILo
         }
 
         RequestContext.Set(RenewedKey, true);
-        await registry.RegisterConsumer(wanted.SubscriptionId, wanted.Stream, wanted.Consumer, wanted.FilterData);
-        LogRenewed(log, wanted.Stream);
+        await registry.RegisterConsumer(state.SubscriptionId, state.Stream, state.Consumer, state.FilterData);
+        wanted.RenewedAfter = outages;
+        if (!isKnown)
+        {
+            LogRenewed(log, state.Stream);
+        }
+
         if (!_wanted.ContainsKey(id))
         {
-            await registry.UnregisterConsumer(wanted.SubscriptionId, wanted.Stream);
+            await registry.UnregisterConsumer(state.SubscriptionId, state.Stream);
         }
     }
 
@@ -111,4 +126,12 @@ internal sealed partial class ClientSubscriptions(IServiceProvider services, ILo
     private static partial void LogRenewed(ILogger logger, QualifiedStreamId stream);
 
     private sealed record Provider(string Name);
+
+    /// <param name="State">The subscription.</param>
+    /// <param name="MadeAfter">The number of outages before the application made it.</param>
+    private sealed record Wanted(PubSubSubscriptionState State, int MadeAfter)
+    {
+        /// <summary>The number of outages before it was last registered.</summary>
+        public int RenewedAfter { get; set; } = MadeAfter;
+    }
 }

@@ -218,6 +218,30 @@ public sealed class SiloClusterTests
         hanging.SetResult();
     }
 
+    [Fact]
+    [Expects(LogEvent.StreamSubscriberTooSlow)]
+    public async Task A_subscriber_that_was_left_behind_is_told_how_many_messages_it_has_missed()
+    {
+        const int Messages = 10_000;
+        await using var cluster = await SiloCluster.StartAsync(silos: 1);
+        var (silo, hanging) = (cluster.Silos[0], new TaskCompletionSource());
+        var stuck = new StreamProvider.Inbox<MeshMessage> { Handler = _ => hanging.Task };
+        await cluster.Client.GetStreamProvider(ChirpsStreams.Provider).GetStream<MeshMessage>(_orders).SubscribeAsync(stuck);
+        var good = await SiloCluster.SubscribeAsync<MeshMessage>(silo, _orders);
+        for (var sent = 0; sent < Messages; sent += 500)
+        {
+            await Task.WhenAll(Enumerable.Range(sent, 500).Select(number => SendAsync(cluster.Outside, silo, number)));
+            await good.Until("the good one keeps up", all => all.Length == sent + 500);
+        }
+
+        hanging.SetResult();
+
+        await MeshFixture.Eventually("it has the last message", () => stuck.Items.LastOrDefault()?.MessageId == good.Items.Last().MessageId);
+        var missed = Messages - stuck.Items.Length;
+        Assert.Contains($"has missed {missed} events", Assert.Single(stuck.Errors).Message, StringComparison.Ordinal);
+        Assert.Contains($"chirps_losses_total{{cause=\"subscriber_full\"}} {missed}\n", SiloCluster.Node(silo).Metrics.ToPrometheusText(), StringComparison.Ordinal);
+    }
+
     /// <summary>Sends each node a last message and waits for all of them. Earlier messages through the same node, including duplicates, have arrived by then.</summary>
     private static async Task FenceAsync(SiloCluster cluster, params SiloCluster.Heard<MeshMessage>[] subscriptions)
     {
