@@ -77,6 +77,7 @@ internal static partial class ExpectedLogs
         FaultKind.Stop => // the host of the embedded server is away, and the only lasting node says what pauses with it
             [LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.NoDurableServer, LogEvent.OutboxLeftAtStop, LogEvent.HostAbandonsStore, LogEvent.OnlyVoterStops],
         FaultKind.Revocation => [LogEvent.PeerRefused, LogEvent.RevocationApplied, LogEvent.RefusedByQuicPeer, LogEvent.RefusedByTcpPeer],
+        FaultKind.LeaseRevoked => [LogEvent.LeaseLost],
         FaultKind.DiskFull =>
         [
             LogEvent.DiskFull, LogEvent.StoreDiskFull, LogEvent.StoreRequestFailed, LogEvent.HostingFailed, LogEvent.OutboxWriteFailed,
