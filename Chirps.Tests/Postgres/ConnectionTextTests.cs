@@ -11,6 +11,9 @@ public sealed class ConnectionTextTests
     [InlineData("Host=db;Username=app;Database=shop", "db:5432/shop")]
     [InlineData("Server=a, b:6432,[::1]:7;Port=5433;User Id=app", "a:5433/app b:6432/app [::1]:7/app")]
     [InlineData("Options=-c search_path=x;Host=::1;Database=shop", "[::1]:5432/shop")]
+    [InlineData("Host=/var/postgresql@16;Database=shop", "/var/postgresql@16:5432/shop")]
+    [InlineData("password='a;b' host=db dbname=shop", "db:5432/shop")]
+    [InlineData("postgres://app;secret@db", "db:5432/…")]
     [InlineData("Host=/cloudsql/a:b:c;Database=shop", "/cloudsql/a:b:c/shop")]
     [InlineData(" postgres://app:p%40ss@a:1,b/shop?sslmode=verify-full&target_session_attrs=read-write\n", "a:1/shop b:5432/shop")]
     [InlineData("postgresql://app:p@ss/word@db/shop?connect_timeout=3&channel_binding=require", "db:5432/shop")]
@@ -47,6 +50,7 @@ public sealed class ConnectionTextTests
     [InlineData("Password=hunter2")]
     [InlineData("Host=postgresql://app:hunter2@db/shop")]
     [InlineData("Host=db;Username=app Password=hunter2")]
+    [InlineData("Host=db;Root Certificate=/ca.pem Password=hunter2")]
     [InlineData("postgres://app:hunter2?x@db/shop")]
     [InlineData("postgres://app:hunter2/shop")]
     [InlineData("mysql://app:hunter2@db/shop")]
@@ -77,10 +81,12 @@ public sealed class ConnectionTextTests
         Assert.DoesNotContain(texts, static text => ShownOf(text).Contains(Secret, StringComparison.Ordinal));
     }
 
-    [Fact]
-    public void The_host_of_a_data_source_is_shown_only_if_it_is_valid()
+    [Theory]
+    [InlineData("Host=db password=hunter2")]
+    [InlineData("Host=db;Database=shop Password=hunter2")]
+    public void The_address_of_a_mistyped_data_source_has_no_password(string text)
     {
-        using var source = NpgsqlDataSource.Create($"Host=db password={Secret}");
+        using var source = NpgsqlDataSource.Create(text);
 
         Assert.DoesNotContain(Secret, PostgresHost.Of(source).Address, StringComparison.Ordinal);
     }

@@ -37,6 +37,13 @@ internal static partial class ConnectionText
     /// <summary>Whether a list of hosts has only names, addresses and folders of sockets.</summary>
     public static bool AreHosts(string hosts) => Array.TrueForAll(SplitHosts(hosts), HostSyntax().IsMatch);
 
+    /// <summary>Returns the name of the database, unless it has characters that suggest a mistyped separator.</summary>
+    public static string DatabaseToShow(NpgsqlConnectionStringBuilder settings)
+    {
+        var name = settings.Database ?? settings.Username ?? "";
+        return name.All(static letter => char.IsLetterOrDigit(letter) || letter is '_' or '-' or '.') ? name : "…";
+    }
+
     public static string[] SplitHosts(string hosts) => hosts.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Whether Npgsql has refused a keyword or a value. Such an exception quotes them.</summary>
@@ -69,8 +76,10 @@ internal static partial class ConnectionText
             return "has a host or port that is not valid";
         }
 
-        // The errors of the server quote both names.
-        return PasswordInside().IsMatch($"{settings.Database} {settings.Username}") ? "lacks a separator before the password" : null;
+        // Errors quote names and paths.
+        var values = settings.Where(static setting => !setting.Key.Contains("Password", StringComparison.Ordinal)).Select(static setting => $"{setting.Value}");
+        var hasPassword = values.Any(PasswordInside().IsMatch) || $"{settings.Database}".Contains("://", StringComparison.Ordinal);
+        return hasPassword ? "lacks a separator before the password" : null;
     }
 
     private static NpgsqlConnectionStringBuilder? TryParseNpgsql(string text)
@@ -102,12 +111,12 @@ internal static partial class ConnectionText
         ^( [\w.-]+ (:\d+)?                            # a name or IPv4 address
          | \[ [0-9a-f:.]+ (%[\w.-]+)? \] (:\d+)?      # IPv6
          | ([0-9a-f]{0,4}:){2,7} [0-9a-f.]* (%[\w.-]+)?
-         | ([/@]|[a-z]:[\\/]) [^=@]*                  # a socket
+         | (/(?!/)|@|[a-z]:[\\/]) [^=]*               # a socket
          )$
         """,
         RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex HostSyntax();
 
-    [GeneratedRegex(@"(password|pwd|psw)\s*=|://", RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"(password|pwd|psw)\s*=", RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase)]
     private static partial Regex PasswordInside();
 }

@@ -25,9 +25,8 @@ internal sealed partial class LibpqText(Func<string, string?> variables)
 
     public static bool IsUrl(string text) => Cut(text, "://").Before.ToLowerInvariant() is "postgres" or "postgresql" && text.Contains("://", StringComparison.Ordinal);
 
-    /// <summary>Whether a text has two or more settings that spaces separate.</summary>
-    public static bool IsSettings(string text)
-        => Settings().Match(text) is { Success: true } match && !match.Groups["value"].Captures[0].Value.Contains(';', StringComparison.Ordinal);
+    /// <summary>Whether a text has two or more settings that spaces separate, and not semicolons.</summary>
+    public static bool IsSettings(string text) => Settings().IsMatch(text) && !FirstEndsWithSemicolon().IsMatch(text);
 
     /// <exception cref="FormatException">A setting is not valid.</exception>
     public NpgsqlConnectionStringBuilder ReadSettings(string text)
@@ -130,6 +129,9 @@ internal sealed partial class LibpqText(Func<string, string?> variables)
 
     [GeneratedRegex(@"^((?<key>\w+)\s*=\s*('(?<value>([^'\\]|\\.)*)'\s*|(?<value>(?!')([^\s\\]|\\.)+)(\s+|$))){2,}$", RegexOptions.ExplicitCapture)]
     private static partial Regex Settings();
+
+    [GeneratedRegex(@"^\w+\s*=\s*[^\s']*;")]
+    private static partial Regex FirstEndsWithSemicolon();
 
     [GeneratedRegex(@"\\(.)")]
     private static partial Regex Escape();

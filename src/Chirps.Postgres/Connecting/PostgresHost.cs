@@ -102,7 +102,7 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
             _ when host.Contains(':', StringComparison.Ordinal) => host,
             _ => $"{host}:{settings.Port}",
         };
-        return $"{place}/{settings.Database ?? settings.Username}";
+        return $"{place}/{ConnectionText.DatabaseToShow(settings)}";
     }
 }
 
