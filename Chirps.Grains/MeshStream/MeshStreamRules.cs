@@ -10,8 +10,8 @@ internal sealed class MeshStreamRules(RetryOptions retry, Func<bool> isUnsettled
     /// <summary>How long deliveries to another process may fail: the mesh detects a dead silo sooner.</summary>
     private static readonly TimeSpan _deliveryTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>After this time without progress, a subscription no longer holds up the others of its stream.</summary>
-    private static readonly TimeSpan _standstill = TimeSpan.FromSeconds(5);
+    /// <summary>After this time without progress, a subscription no longer holds up the others of its stream. One failing event takes less.</summary>
+    private static readonly TimeSpan _standstill = TimeSpan.FromSeconds(8);
 
     /// <summary>After this time without progress, a client no longer holds up the stop. It may have ended.</summary>
     private static readonly TimeSpan _clientTime = TimeSpan.FromSeconds(3);

@@ -24,17 +24,12 @@ internal sealed class MissedEventsFilter(IServiceProvider services) : IOutgoingG
     private async Task ReportAndDeliverAsync(IOutgoingGrainCallContext context, StreamCursor cursor, StreamId stream)
     {
         var missed = cursor.Missed;
-        var error = new StreamEventDeliveryFailureException($"This subscription has missed {missed} events of stream {stream}, because it was too slow.");
-        try
-        {
-            await Orleans.Report.Call(Orleans.ConsumerOf(context.TargetId), context.Argument<GuidId>()!, error);
-        }
-        catch (Exception exception) when (exception is not (TimeoutException or OrleansMessageRejectionException))
-        {
-            // OnErrorAsync has thrown. If the call did not arrive instead, the next attempt repeats it.
-        }
-
         cursor.AddMissed(-missed);
+        var error = new StreamEventDeliveryFailureException($"This subscription has missed {missed} events of stream {stream}, because it was too slow.");
+
+        // Only once: an OnErrorAsync that keeps failing must not keep the events from the subscriber.
+        var report = Orleans.Report.Call(Orleans.ConsumerOf(context.TargetId), context.Argument<GuidId>()!, error);
+        await report.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         await context.Invoke();
     }
 }

@@ -5,7 +5,7 @@ namespace Chirps.Grains.MeshStream;
 /// <summary>The position of one subscription in a stream.</summary>
 internal sealed class StreamCursor(StreamRing ring) : IQueueCacheCursor
 {
-    // After a call shorter than _quick the next one carries more events, after one longer than _slow fewer. A call must end long before Orleans' timeout.
+    // After a call shorter than _quick the next one carries more events, after one longer than _slow fewer. Only the end of a call shows progress.
     private static readonly TimeSpan _quick = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _slow = TimeSpan.FromSeconds(1);
 
@@ -95,17 +95,19 @@ internal sealed class StreamCursor(StreamRing ring) : IQueueCacheCursor
         }
 
         (_call, _isGivenUp) = (null, false);
+        var carried = call.End - call.First;
         if (call.Attempts > 1)
         {
             _aloneUntil = call.IsRemote ? Math.Max(_aloneUntil, call.EndWanted) : 0;
         }
         else if (call.Age < _quick)
         {
-            _most = Math.Min(_most * 2, StreamRing.EventsMax);
+            // A quick call with one event says little about one with hundreds.
+            _most = Math.Max(_most, carried * 2);
         }
         else if (call.Age > _slow)
         {
-            _most = Math.Max(_most / 2, 1);
+            _most = Math.Max((int)(carried * (_slow / call.Age) / 2), 1);
         }
 
         return call.End;

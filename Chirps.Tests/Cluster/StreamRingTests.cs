@@ -73,7 +73,7 @@ public sealed class StreamRingTests
         for (var call = 0; call < 3; call++)
         {
             Assert.True(slow.MoveNext());
-            _clock.Advance(TimeSpan.FromSeconds(4));
+            _clock.Advance(TimeSpan.FromSeconds(7));
             Assert.False(_ring.AddAsync(_half, null, new CancellationToken(canceled: true)).IsCompletedSuccessfully);
         }
 
@@ -92,7 +92,7 @@ public sealed class StreamRingTests
         var adding = FillAsync(fast);
         Assert.True(stuck.MoveNext());
 
-        _clock.Advance(TimeSpan.FromSeconds(4));
+        _clock.Advance(TimeSpan.FromSeconds(7));
         if (fails)
         {
             stuck.RecordDeliveryFailure();
@@ -104,6 +104,34 @@ public sealed class StreamRingTests
 
         // It keeps the batch that it has begun.
         Assert.Equal((_half.Length, 0), (stuck.Missed, fast.Missed));
+    }
+
+    [Fact]
+    public void Ephemeral_messages_do_not_wait_for_a_slow_subscription()
+    {
+        using var slow = _ring.Open(_queue, null);
+        using var fast = _ring.Open(_queue, null);
+        _ring.AddLatest([.. Enumerable.Repeat(Message(MessageProfile.Ephemeral), StreamRing.EventsMax)]);
+        ReadAll(fast);
+
+        Assert.True(_ring.AddAsync(_half, null, CancellationToken.None).IsCompletedSuccessfully);
+    }
+
+    /// <summary>Another process answers only at the end of a call, so a long one would look like a standstill.</summary>
+    [Fact]
+    public void After_calls_with_single_events_a_burst_does_not_go_into_one_call()
+    {
+        using var cursor = _ring.Open(_queue, null);
+        for (var number = 0; number < 10; number++)
+        {
+            _ring.AddLatest([number]);
+            ReadAll(cursor);
+        }
+
+        _ring.AddLatest(_half);
+
+        Assert.True(cursor.MoveNext());
+        Assert.InRange(((MeshStreamCall)cursor.GetCurrent(out _)).End, 1, 2);
     }
 
     [Theory]
@@ -122,7 +150,7 @@ public sealed class StreamRingTests
         Assert.Equal((waits, 1), (_ring.IsDelivering, _ring.Undelivered));
     }
 
-    private static MeshMessage Message() => new(new NodeId("a"), "k", MessageProfile.Control, default, default);
+    private static MeshMessage Message(MessageProfile profile = MessageProfile.Control) => new(new NodeId("a"), "k", profile, default, default);
 
     private static void ReadAll(StreamCursor cursor)
     {
