@@ -258,7 +258,7 @@ public sealed class TokenlessTests
     }
 
     private static async Task CommandAsync(StreamCluster cluster, PersistentStreamProviderCommand command)
-        => await ((IControllable)cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IStreamProvider>(ChirpsStreams.DurableProvider)).ExecuteCommand((int)command, null);
+        => await ((IControllable)cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IStreamProvider>(ChirpsStreams.DurableProvider)).ExecuteCommand((int)command, null!);
 
     /// <summary>Creates a channel, and waits until the reading silo has seen it, and so all earlier messages.</summary>
     private static async Task CreateAsync(StreamCluster cluster, string channel)

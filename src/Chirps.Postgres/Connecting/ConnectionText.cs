@@ -111,7 +111,7 @@ internal static partial class ConnectionText
         ^( [\w.-]+ (:\d+)?                            # a name or IPv4 address
          | \[ [0-9a-f:.]+ (%[\w.-]+)? \] (:\d+)?      # IPv6
          | ([0-9a-f]{0,4}:){2,7} [0-9a-f.]* (%[\w.-]+)?
-         | (/(?!/)|@|[a-z]:[\\/]) [^=]*               # a socket
+         | (?!.*//) ([/@]|[a-z]:[\\/]) [^=]*          # a socket, and no URL
          )$
         """,
         RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
