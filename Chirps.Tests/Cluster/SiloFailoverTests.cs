@@ -38,9 +38,7 @@ public sealed class SiloFailoverTests
     [Trait("Group", "waits")]
     public async Task A_silo_that_was_declared_dead_while_it_was_frozen_learns_it_when_it_is_back_in_the_mesh()
     {
-        await using var cluster = await SiloCluster.StartAsync(silos: 1, options: SiloCluster.WithoutDeaths, after: silo => silo
-            .UseChirpsFailover()
-            .Configure<ClusterMembershipOptions>(ReadTableRarely));
+        await using var cluster = await SiloCluster.StartAsync(silos: 1, options: SiloCluster.WithoutDeaths, after: static silo => PrepareForDeath(silo.UseChirpsFailover()));
         var silo = cluster.Silos[0];
         using var freeze = new ThreadHold();
         Assert.True(SiloCluster.Node(silo).Loop.TryPost((_, _) => freeze.Hold()));
@@ -60,7 +58,7 @@ public sealed class SiloFailoverTests
     [Trait("Group", "waits")]
     public async Task A_silo_that_does_not_know_yet_that_it_is_dead_cannot_change_the_subscriptions_of_others()
     {
-        await using var cluster = await SiloCluster.StartAsync(silos: 2, options: SiloCluster.WithoutDeaths, after: static silo => silo.Configure<ClusterMembershipOptions>(ReadTableRarely));
+        await using var cluster = await SiloCluster.StartAsync(silos: 2, options: SiloCluster.WithoutDeaths, after: PrepareForDeath);
         var (live, dead) = (cluster.Silos[0], cluster.Silos[1]);
         await MarkDeadAsync(dead);
         await live.ServiceProvider.GetRequiredService<IClusterMembershipService>().Refresh();
@@ -108,7 +106,13 @@ public sealed class SiloFailoverTests
         silo.Services.AddSingleton<ILogger<SiloFailover>>(new Recorded(_log));
     });
 
-    private static void ReadTableRarely(ClusterMembershipOptions options) => (options.TableRefreshTimeout, options.IAmAliveTablePublishTimeout) = (TimeSpan.FromHours(1), TimeSpan.FromHours(1));
+    /// <summary>The silo reads its table rarely, and does not end the process when it learns that it is dead. The test host of Orleans 10.2 would let it.</summary>
+    private static void PrepareForDeath(ISiloBuilder silo)
+    {
+        var rarely = TimeSpan.FromHours(1);
+        silo.Configure<ClusterMembershipOptions>(options => (options.TableRefreshTimeout, options.IAmAliveTablePublishTimeout) = (rarely, rarely));
+        silo.Services.AddSingleton<IFatalErrorHandler, Consensus.FatalErrorRecorder>();
+    }
 
     /// <summary>Changes only the table, so no silo is told.</summary>
     private static async Task MarkDeadAsync(Orleans.TestingHost.InProcessSiloHandle silo)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Microsoft.Extensions.Configuration;
 using Orleans.Runtime.Providers;
 using Orleans.Streams;
@@ -47,11 +48,15 @@ public sealed class OrleansCursorConformanceTests : IAsyncLifetime
         await stream.OnNextBatchAsync([1, Gone, 2, Refused, 3]);
 
         await Node.MeshFixture.Eventually("the last event arrives", () => feed.Log.Contains("delivered 3"));
+
+        // Only newer versions first try to continue at the last token.
+        var version = FileVersionInfo.GetVersionInfo(typeof(IQueueCache).Assembly.Location);
+        string[] retryAtLastToken = version is { FileMajorPart: 10, FileMinorPart: 2 } ? [] : ["cursor asked for"];
         Assert.Equal(
             [
                 "delivered 1",
                 "cursor disposed of",
-                "cursor asked for",
+                .. retryAtLastToken,
                 "cursor asked for without a token",
                 "told of DataNotAvailableException",
                 "delivery failed without a token",
