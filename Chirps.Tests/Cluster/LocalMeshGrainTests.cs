@@ -72,7 +72,7 @@ public sealed class LocalMeshGrainTests
 
         public Task Invoke(IIncomingGrainCallContext context)
         {
-            if (context.Grain is MeshGrain)
+            if (context is { Grain: MeshGrain, MethodName: nameof(IMeshGrain.Self) })
             {
                 Interlocked.Increment(ref _calls);
             }

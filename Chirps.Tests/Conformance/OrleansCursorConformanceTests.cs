@@ -50,8 +50,8 @@ public sealed class OrleansCursorConformanceTests : IAsyncLifetime
         await Node.MeshFixture.Eventually("the last event arrives", () => feed.Log.Contains("delivered 3"));
 
         // Only newer versions first try to continue at the last token.
-        var version = FileVersionInfo.GetVersionInfo(typeof(IQueueCache).Assembly.Location);
-        string[] retryAtLastToken = version is { FileMajorPart: 10, FileMinorPart: 2 } ? [] : ["cursor asked for"];
+        var version = FileVersionInfo.GetVersionInfo(typeof(IQueueCache).Assembly.Location).ProductVersion!;
+        string[] retryAtLastToken = version.StartsWith("10.2.", StringComparison.Ordinal) ? [] : ["cursor asked for"];
         Assert.Equal(
             [
                 "delivered 1",
