@@ -50,10 +50,10 @@ public sealed class LocalMeshGrainTests
         Assert.Equal(1, await Activations(cluster));
     }
 
+    /// <summary>In Orleans 10.2, the simple statistics count the activations of all clusters in the process.</summary>
     private static async Task<int> Activations(TestCluster cluster)
-        => (await cluster.GrainFactory.GetGrain<IManagementGrain>(0).GetSimpleGrainStatistics())
-            .Where(static grain => grain.GrainType.Contains(nameof(MeshGrain), StringComparison.Ordinal))
-            .Sum(static grain => grain.ActivationCount);
+        => (await cluster.GrainFactory.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics())
+            .Count(static grain => grain.GrainType.Contains(nameof(MeshGrain), StringComparison.Ordinal));
 
     private sealed class Filtered : ISiloConfigurator
     {
@@ -72,7 +72,7 @@ public sealed class LocalMeshGrainTests
 
         public Task Invoke(IIncomingGrainCallContext context)
         {
-            if (context is { Grain: MeshGrain, MethodName: nameof(IMeshGrain.Self) })
+            if (context.Grain is MeshGrain)
             {
                 Interlocked.Increment(ref _calls);
             }
