@@ -1,11 +1,14 @@
 using Chirps.Grains;
 using Chirps.Testing;
+using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Orleans.TestingHost;
 
 namespace Chirps.Tests.Cluster;
 
+/// <summary>Runs alone, because the statistics of Orleans 10.2 count the activations of all clusters in the process.</summary>
+[Collection(nameof(Alone))]
 [Trait("Group", "waits")]
 public sealed class LocalMeshGrainTests
 {
@@ -50,10 +53,10 @@ public sealed class LocalMeshGrainTests
         Assert.Equal(1, await Activations(cluster));
     }
 
-    /// <summary>In Orleans 10.2, the simple statistics count the activations of all clusters in the process.</summary>
     private static async Task<int> Activations(TestCluster cluster)
-        => (await cluster.GrainFactory.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics())
-            .Count(static grain => grain.GrainType.Contains(nameof(MeshGrain), StringComparison.Ordinal));
+        => (await cluster.GrainFactory.GetGrain<IManagementGrain>(0).GetSimpleGrainStatistics())
+            .Where(static grain => grain.GrainType.Contains(nameof(MeshGrain), StringComparison.Ordinal))
+            .Sum(static grain => grain.ActivationCount);
 
     private sealed class Filtered : ISiloConfigurator
     {
