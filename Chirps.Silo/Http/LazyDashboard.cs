@@ -8,7 +8,7 @@ internal sealed class LazyDashboard
     private const string Route = "/dashboard";
 
     /// <summary>The services that the dashboard would start with the silo.</summary>
-    private readonly List<ServiceDescriptor> _parts = [];
+    private readonly List<Func<IServiceProvider, object>> _parts = [];
     private readonly Lock _gate = new();
     private Task<RequestDelegate>? _pipeline;
 
@@ -27,7 +27,7 @@ internal sealed class LazyDashboard
         {
             if (services[index].ServiceType == typeof(IHostedService) || services[index].ServiceType == typeof(ILifecycleParticipant<ISiloLifecycle>))
             {
-                dashboard._parts.Add(services[index]);
+                dashboard._parts.Add(FactoryOf(services[index], services));
                 services.RemoveAt(index);
             }
         }
@@ -45,6 +45,18 @@ internal sealed class LazyDashboard
         await handle(context);
     });
 
+    /// <summary>Orleans 10.2 registers a part by its type. As an ordinary service, it is created on first use, and disposed with the others.</summary>
+    private static Func<IServiceProvider, object> FactoryOf(ServiceDescriptor part, IServiceCollection services)
+    {
+        if (part.ImplementationType is not { } type)
+        {
+            return part.ImplementationFactory!;
+        }
+
+        services.AddSingleton(type);
+        return provider => provider.GetRequiredService(type);
+    }
+
     /// <summary>Returns the dashboard's pipeline. The first call starts the dashboard; after a failure, the next call retries.</summary>
     private Task<RequestDelegate> PipelineAsync(WebApplication app)
     {
@@ -57,7 +69,7 @@ internal sealed class LazyDashboard
     private async Task<RequestDelegate> StartAsync(WebApplication app)
     {
         var lifecycle = new StartedLifecycle();
-        foreach (var part in _parts.Select(part => part.ImplementationFactory!(app.Services)))
+        foreach (var part in _parts.Select(part => part(app.Services)))
         {
             (part as ILifecycleParticipant<ISiloLifecycle>)?.Participate(lifecycle);
             await ((part as IHostedService)?.StartAsync(app.Lifetime.ApplicationStopping) ?? Task.CompletedTask);
