@@ -3,6 +3,7 @@ using System.IO.Compression;
 using Chirps.Tests.Node;
 using Chirps.Tests.Postgres;
 using DemoTools;
+using Orleans.Serialization.Configuration;
 
 namespace Chirps.Tests.Released;
 
@@ -47,6 +48,7 @@ public sealed class ReleasedProgramTests : IDisposable
     }
 
     [Fact]
+    [NeedsOrleansOfProgram]
     public async Task A_compiled_silo_with_leases_groups_and_byte_streams_runs()
     {
         var printed = await RunAsync("Bank.dll", "--Chirps:Mesh:NodeId=a", "--urls=http://127.0.0.1:0", $"--SiloPort={FreePort.Take()}", $"--GatewayPort={FreePort.Take()}");
@@ -69,6 +71,7 @@ public sealed class ReleasedProgramTests : IDisposable
     }
 
     [Fact]
+    [NeedsOrleansOfProgram]
     public async Task A_compiled_silo_with_leader_classes_and_adapters_runs()
     {
         var printed = await RunAsync("Harbor.dll", "--Chirps:Mesh:NodeId=a", "--urls=http://127.0.0.1:0", $"--SiloPort={FreePort.Take()}", $"--GatewayPort={FreePort.Take()}");
@@ -78,6 +81,7 @@ public sealed class ReleasedProgramTests : IDisposable
 
     /// <summary>The program wrote this data with the libraries of 0.5.0. <c>Logbook.cs</c> describes it.</summary>
     [Fact]
+    [NeedsOrleansOfProgram]
     public async Task Stored_stream_events_tokens_and_schedules_continue_where_they_stopped()
     {
         await ReleasedVersion.Of("0.5").UnpackAsync("data/events-and-schedules.tar.gz", _directory);
@@ -102,6 +106,7 @@ public sealed class ReleasedProgramTests : IDisposable
 
     /// <summary>The program wrote this data with the libraries of 0.6.0. <c>Stall.cs</c> describes it.</summary>
     [Fact]
+    [NeedsOrleansOfProgram]
     public async Task A_stored_subscription_a_pause_and_a_move_still_apply()
     {
         await ReleasedVersion.Of("0.6").UnpackAsync("data/subscriptions-and-groups.tar.gz", _directory);
@@ -168,5 +173,13 @@ public sealed class ReleasedProgramTests : IDisposable
 
         Assert.True(process.ExitCode == 0, $"{await printed}\n{await problems}");
         return (await printed).Split('\n');
+    }
+
+    /// <summary>Orleans 10.4 has generated the serializers of these programs. They call a method that older versions lack.</summary>
+    private sealed class NeedsOrleansOfProgramAttribute : RequirementAttribute
+    {
+        public override string? Missing => Array.Exists(typeof(TypeManifestOptions).GetMethods(), static method => method.Name == "AddSerializer")
+            ? null
+            : "The program was compiled with a newer Orleans. Set CHIRPS_TEST_VERSIONS=newest.";
     }
 }
