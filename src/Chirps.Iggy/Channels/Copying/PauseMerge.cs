@@ -25,7 +25,7 @@ internal static class PauseMerge
             }
 
             var next = record with { Paused = true, Revision = record.Revision + 1 };
-            await SteeringLog.AppendAsync(target, next, Guid.CreateVersion7(), cancellationToken).ConfigureAwait(false);
+            await SteeringLog.AppendAsync(target, next, cancellationToken).ConfigureAwait(false);
             var readers = await target.TryListReadersAsync(key.Channel, cancellationToken).ConfigureAwait(false);
             mayHaveMembers |= readers.Any(reader => reader.Name == key.Group);
         }

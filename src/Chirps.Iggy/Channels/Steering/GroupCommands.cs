@@ -47,7 +47,7 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
 
         // Recorded although it changes nothing here, because a former host may return with an earlier pause.
         await CheckGroupAsync(cancellationToken).ConfigureAwait(false);
-        await SteeringLog.AppendAsync(store, record with { Revision = record.Revision + 1 }, backend.Link.NewMessageId(), cancellationToken).ConfigureAwait(false);
+        await SteeringLog.AppendAsync(store, record with { Revision = record.Revision + 1 }, cancellationToken).ConfigureAwait(false);
     }
 
     public async Task<GroupMove> MoveAsync(DateTimeOffset? time, GroupMoveSettings settings, CancellationToken cancellationToken)

@@ -68,14 +68,14 @@ internal sealed class SteeringLog(ReadServices services)
                 await store.RegisterIfNeededAsync(channel, position.Reader, cancellationToken).ConfigureAwait(false);
             }
 
-            await AppendAsync(store, changed, services.Source.NewMessageId(), cancellationToken).ConfigureAwait(false);
+            await AppendAsync(store, changed, cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>Writes a record. It applies only if its revision is the next one of its group.</summary>
-    public static async Task AppendAsync(IChannelStore store, SteeringRecord record, Guid id, CancellationToken cancellationToken)
+    public static async Task AppendAsync(IChannelStore store, SteeringRecord record, CancellationToken cancellationToken)
     {
-        IggyMessage[] messages = [new(record.ToBytes()) { Id = DurableCodec.IdOf(id) }];
+        IggyMessage[] messages = [new(record.ToBytes()) { Id = DurableCodec.IdOf(store.NewMessageId()) }];
         await store.EnsureAsync(DurableChannels.Steering, ChannelLayout.Of(DurableChannels.Steering, 1, default), cancellationToken).ConfigureAwait(false);
         await store.AppendAsync(DurableChannels.Steering, 0, messages, default, cancellationToken).ConfigureAwait(false);
     }
