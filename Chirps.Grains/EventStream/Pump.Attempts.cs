@@ -146,6 +146,12 @@ internal sealed partial class Pump
             return DurableBackoff.QuickPause(++failing.Rejections);
         }
 
+        if (MayReturn)
+        {
+            // Clients come and go in every rollout, so that uses up no attempts.
+            return DurableBackoff.Doubled(Services.Retry.FirstPause, Services.Retry.LongestPause, failing.Rejections++);
+        }
+
         var choice = Services.Retry.Choose(failure);
         (failing.Attempts, failing.Rejections) = (RetryRule.Next(failing.Attempts), 0);
         failing.Since ??= choice.IsFinal ? null : Services.Time.GetTimestamp();

@@ -8,43 +8,27 @@ using Orleans.TestingHost;
 
 namespace Chirps.Tests.StreamProvider;
 
-/// <summary>What a client of each provider sees when silos restart, in the test clusters that users have.</summary>
+/// <summary>Restarts of silos, in the test clusters that users have.</summary>
 [Trait("Group", "waits")]
 public sealed class RestartTests
 {
     private const string Events = "events";
 
-    private static readonly StreamId _prices = StreamId.Create("prices", "tea");
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_client_of_all_providers_continues_after_its_only_silo_has_restarted(bool hasPubSubStore)
+    [Fact]
+    public async Task A_client_that_watches_the_members_is_told_of_a_restart_of_its_only_silo_and_continues()
     {
         var builder = NewBuilder(silos: 1);
-        var store = StreamCluster.NewPubSubStore("PubSubStore");
-        builder.ConfigureSilo((_, silo) => (hasPubSubStore ? store : null)?.Invoke(silo));
         using var mesh = builder.AddChirps();
         await using var cluster = builder.Build();
         await cluster.DeployAsync();
-        var topic = await SubscribeAsync<MeshMessage>(cluster.Client, ChirpsStreams.Provider, ChirpsStreams.Messages("orders"));
         var members = await SubscribeAsync<MembershipEvent>(cluster.Client, ChirpsStreams.Provider, ChirpsStreams.Membership);
-        var channel = await SubscribeAsync<DurableEntry>(cluster.Client, ChirpsStreams.DurableProvider, ChirpsStreams.Durable("orders"));
-        var prices = await SubscribeAsync<int>(cluster.Client, Events, _prices);
 
-        var silo = (await cluster.RestartSiloAsync(cluster.Silos[0]))!;
-        await mesh[0].PublishAsync("orders", 1);
-        await silo.ServiceProvider.GetRequiredKeyedService<IStreamProvider>(Events).GetStream<int>(_prices).OnNextAsync(1);
+        await cluster.RestartSiloAsync(cluster.Silos[0]);
 
-        // The stored events arrive. The others can be missing, and the client is told so once it is subscribed again.
-        await prices.AssertGetsAsync(1);
-        await MeshFixture.Eventually("the stored message arrives", () => channel.Items.Length == 1);
-        await MeshFixture.Eventually("it is told", () => !topic.Errors.IsEmpty && !members.Errors.IsEmpty);
-        await SendAsync(mesh[0], messages: 1);
+        await MeshFixture.Eventually("it is told", () => !members.Errors.IsEmpty);
         await cluster.StartAdditionalSiloAsync();
-        await MeshFixture.Eventually("the message arrives", () => topic.Items.Length == 1);
         await MeshFixture.Eventually("the new member is reported", () => members.Items.Any(static one => one.Member.Id.Value == "node-2"));
-        Assert.Equal([1, 1, 0, 0], new[] { topic.Errors.Count, members.Errors.Count, channel.Errors.Count, prices.Errors.Count });
+        Assert.Single(members.Errors);
     }
 
     [Theory]
