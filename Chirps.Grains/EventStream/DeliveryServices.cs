@@ -40,6 +40,7 @@ internal sealed class DeliveryServices
         Explicit = new ExplicitSubscriptions(this);
         Classes = new SubscriberClasses(this);
         Older = new OlderSilos(this);
+        Outsiders = new OutsideReaders(this);
         Calls = new SubscriberCalls(this);
     }
 
@@ -92,6 +93,8 @@ internal sealed class DeliveryServices
     public SubscriberClasses Classes { get; }
 
     public OlderSilos Older { get; }
+
+    public OutsideReaders Outsiders { get; }
 
     public SubscriberCalls Calls { get; }
 }

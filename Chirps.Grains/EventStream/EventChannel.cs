@@ -123,6 +123,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
         {
             HandoverTimeout = _handoverTimeout,
             IsStopping = Delivery.LifeCycle.AreServicesEnding,
+            OnKeptOut = Delivery.Outsiders.Follow,
             OpenPartition = (partition, next) => new EventReader(Delivery, partition, next),
         });
     }

@@ -1,4 +1,5 @@
 using Chirps.Grains.EventStream;
+using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
 using Orleans.Providers.Streams.Common;
 
@@ -32,6 +33,37 @@ public sealed class BlueGreenTests
         await Task.WhenAll(streams.Select(stream => blue.Ledger.Of($"old {stream}")).Concat(clients).Select(static inbox => inbox.AssertGetsAsync(1, 2, 3)));
         await Task.WhenAll(streams.Select(stream => blue.Ledger.Of($"new {stream}").AssertGetsAsync(3)));
         Assert.All(streams, stream => Assert.Equal([[1, 2], [1, 2], []], new[] { green.Ledger.Of(stream).Items, green.Ledger.Of($"new {stream}").Items, green.Ledger.Of($"old {stream}").Items }));
+    }
+
+    /// <summary>The nodes of both meshes have the same names.</summary>
+    [Fact]
+    [Expects(LogEvent.DurableHeldUp)]
+    public async Task A_cluster_in_another_mesh_takes_no_events_and_says_so_until_the_first_one_has_stopped()
+    {
+        await using var server = await ServerKit.StartAsync();
+        await using var blue = new StreamCluster { Silos = 1, ServerUrl = server.Url };
+        await using var green = new StreamCluster { Silos = 2, ServerUrl = server.Url };
+        StreamId[] streams = [.. Enumerable.Range(1, 16).Select(static number => StreamId.Create("prices", $"{number}"))];
+        await blue.InitializeAsync();
+        await Task.WhenAll(streams.Select(stream => blue.Orleans.Client.GetGrain<IPrompted>($"{stream}").Subscribe(stream)));
+        await blue.DrainAsync();
+        await green.InitializeAsync();
+        await Task.WhenAll(streams.Select(stream => green.Orleans.Client.GetGrain<IPrompted>($"{stream}").Subscribe(stream)));
+        var client = await green.SubscribeAsync<int>(streams[0]);
+        Inbox<int>[] late = [client, .. streams.Select(stream => green.Ledger.Of($"{stream}"))];
+
+        await MeshFixture.Eventually("its subscribers are told", () => late.All(static inbox => !inbox.Errors.IsEmpty));
+        await Task.WhenAll(streams.Select(stream => blue.PublishAsync(stream, 1)));
+
+        await Task.WhenAll(streams.Select(stream => blue.Ledger.Of($"{stream}").AssertGetsAsync(1)));
+        Assert.Contains("Chirps:Mesh:Seeds", green.Channels.Status.Problem, StringComparison.Ordinal);
+        Assert.Null(blue.Channels.Status.Problem);
+        await blue.DrainAsync();
+        await blue.StopAsync();
+        await MeshFixture.Eventually("it reads", () => green.Channels.Status.Problem is null);
+        await Task.WhenAll(streams.Select(stream => green.PublishAsync(stream, 2)));
+        await Task.WhenAll(late.Select(static inbox => inbox.AssertGetsAsync(2)));
+        Assert.All(late, static inbox => Assert.Single(inbox.Errors));
     }
 
     [Fact]

@@ -49,7 +49,7 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
 
         var runs = services.Explicit.Runs;
         var record = state.ToRecord(runs.Own, runs.Run) with { After = after ?? default, IsRenewed = isRenewed, IsInOwnStore = services.Explicit.HasOwnStore };
-        var replaced = Replaced(record, runs);
+        var replaced = await ReplacedAsync(record, runs);
         var former = Registry.Records.Find(record.Stream, record.Id) as ExplicitRecord ?? (start is null ? runs.Applying(replaced).FirstOrDefault() : null);
         if (former is not null && !isRenewed)
         {
@@ -81,7 +81,7 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
         var (ended, runs) = (new EndedRecord(stream.ToString(), id), services.Explicit.Runs);
 
         // Otherwise, those that this one hides would apply again.
-        var hidden = Registry.Records.Find(ended.Stream, id) is ExplicitRecord record ? Replaced(record, runs).Except(runs.Applying(services.Explicit.Stored(stream))) : [];
+        var hidden = Registry.Records.Find(ended.Stream, id) is ExplicitRecord record ? (await ReplacedAsync(record, runs)).Except(runs.Applying(services.Explicit.Stored(stream))) : [];
         await WaitAsync(stream, isWrite: true, stop => Registry.WriteAsync([.. hidden.Select(static one => one.End()), ended], stop));
         await services.Older.MirrorAsync(ended.Stream);
         await adapter.AnnounceAsync(stream, id, null);
@@ -123,9 +123,13 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
         => records.Where(one => consumer.IsDefault || one.Grain() == consumer).Select(one => new StreamSubscription(one.Id, services.Provider, one.StreamId(), one.Grain()));
 
     /// <summary>Returns the inherited subscriptions that a grain makes again with a record.</summary>
-    private ExplicitRecord[] Replaced(ExplicitRecord record, ClusterRuns runs) => Array.FindAll(
-        services.Explicit.Stored(record.StreamId()),
-        one => one.Id != record.Id && services.Explicit.LogDecides(one) && runs.IsInherited(one) && ClusterRuns.PurposeOf(one) == ClusterRuns.PurposeOf(record));
+    private async ValueTask<ExplicitRecord[]> ReplacedAsync(ExplicitRecord record, ClusterRuns runs)
+    {
+        var inherited = Array.FindAll(
+            services.Explicit.Stored(record.StreamId()),
+            one => one.Id != record.Id && services.Explicit.LogDecides(one) && runs.IsInherited(one) && ClusterRuns.PurposeOf(one) == ClusterRuns.PurposeOf(record));
+        return inherited.Length > 0 && await services.Outsiders.ExistAsync() ? [] : inherited;
+    }
 
     /// <summary>Returns the newest message in the partition of a stream: zeros if there is none, and <see langword="null"/> if it is damaged.</summary>
     private async Task<(long Sequence, long Ticks)?> FindEndAsync(StreamId stream, CancellationToken cancellationToken)

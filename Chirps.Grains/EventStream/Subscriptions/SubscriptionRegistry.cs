@@ -73,6 +73,7 @@ internal sealed class SubscriptionRegistry
             await SyncAsync(stopping);
             await _services.Classes.RecordAsync(stopping);
             _services.Older.Feed(began);
+            await _services.Outsiders.TellSubscribersAsync(stopping);
             await SweepAsync(stopping);
             await _services.Reading.PauseAsync(_period, [], stopping);
             stopping.ThrowIfCancellationRequested();
@@ -106,16 +107,20 @@ internal sealed class SubscriptionRegistry
     }
 
     /// <summary>Ends the records that no longer apply. A cluster may only be cut off, so they must be found twice.</summary>
-    private Task SweepAsync(CancellationToken stopping)
+    private async Task SweepAsync(CancellationToken stopping)
     {
         if (!_services.Peers.IsFirst || (_sweptAt is { } last && _services.Time.GetElapsedTime(last) < _sweepPeriod))
         {
-            return Task.CompletedTask;
+            return;
         }
 
         var (runs, before, oldest) = (_services.Explicit.Runs, _unused, (_services.Time.GetUtcNow() - _positionRetention).UtcTicks);
         (_sweptAt, _unused) = (_services.Time.GetTimestamp(), [.. Records.All().Where(IsUnused)]);
-        return WriteAsync([.. _unused.Intersect(before).Select(static record => record.End())], stopping);
+        SubscriptionRecord[] ends = [.. _unused.Intersect(before).Select(static record => record.End())];
+        if (ends.Length > 0 && !await _services.Outsiders.ExistAsync())
+        {
+            await WriteAsync(ends, stopping);
+        }
 
         bool IsUnused(SubscriptionRecord record) => record switch
         {

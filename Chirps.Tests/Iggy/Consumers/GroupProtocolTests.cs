@@ -94,6 +94,36 @@ public sealed class GroupProtocolTests
     });
 
     [Fact]
+    public void Of_two_meshes_that_start_at_once_only_one_reads_and_the_other_one_takes_over_from_it() => Assert.All(Enumerable.Range(1, 100), static seed =>
+    {
+        var world = new GroupSimulation(seed);
+        var meshes = Enumerable.Range(0, 4).Select(number => (Mesh: number % 2, Process: world.Start(mesh: $"mesh{number % 2}"))).ToLookup(static one => one.Mesh, static one => one.Process);
+
+        world.Run(10_000, () => meshes.All(Reads));
+
+        var first = Assert.Single(meshes, Reads);
+        Assert.True(world.IsServed);
+        world.Processes.RemoveAll(first.Contains);
+        Assert.InRange(world.Run(10_000, () => world.IsServed), 1, GroupSimulation.Timeout + 1000);
+
+        static bool Reads(IEnumerable<GroupSimulation.Process> mesh) => mesh.Any(static process => process.Member.Grants.Count > 0);
+    });
+
+    [Fact]
+    public void A_member_that_has_read_does_not_yield_to_another_mesh()
+    {
+        var world = new GroupSimulation(seed: 1);
+        var blue = world.Start(mesh: "blue");
+        world.Run(2000);
+        var green = world.Start(mesh: "green");
+
+        blue.FrozenUntil = world.Now + 10_000;
+        world.Run(15_000);
+
+        Assert.Equal([2, 3], new[] { blue, green }.Select(process => process.Active(world.Now).Count()).Order());
+    }
+
+    [Fact]
     public void No_partition_changes_its_owner_when_the_server_was_away() => EachSeed(30, world =>
     {
         var before = Grants(world);

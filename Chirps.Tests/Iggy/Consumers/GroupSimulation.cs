@@ -37,9 +37,12 @@ internal sealed class GroupSimulation(int seed)
     /// <summary>Whether each partition is worked on.</summary>
     public bool IsServed => Processes.SelectMany(process => process.Active(Now)).Count() == Partitions;
 
-    public Process Start(long timeout = Timeout)
+    /// <param name="timeout">The timeout of its session.</param>
+    /// <param name="mesh">If set, it joins only members of that mesh.</param>
+    public Process Start(long timeout = Timeout, string? mesh = null)
     {
-        var member = new LocalMember("jobs", "workers", $"member-{++_names}") { Partitions = Partitions };
+        var member = new LocalMember("jobs", "workers", $"{mesh ?? "member"}-{++_names}") { Partitions = Partitions, IsKeptOut = mesh is not null };
+        member.MayJoin = mesh is null ? null : first => first.StartsWith(mesh, StringComparison.Ordinal);
         var protocol = new GroupParticipant(timeout, () => $"{_random.Next():x}-{++_names}") { IsBlocked = session => session == BlockedSession };
         var process = new Process(protocol, member, _random.Next(1_000_000));
         process.Protocol.Add(member);

@@ -135,6 +135,7 @@ internal static class LogEvent
     public const int PendingMessagesLate = 3302;
     public const int MarkNotChecked = 3305;
     public const int GroupStartNotStored = 3306;
+    public const int GroupMembersOutside = 3308;
     public const int StreamSubscriberTooSlow = 4010;
     public const int StreamMessageGivenUp = 4011;
     public const int StreamsNotDrained = 4012;

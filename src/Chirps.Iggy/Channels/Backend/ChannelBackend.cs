@@ -90,6 +90,8 @@ internal sealed class ChannelBackend(
 
     internal MemberId Self => node.Self;
 
+    internal MembershipView Membership => node.Membership;
+
     /// <summary>Whether the mesh may have a live node of version 0.3 or older.</summary>
     internal bool HasOlderNodes => node.HasOlderNodes();
 

@@ -49,7 +49,7 @@ public sealed partial class ChannelFeed
         if (_member is null)
         {
             _joinedAt = _services.Now;
-            _member = new GroupMember(_services, _channel, group, _services.Backend()?.Self.ToString() ?? "", HasOlderMembersAsync, ShareAsync) { CreatesChannel = false };
+            _member = new GroupMember(_services, _channel, group, HasOlderMembersAsync, ShareAsync) { CreatesChannel = false };
             _member.Start();
         }
         else if (_member.Partitions == 0)

@@ -30,6 +30,11 @@ internal sealed record ConsumerSettings(
     /// <summary>Returns whether the host stops, and so the consumer.</summary>
     public Func<bool> IsStopping { get; init; } = static () => false;
 
+    /// <summary>
+    /// If set, the member does not join a group whose first member is outside its mesh. Gets the names of the nodes that keep it out, or <see langword="null"/> once it has joined.
+    /// </summary>
+    public Action<string?>? OnKeptOut { get; init; }
+
     /// <summary>Replaces <see cref="Handle"/>. Gets a partition and the offset of the first message that its handler previews.</summary>
     public Func<int, ulong, IPartitionHandler>? OpenPartition { get; init; }
 }

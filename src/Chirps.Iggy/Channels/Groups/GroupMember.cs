@@ -13,13 +13,15 @@ namespace Chirps.Channels.Groups;
 /// <summary>A member of a group, for <c>Consume</c> and for streams. It joins the group, and runs a function for each partition that it is granted. Thread-safe.</summary>
 internal sealed partial class GroupMember : IAsyncDisposable
 {
+    public const string OutsideRemedy = "Give all nodes the same Chirps:Mesh:Seeds and Chirps:Mesh:Cluster. Separate applications need their own ServiceId, groups or store";
+
     /// <summary>Within this time, a member notices a pause that no node has announced: its next check, with a list that may be 2 s old.</summary>
     public static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(13);
 
     /// <summary>How often to check whether operators have added partitions or created the channel again.</summary>
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>The same while the channel cannot be found, or members of an older version have the partitions.</summary>
+    /// <summary>The same while the channel cannot be found, or others keep this member out.</summary>
     private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly ReadServices _services;
@@ -31,20 +33,22 @@ internal sealed partial class GroupMember : IAsyncDisposable
     private readonly ChangeSignal _channelChanged = new();
     private readonly CancellationTokenSource _leaving = new();
     private readonly Dictionary<Grant, PartitionClaim> _claims = []; // used only by FollowGrantsAsync
+    private readonly OutsideWatch _outside = new();
     private Task _running = Task.CompletedTask;
     private volatile int _partitions;
     private bool _hasRegistered;
     private bool _isPaused;
     private string? _ignoringPause;
+    private string _outsiders = "";
+    private long _joinAt = long.MinValue;
 
     /// <param name="services">The services of the readers.</param>
     /// <param name="channel">The channel.</param>
     /// <param name="group">The group.</param>
-    /// <param name="node">The name of this node, which is shown to operators.</param>
     /// <param name="hasOlderMembers">Returns whether the group has members of version 0.3, which do not use the group log.</param>
     /// <param name="work">Works on a partition until the claim is revoked, and then releases it.</param>
-    public GroupMember(ReadServices services, string channel, string group, string node, Func<CancellationToken, Task<bool>> hasOlderMembers, Func<PartitionClaim, Task> work)
-        : this(services, new LocalMember(channel, group, GroupMemberId.New(node)), work) => _hasOlderMembers = hasOlderMembers;
+    public GroupMember(ReadServices services, string channel, string group, Func<CancellationToken, Task<bool>> hasOlderMembers, Func<PartitionClaim, Task> work)
+        : this(services, new LocalMember(channel, group, GroupMemberId.New(services.Backend()?.Membership.Self)), work) => _hasOlderMembers = hasOlderMembers;
 
     private GroupMember(ReadServices services, LocalMember member, Func<PartitionClaim, Task> work)
     {
@@ -54,6 +58,9 @@ internal sealed partial class GroupMember : IAsyncDisposable
 
     /// <summary>Called with the nodes that get no partition and the number of partitions, if this member is among them.</summary>
     public Action<string, int>? OnIdle { get; init; }
+
+    /// <inheritdoc cref="ConsumerSettings.OnKeptOut"/>
+    public Action<string?>? OnKeptOut { get; init; }
 
     /// <summary>Returns the message of a partition that has run for the longest time.</summary>
     public Func<int, RunningMessage?>? OldestRunning { get; init; }
@@ -85,6 +92,12 @@ internal sealed partial class GroupMember : IAsyncDisposable
 
     public void Start()
     {
+        if (OnKeptOut is not null && _services.Backend() is { } backend)
+        {
+            // A dead node counts too: it has crashed, or the mesh is split.
+            _session.Change(() => (_member.IsKeptOut, _member.MayJoin) = (true, first => GroupMemberId.NodeIn(backend.Membership, first) is not null));
+        }
+
         _services.Members[this] = true;
         _running = Task.WhenAll(Task.Run(() => _services.GuardAsync("Watching the channel of a group", WatchChannelAsync, _leaving.Token)), StartFollowing());
     }
@@ -178,6 +191,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
     private async Task WatchChannelAsync()
     {
         using var problem = _services.Health.Track(ProblemKind.Channel, _member.Channel);
+        using var keptOut = _services.Health.Track(ProblemKind.KeptOut, _member.Channel);
         (StoreConnection? Connection, ulong? Created, int? Partitions)? known = null;
         ChannelSummary? knownSteering = null;
         var isWaiting = false;
@@ -210,13 +224,19 @@ internal sealed partial class GroupMember : IAsyncDisposable
                     LogWaiting(_services.Log, _member.Group, _member.Channel);
                 }
 
-                isMember = !isWaiting;
-                var wanted = isMember && !_isPaused ? Math.Min(_partitions, GroupState.PartitionsMax) : 0;
+                var wanted = !isWaiting && !_isPaused && _services.Now >= _joinAt ? Math.Min(_partitions, GroupState.PartitionsMax) : 0;
                 if (_session.Read(_ => _member.Partitions) != wanted)
                 {
                     _session.Change(() => _member.Partitions = wanted);
                 }
 
+                var isAdmitted = _session.Read(_ => _member.MayJoin is null);
+                if (wanted > 0)
+                {
+                    ReportOutsiders(keptOut, isAdmitted);
+                }
+
+                isMember = !isWaiting && isAdmitted;
                 problem.Clear();
             }
             catch (Exception exception)
@@ -267,6 +287,9 @@ internal sealed partial class GroupMember : IAsyncDisposable
         else if (wasPaused && !_isPaused)
         {
             LogResumed(_services.Log, _member.Group, _member.Channel);
+
+            // The members that have kept this one out may notice the end of the pause later.
+            _joinAt = _outsiders.Length > 0 && _session.Read(_ => _member.IsKeptOut) ? _services.Now + (long)NoticeTime.TotalMilliseconds : long.MinValue;
         }
     }
 
@@ -279,6 +302,35 @@ internal sealed partial class GroupMember : IAsyncDisposable
             LogPauseIgnored(_services.Log, _member.Group, _member.Channel, GroupMemberId.NodeOf(_ignoringPause));
         }
     }
+
+    private void ReportOutsiders(DurableProblem keptOut, bool isAdmitted)
+    {
+        if (_services.Backend()?.Membership is not { } mesh)
+        {
+            return;
+        }
+
+        var reported = _outsiders;
+        _outsiders = _session.Read(participant => _outside.Find(_services.Now, participant.State, _member, mesh));
+        if (isAdmitted)
+        {
+            keptOut.Clear();
+            OnKeptOut?.Invoke(null);
+        }
+        else if (_outsiders.Length > 0)
+        {
+            keptOut.Report($"{_outsiders} read it from another mesh, and take this cluster's events until they have stopped. {OutsideRemedy}");
+            OnKeptOut?.Invoke(_outsiders);
+        }
+
+        if (isAdmitted && _outsiders.Length > 0 && _outsiders != reported)
+        {
+            LogOutsiders(_services.Log, _member.Group, _member.Channel, _outsiders);
+        }
+    }
+
+    [LoggerMessage(3308, LogLevel.Warning, "Group {Group} of channel {Channel} has members on {Nodes}, which are not in this mesh, and take a share of its messages")]
+    private static partial void LogOutsiders(ILogger logger, string group, string channel, string nodes);
 
     [LoggerMessage(3285, LogLevel.Warning, "Group {Group} of channel {Channel} is paused, but its member on {Node} has an older version, and handles its messages")]
     private static partial void LogPauseIgnored(ILogger logger, string group, string channel, string node);

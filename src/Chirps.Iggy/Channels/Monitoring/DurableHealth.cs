@@ -18,6 +18,7 @@ internal enum ProblemKind
     NoSuccess,
     Subscriptions,
     AbsentClass,
+    KeptOut,
 }
 
 /// <summary>The current problems of all readers. The status, the health check and a metric show them. Each is logged once, however many readers have it. Thread-safe.</summary>
@@ -81,6 +82,7 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
             ProblemKind.DeadLetter => $"a dead letter of {channel} cannot be stored, and later messages wait for it",
             ProblemKind.Subscriptions => $"the subscriptions of channel {channel} cannot be read or stored, and its events wait for them",
             ProblemKind.AbsentClass => $"no silo has {channel}",
+            ProblemKind.KeptOut => $"this node does not read channel {channel}",
             ProblemKind.Outbox => "the outbox does not move",
             ProblemKind.NoPlace or ProblemKind.NoSuccess => $"{channel} stands still",
             _ => $"a handler of partition {partition} of channel {channel} does not end although its token is canceled",

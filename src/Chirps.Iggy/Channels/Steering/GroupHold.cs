@@ -24,7 +24,7 @@ internal sealed class GroupHold : IAsyncDisposable
     public GroupHold(ChannelBackend backend, string channel, string group, int partitions)
     {
         (_services, _partitions) = (backend.Reading, partitions);
-        _member = GroupMember.StartHolding(_services, new LocalMember(channel, group, GroupMemberId.OfHold(backend.Self.ToString())) { Partitions = partitions }, HoldAsync);
+        _member = GroupMember.StartHolding(_services, new LocalMember(channel, group, GroupMemberId.OfHold(backend.Membership.Self)) { Partitions = partitions }, HoldAsync);
     }
 
     /// <summary>The claims, once <see cref="WaitAsync"/> has succeeded.</summary>

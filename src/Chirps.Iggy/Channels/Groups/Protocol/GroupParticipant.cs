@@ -326,6 +326,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
 
         foreach (var member in _members)
         {
+            Admit(member);
             foreach (var (partition, _) in member.Declined.Where(declined => declined.Value <= now).ToArray())
             {
                 member.Declined.Remove(partition);
@@ -355,6 +356,21 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
 
         // An entry that is still on its way could make the member join or claim again.
         Version += _members.RemoveAll(member => member is { IsLeaving: true, Grants.Count: 0 } && _unconfirmed.Count == 0 && JoinedAs(member) is null);
+    }
+
+    /// <summary>Asks before the join, and again after it, because another member may have joined just before. The state is current once the session is open, unless a reset has emptied it.</summary>
+    private void Admit(LocalMember member)
+    {
+        if (member is not { MayJoin: { } mayJoin, Partitions: > 0 } || !_isOpen || State is not { GrantsClaims: true } state)
+        {
+            return;
+        }
+
+        member.IsKeptOut = state.MembersOf(member.Channel, member.Group) is [var first, ..] && first.Id != member.Id && !mayJoin(first.Id);
+        if (!member.IsKeptOut && JoinedAs(member) is not null)
+        {
+            member.MayJoin = null;
+        }
     }
 
     private static void Assign(LocalMember member, IReadOnlyList<MemberRecord> members)

@@ -30,7 +30,13 @@ internal sealed class LocalMember(string channel, string group, string id)
     /// <summary>The members of the group that get no partition because there are too few.</summary>
     public string[] Idle { get; set; } = [];
 
-    public bool WantsPartitions => Partitions > 0 && !IsLeaving;
+    /// <summary>Until it is admitted, returns whether it may join the member that is first in the group. It is <see langword="null"/> afterwards, or if it may join any.</summary>
+    public Func<string, bool>? MayJoin { get; set; }
+
+    /// <summary>Whether <see cref="MayJoin"/> has refused, or has not been asked yet.</summary>
+    public bool IsKeptOut { get; set; }
+
+    public bool WantsPartitions => Partitions > 0 && !IsLeaving && !IsKeptOut;
 }
 
 /// <summary>The ownership of a partition in one epoch. Not thread-safe.</summary>
