@@ -1,5 +1,5 @@
 using Chirps.Channels.Crashes;
-using Chirps.Channels.Groups;
+using Chirps.Channels.Retries;
 using Chirps.Grains.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
 

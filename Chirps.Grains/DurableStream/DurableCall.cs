@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Chirps.Channels.Groups;
+using Chirps.Channels.Retries;
 using Chirps.Grains.Delivery;
 using Chirps.Iggy.Channels;
 using Orleans.Streams;

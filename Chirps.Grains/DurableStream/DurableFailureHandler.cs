@@ -1,5 +1,6 @@
 using Chirps.Channels.DeadLetters;
 using Chirps.Channels.Publishing;
+using Chirps.Channels.Retries;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
@@ -33,7 +34,7 @@ internal sealed partial class DurableFailureHandler(
             return;
         }
 
-        if (!call.IsWithdrawn && lifeCycle?.AreServicesEnding() == true)
+        if (!call.IsWithdrawn && Verdict.Last(lifeCycle?.AreServicesEnding() == true).Kind == VerdictKind.Leave)
         {
             call.IsRepeated = true;
             await Task.Delay(_pauseInStop);

@@ -60,26 +60,26 @@ internal sealed partial class ActiveStream
 
     private void Apply(Subscription[] found)
     {
-        var former = _pumps.Where(static pump => !pump.IsRemoved).ToDictionary(static pump => pump.Subscription.Lineage);
-        var pumps = new List<Pump>();
+        var former = _seats.Where(static seat => !seat.IsRemoved).ToDictionary(static seat => seat.Subscription.Lineage);
+        var seats = new List<Seat>();
         foreach (var subscription in found.DistinctBy(static one => one.Lineage))
         {
-            var isNew = !former.Remove(subscription.Lineage, out var pump);
-            pumps.Add(pump ??= new Pump(this, subscription));
-            pump.Subscription = subscription;
+            var isNew = !former.Remove(subscription.Lineage, out var seat);
+            seats.Add(seat ??= new Seat(this, subscription));
+            seat.Subscription = subscription;
             if (isNew && _head is { IsOpen: true })
             {
-                Join(pump);
+                Join(seat);
             }
         }
 
-        foreach (var ended in _pumps.Except(pumps))
+        foreach (var ended in _seats.Except(seats))
         {
             ended.IsRemoved = true;
             Set(ended, PumpState.Passed);
         }
 
-        _pumps = [.. pumps];
-        _succession = Succession.Of(_pumps);
+        _seats = [.. seats];
+        _succession = Succession.Of(_seats);
     }
 }

@@ -12,9 +12,9 @@ internal sealed partial class ActiveStream
     private SubscriptionSet Records => Services.Registry.Records;
 
     /// <summary>Returns where a former owner has left a subscription.</summary>
-    public PumpPlace? Load(Pump pump)
+    public PumpPlace? Load(Seat seat)
     {
-        if (Records.Find(id.ToString(), IdOf(pump)) is not PositionRecord stored)
+        if (Records.Find(id.ToString(), IdOf(seat)) is not PositionRecord stored)
         {
             return null;
         }
@@ -24,22 +24,22 @@ internal sealed partial class ActiveStream
     }
 
     /// <summary>Records the progress of a rewind, which is stored later.</summary>
-    public void Note(Pump pump, PumpPlace? place)
+    public void Note(Seat seat, PumpPlace? place)
     {
         lock (_gate)
         {
-            pump.Place = place ?? pump.Place;
+            seat.Place = place ?? seat.Place;
         }
     }
 
     /// <summary>Stores a place at once.</summary>
-    public Task StoreAsync(Pump pump, PumpPlace place, CancellationToken cancellationToken)
+    public Task StoreAsync(Seat seat, PumpPlace place, CancellationToken cancellationToken)
     {
         PositionRecord? change;
         lock (_gate)
         {
-            pump.Place = place;
-            change = ChangeOf(pump, id.ToString(), isForced: true);
+            seat.Place = place;
+            change = ChangeOf(seat, id.ToString(), isForced: true);
         }
 
         reader.Places.Watch(this);
@@ -53,22 +53,22 @@ internal sealed partial class ActiveStream
         var stream = id.ToString();
         lock (_gate)
         {
-            var (apart, stored) = (Array.FindAll(_pumps, pump => pump.Place?.Until >= _groupNext), Records.Of<PositionRecord>(stream));
+            var (apart, stored) = (Array.FindAll(_seats, seat => seat.Place?.Until >= _groupNext), Records.Of<PositionRecord>(stream));
 
             // An end wins over its own version, and not over a later place.
             var ends = stored.Where(record => record.Until < _groupNext).Select(static record => record.End() with { Version = record.Version });
-            changes.AddRange(apart.Select(pump => ChangeOf(pump, stream, isForced: false)).OfType<SubscriptionRecord>().UnionBy(ends, static record => record.Id));
+            changes.AddRange(apart.Select(seat => ChangeOf(seat, stream, isForced: false)).OfType<SubscriptionRecord>().UnionBy(ends, static record => record.Id));
             return apart.Length > 0 || stored.Length > 0 || _head is { IsStalled: true };
         }
     }
 
-    private static Guid IdOf(Pump pump) => DerivedId.Of($"rewind {pump.Subscription.Lineage.Origin}");
+    private static Guid IdOf(Seat seat) => DerivedId.Of($"rewind {seat.Subscription.Lineage.Origin}");
 
     /// <summary>It sets the version, so that the order of the writes does not matter.</summary>
-    private PositionRecord? ChangeOf(Pump pump, string stream, bool isForced)
+    private PositionRecord? ChangeOf(Seat seat, string stream, bool isForced)
     {
-        var (next, until) = pump.Place!.Value;
-        var wanted = new PositionRecord(stream, IdOf(pump), next.Sequence, next.Index, until);
+        var (next, until) = seat.Place!.Value;
+        var wanted = new PositionRecord(stream, IdOf(seat), next.Sequence, next.Index, until);
         var stored = Records.Find(stream, wanted.Id);
         _version = Math.Max(Services.Time.GetUtcNow().UtcTicks, Math.Max(_version, stored?.Version ?? 0) + 1);
         return isForced || stored is null || stored with { Version = 0 } != wanted ? wanted with { Version = _version } : null;

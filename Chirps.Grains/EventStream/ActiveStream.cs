@@ -13,7 +13,7 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
     private static readonly TimeSpan _deferTime = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _gate = new();
-    private Pump[] _pumps = [];
+    private Seat[] _seats = [];
     private Succession? _succession;
     private HeadMessage? _head;
     private string? _key; // set while the reader wakes this stream
@@ -24,7 +24,7 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
 
     public StreamId Id => id;
 
-    public bool IsBusy => _head is not null || _lookup is { IsCompleted: false } || Array.Exists(_pumps, static pump => pump.IsRunning);
+    public bool IsBusy => _head is not null || _lookup is { IsCompleted: false } || Array.Exists(_seats, static seat => seat.IsRunning);
 
     /// <inheritdoc cref="Chirps.Channels.Groups.IPartitionHandler.HandleAsync"/>
     public async ValueTask<Task?> DeliverAsync(StreamMessage message, CancellationToken cancellationToken)
@@ -38,64 +38,82 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
             return Task.CompletedTask;
         }
 
-        var head = Begin(new HeadMessage(message, cancellationToken));
-        await (_pumps is [{ IsClient: false }] ? head.Settled : SettleAsync(head));
+        var head = Begin(new HeadMessage(message, reader, cancellationToken));
+        await (_seats is [{ IsClient: false }] ? head.Settled : SettleAsync(head));
         if (TryEnd(head) is not { } passed)
         {
             return null;
         }
 
         await passed.WaitAsync(_deferTime, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return TryEnd(head);
+        lock (_gate)
+        {
+            var resumed = TryEnd(head);
+            if (resumed is not null)
+            {
+                head.Defer();
+            }
+
+            return resumed;
+        }
     }
 
     /// <summary>Starts the pumps that have work, without running them on this thread.</summary>
-    public void Wake() => Wake(_pumps);
+    public void Wake() => Wake(_seats);
 
-    /// <summary>Returns the head and the offset at which a pump continues. Without a head, the pump has no work, and must end.</summary>
-    public (HeadMessage? Head, ulong Offset) WorkOf(Pump pump)
+    /// <summary>Returns where a pump continues; <see langword="null"/> if it has no work, and must end.</summary>
+    public PumpWork? WorkOf(Seat seat)
     {
         lock (_gate)
         {
-            pump.IsRunning = HasWork(pump) && !_head!.Token.IsCancellationRequested;
-            if (!pump.IsRunning && pump.State != PumpState.Passed)
+            seat.IsRunning = HasWork(seat) && !_head!.Token.IsCancellationRequested;
+            if (!seat.IsRunning && seat.State != PumpState.Passed)
             {
-                _head!.IsInterrupted |= !pump.IsRemoved;
-                Set(pump, PumpState.Passed);
+                _head!.IsInterrupted |= !seat.IsRemoved;
+                Set(seat, PumpState.Passed);
             }
 
-            return (pump.IsRunning ? _head : null, pump.Owed);
+            return seat.IsRunning ? _head!.Lend(seat.Owed) : null;
         }
     }
 
     /// <summary>Records that a subscription is owed nothing before an offset.</summary>
-    public void Pass(Pump pump, ulong offset, PumpPlace? place = null)
+    public void Pass(Seat seat, ulong offset, PumpPlace? place = null)
     {
         lock (_gate)
         {
-            (pump.Owed, pump.IsWaiting, pump.Place) = (Math.Max(pump.Owed, offset), false, place ?? pump.Place);
+            (seat.Owed, seat.IsWaiting, seat.Place) = (Math.Max(seat.Owed, offset), false, place ?? seat.Place);
             if (offset > _head?.Message.Offset)
             {
-                Set(pump, PumpState.Passed);
+                Set(seat, PumpState.Passed);
             }
         }
 
         if (_succession is { } succession)
         {
-            Wake(succession.After(pump));
+            Wake(succession.After(seat));
         }
     }
 
     /// <summary>Records that a pump may need a long time for its message.</summary>
-    public void Wait(Pump pump)
+    public void Wait(Seat seat)
     {
         lock (_gate)
         {
-            pump.IsWaiting = true;
-            if (pump.State == PumpState.Working)
+            seat.IsWaiting = true;
+            if (seat.State == PumpState.Working)
             {
-                Set(pump, PumpState.Waiting);
+                Set(seat, PumpState.Waiting);
             }
+        }
+    }
+
+    /// <summary>Records that a subscription has ended, before the lookup finds that.</summary>
+    public void Remove(Seat seat)
+    {
+        lock (_gate)
+        {
+            seat.IsRemoved = true;
         }
     }
 
@@ -106,21 +124,21 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
         {
             // Counted as one more pump, so that it does not complete while they join.
             (_head = head).Count(PumpState.Passed, PumpState.Working);
-            foreach (var pump in _pumps)
+            foreach (var seat in _seats)
             {
-                isAhead |= pump.Owed > head.Message.Offset;
-                Join(pump);
+                isAhead |= seat.Owed > head.Message.Offset;
+                Join(seat);
             }
 
             head.Count(PumpState.Working, PumpState.Passed);
             isAhead &= head.IsOpen;
         }
 
-        foreach (var pump in _pumps)
+        foreach (var seat in _seats)
         {
-            if (TryStart(pump))
+            if (TryStart(seat))
             {
-                _ = pump.RunAsync();
+                _ = seat.Pump.RunAsync();
             }
         }
 
@@ -133,12 +151,12 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
     }
 
     /// <summary>The group has found no message of this stream between the former head and this one.</summary>
-    private void Join(Pump pump)
+    private void Join(Seat seat)
     {
-        if (pump.Owed <= _head!.Message.Offset && !pump.IsRemoved)
+        if (seat.Owed <= _head!.Message.Offset && !seat.IsRemoved)
         {
-            pump.Owed = _head.Message.Offset;
-            Set(pump, pump.IsWaiting ? PumpState.Waiting : PumpState.Working);
+            seat.Owed = _head.Message.Offset;
+            Set(seat, seat.IsWaiting ? PumpState.Waiting : PumpState.Working);
         }
     }
 
@@ -149,7 +167,7 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
         {
             Stall();
             await head.Settled.WaitAsync(_clientTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            Array.ForEach(Array.FindAll(_pumps, static pump => pump is { IsClient: true, State: PumpState.Working }), Wait);
+            Array.ForEach(Array.FindAll(_seats, static seat => seat is { IsClient: true, State: PumpState.Working }), Wait);
         }
 
         await head.Settled;
@@ -190,38 +208,38 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
         }
     }
 
-    private void Wake(IEnumerable<Pump> pumps)
+    private void Wake(IEnumerable<Seat> seats)
     {
-        foreach (var pump in pumps.Where(TryStart))
+        foreach (var seat in seats.Where(TryStart))
         {
-            _ = Task.Run(pump.RunAsync);
+            _ = Task.Run(seat.Pump.RunAsync);
         }
     }
 
-    private bool TryStart(Pump pump)
+    private bool TryStart(Seat seat)
     {
         lock (_gate)
         {
-            var starts = !pump.IsRunning && HasWork(pump);
-            pump.IsRunning |= starts;
+            var starts = !seat.IsRunning && HasWork(seat);
+            seat.IsRunning |= starts;
             return starts;
         }
     }
 
-    private bool HasWork(Pump pump)
+    private bool HasWork(Seat seat)
     {
-        if (_head is not { } head || pump.IsRemoved)
+        if (_head is not { } head || seat.IsRemoved)
         {
             return false;
         }
 
-        var mayReadAhead = head.IsStalled && pump.Owed > head.Message.Offset && pump.Owed < History.Keys.End && pump.Owed != pump.GapAt;
-        return pump.Owed == head.Message.Offset || (mayReadAhead && _succession?.MustWait(pump, head.Message) != true);
+        var mayReadAhead = head.IsStalled && seat.Owed > head.Message.Offset && seat.Owed < History.Keys.End && seat.Owed != seat.Pump.GapAt;
+        return seat.Owed == head.Message.Offset || (mayReadAhead && _succession?.MustWait(seat, head.Message) != true);
     }
 
-    private void Set(Pump pump, PumpState state)
+    private void Set(Seat seat, PumpState state)
     {
-        _head?.Count(pump.State, state);
-        pump.State = state;
+        _head?.Count(seat.State, state);
+        seat.State = state;
     }
 }

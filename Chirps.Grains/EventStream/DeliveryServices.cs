@@ -33,8 +33,6 @@ internal sealed class DeliveryServices
         Failures = silo.GetRequiredService<Mesh>().FailuresOf(channel, DurableChannels.ProviderGroup);
         Log = silo.GetRequiredService<RepeatedWarnings>().CreateLogger<EventReader>();
         Table = silo.GetRequiredService<TableCopy>();
-        var hasLimit = Options.Retry?.HasLimit ?? (retry.AttemptsMax is not null || retry.Duration != new RetryOptions().Duration);
-        Outages = new ClassOutages(hasLimit ? TimeSpan.Zero : Outage.DefaultExtension);
         Peers = new ProviderPeers(this);
         Registry = new SubscriptionRegistry(this);
         Explicit = new ExplicitSubscriptions(this);
@@ -82,7 +80,7 @@ internal sealed class DeliveryServices
 
     public TableCopy Table { get; }
 
-    public ClassOutages Outages { get; }
+    public ClassOutages Outages { get; } = new();
 
     public ProviderPeers Peers { get; }
 

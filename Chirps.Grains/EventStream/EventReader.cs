@@ -7,11 +7,15 @@ namespace Chirps.Grains.EventStream;
 /// <summary>Passes the messages of one partition to their streams, while this silo owns it. Thread-safe.</summary>
 internal sealed class EventReader : IPartitionHandler
 {
+    /// <summary>Reading pauses when the deferred messages that are being delivered have this size.</summary>
+    private const long HeldBytesMax = 32 * 1024 * 1024;
+
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _closed = new();
     private readonly PartitionStreams _streams;
     private (CancellationToken Claim, CancellationTokenSource? Source) _work;
     private Task? _synced;
+    private long _heldBytes;
 
     public EventReader(DeliveryServices services, int partition, ulong next)
     {
@@ -43,6 +47,10 @@ internal sealed class EventReader : IPartitionHandler
             }
         }
     }
+
+    public bool IsFull => Volatile.Read(ref _heldBytes) >= HeldBytesMax;
+
+    public void Hold(int bytes) => Interlocked.Add(ref _heldBytes, bytes);
 
     public void Preview(IEnumerable<ConsumedMessage> messages)
     {

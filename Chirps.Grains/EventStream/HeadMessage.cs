@@ -11,14 +11,19 @@ internal enum PumpState
 }
 
 /// <summary>The message of a stream at which the group stands, until all pumps have passed it. Guarded by the lock of its stream.</summary>
-internal sealed class HeadMessage(StreamMessage message, CancellationToken token)
+internal sealed class HeadMessage(StreamMessage message, EventReader reader, CancellationToken token)
 {
     private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource? _passed;
     private int _open;
     private int _working;
 
-    public StreamMessage Message => message;
+    /// <summary>The group and the pumps that have the events of the message.</summary>
+    private int _holders = 1;
+    private int _heldBytes;
+
+    /// <summary>Once the group has deferred it, it is without its events, so that any number of streams can wait.</summary>
+    public StreamMessage Message { get; private set; } = message;
 
     /// <summary>Canceled before another silo can take the partition over.</summary>
     public CancellationToken Token => token;
@@ -37,6 +42,29 @@ internal sealed class HeadMessage(StreamMessage message, CancellationToken token
     /// <summary>Completes when it is no longer open.</summary>
     public Task Passed => IsOpen ? (_passed ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
 
+    public PumpWork Lend(ulong offset)
+    {
+        Interlocked.Add(ref _holders, Message.HasEvents ? 1 : 0);
+        return new PumpWork(this, Message, offset);
+    }
+
+    /// <summary>Drops the events. They count against the memory of the partition until the pumps that have them are done.</summary>
+    public void Defer()
+    {
+        (_heldBytes, Message) = (Message.Source!.Bytes, Message.WithoutEvents());
+        reader.Hold(_heldBytes);
+        Release();
+    }
+
+    /// <summary>Reports that one holder is done. It needs no lock.</summary>
+    public void Release()
+    {
+        if (Interlocked.Decrement(ref _holders) == 0)
+        {
+            reader.Hold(-_heldBytes);
+        }
+    }
+
     /// <summary>Counts the change of one pump.</summary>
     public void Count(PumpState before, PumpState after)
     {
@@ -50,6 +78,18 @@ internal sealed class HeadMessage(StreamMessage message, CancellationToken token
         if (_open == 0)
         {
             _passed?.TrySetResult();
+        }
+    }
+}
+
+/// <summary>The next step of a pump: the head with its message, and the offset at which the pump continues. Dispose it before a pause.</summary>
+internal readonly record struct PumpWork(HeadMessage Head, StreamMessage Message, ulong Offset) : IDisposable
+{
+    public void Dispose()
+    {
+        if (Message.HasEvents)
+        {
+            Head.Release();
         }
     }
 }

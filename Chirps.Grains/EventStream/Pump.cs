@@ -7,63 +7,105 @@ namespace Chirps.Grains.EventStream;
 /// Delivers to one subscription, in order, while it has work. It takes the group's message if that is its next one, and otherwise reads from the partition: behind the group after a rewind, and
 /// ahead of it while another subscriber holds the group up.
 /// </summary>
-internal sealed partial class Pump(ActiveStream stream, Subscription subscription)
+internal sealed class Pump
 {
     private static readonly TimeSpan _storePause = TimeSpan.FromMilliseconds(500);
 
-    private readonly Subscriber _subscriber = new(stream.Services, subscription);
+    private readonly ActiveStream _stream;
+    private readonly Seat _seat;
+    private readonly Subscriber _subscriber;
+    private readonly Courier _owed;
+
+    /// <summary>A grain that is activated for each attempt can rewind in between, which must not reset the attempts of its owed message.</summary>
+    private Courier? _rewound;
     private StreamCursor? _cursor;
     private bool _hasBegun;
 
-    // The stream sets these with its lock held.
-
-    /// <summary>Changes when another subscription continues this one, or its cluster ends.</summary>
-    public Subscription Subscription { get; set; } = subscription;
-
-    /// <summary>The group must not pass this offset.</summary>
-    public ulong Owed { get; set; }
-
-    public PumpPlace? Place { get; set; }
-
-    public PumpState State { get; set; }
-
-    public bool IsRunning { get; set; }
-
-    public bool IsWaiting { get; set; }
-
-    public bool IsRemoved { get; set; }
+    public Pump(ActiveStream stream, Seat seat)
+    {
+        (_stream, _seat, _subscriber) = (stream, seat, new Subscriber(stream.Services, seat.Subscription));
+        _owed = new Courier(stream, seat, _subscriber);
+    }
 
     /// <summary>Where the store lacks messages that the group may still have in memory. The pump waits for the group there.</summary>
     public ulong? GapAt { get; private set; }
 
-    public bool IsClient { get; } = subscription.Grain.IsClient();
+    private DeliveryServices Services => _stream.Services;
 
-    private DeliveryServices Services => stream.Services;
-
-    private StreamCursor Cursor => _cursor ??= new StreamCursor(stream.History, stream.Id);
+    private StreamCursor Cursor => _cursor ??= new StreamCursor(_stream.History, _stream.Id);
 
     /// <summary>Runs until it has no work. Does not throw.</summary>
     public async Task RunAsync()
     {
-        while (stream.WorkOf(this) is ({ } head, var offset))
+        while (await StepAsync() is var (pause, token))
         {
-            try
+            if (pause is not null)
             {
-                await AdvanceAsync(head.Message, offset, head.Token);
+                await Services.Reading.PauseAsync(pause.Value, [], token);
             }
-            catch (Exception exception)
-            {
-                // Not a failure of the subscriber. The readers of the store report their own.
-                stream.Wait(this);
-                await (exception is StoreException or OperationCanceledException or ObjectDisposedException or OrleansException or TimeoutException
-                    ? Task.Delay(_storePause, head.Token)
-                    : LoopGuard.PauseAsync("The delivery to a subscriber", exception, Services.Log, TimeProvider.System, head.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
+        }
+
+        _owed.Rest();
+        _rewound?.Rest();
+    }
+
+    /// <summary>A method of its own, so that no message stays in memory during the pause.</summary>
+    /// <returns><see langword="null"/> if it had no work.</returns>
+    private async ValueTask<(TimeSpan? Pause, CancellationToken Token)?> StepAsync()
+    {
+        if (_stream.WorkOf(_seat) is not { } work)
+        {
+            return null;
+        }
+
+        var token = work.Head.Token;
+        try
+        {
+            return (await (work.Message.HasEvents || work.Offset != work.Message.Offset ? AdvanceAsync(work.Message, work.Offset, token) : RereadAsync(work.Message, token)), token);
+        }
+        catch (Exception exception) when (exception is StoreException or OperationCanceledException or ObjectDisposedException or OrleansException or TimeoutException)
+        {
+            // Not a failure of the subscriber. The readers of the store report their own.
+            _stream.Wait(_seat);
+            return (_storePause, token);
+        }
+        catch (Exception exception)
+        {
+            _stream.Wait(_seat);
+            await LoopGuard.PauseAsync("The delivery to a subscriber", exception, Services.Log, TimeProvider.System, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return (null, token);
+        }
+        finally
+        {
+            work.Dispose();
         }
     }
 
+    /// <summary>Reads the events of a deferred message, and delivers them.</summary>
+    private async ValueTask<TimeSpan?> RereadAsync(StreamMessage head, CancellationToken cancellationToken)
+    {
+        await _stream.RefreshAsync(cancellationToken);
+        if (_owed.PauseForClass(Services.Classes.AbsenceOf(_seat.Subscription)) is { } pause)
+        {
+            return pause;
+        }
+
+        using var place = Services.Calls.Rereads.Enter(_seat.Subscription.Grain);
+        await place.Granted.WaitAsync(cancellationToken);
+        var (read, next) = await _stream.History.ReadAsync(new OffsetRange(head.Offset, head.Offset + 1), cancellationToken);
+        if (read is [var message])
+        {
+            return await AdvanceAsync(StreamMessage.Read(Services.Serializer, message), head.Offset, cancellationToken);
+        }
+
+        await ReportAsync(new DurableGapException(_stream.History.Partition, head.Offset, head.Offset + 1, Math.Max(next, _stream.History.Keys.End)), cancellationToken);
+        _stream.Pass(_seat, head.Offset + 1);
+        return null;
+    }
+
     /// <summary>Delivers the next owed messages, and first the earlier ones that the subscriber asks for.</summary>
-    private async ValueTask AdvanceAsync(StreamMessage head, ulong offset, CancellationToken cancellationToken)
+    /// <returns>The pause before the next attempt, if one has failed.</returns>
+    private async ValueTask<TimeSpan?> AdvanceAsync(StreamMessage head, ulong offset, CancellationToken cancellationToken)
     {
         if (!_hasBegun)
         {
@@ -73,28 +115,37 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
         // A subscription that begins after the head may have to wait for an earlier one.
         var isSingle = offset == head.Offset && (Services.Options.EventsPerCallMax == 1 || !_subscriber.Needs(head));
         var page = isSingle ? new StreamPage([head], offset + 1) : await ReadAheadAsync(head, offset, cancellationToken);
-        for (ArraySegment<StreamMessage> rest = page.Messages; rest.Count > 0 && !IsRemoved;)
+        for (ArraySegment<StreamMessage> rest = page.Messages; rest.Count > 0 && !_seat.IsRemoved;)
         {
             if (_subscriber.IsBehind && _subscriber.Needs(rest[0]))
             {
-                stream.Pass(this, rest[0].Offset);
+                _stream.Pass(_seat, rest[0].Offset);
                 await RewindAsync(rest[0].Offset, cancellationToken);
+                continue;
             }
-            else if (await AttemptAsync(rest, isRewind: false, cancellationToken) is > 0 and var done)
+
+            var (done, pause) = await _owed.AttemptAsync(rest, cancellationToken);
+            if (pause is not null)
+            {
+                return pause;
+            }
+
+            if (done > 0)
             {
                 _subscriber.BeginAttempt();
-                stream.Pass(this, rest[done - 1].Offset + 1, PlaceAfter(rest[done - 1], rest[done - 1].Offset));
+                _stream.Pass(_seat, rest[done - 1].Offset + 1, PlaceAfter(rest[done - 1], rest[done - 1].Offset));
                 rest = rest[done..];
             }
         }
 
         GapAt = page.Gap?.Wanted;
-        stream.Pass(this, GapAt ?? page.Next);
+        _stream.Pass(_seat, GapAt ?? page.Next);
+        return null;
     }
 
     private async Task<StreamPage> ReadAheadAsync(StreamMessage head, ulong offset, CancellationToken cancellationToken)
     {
-        var page = await Cursor.ReadAsync(Math.Max(offset, head.Offset + 1), stream.History.Keys.End, cancellationToken);
+        var page = await Cursor.ReadAsync(Math.Max(offset, head.Offset + 1), _stream.History.Keys.End, cancellationToken);
         return offset == head.Offset ? page with { Messages = [head, .. page.Messages] } : page;
     }
 
@@ -102,17 +153,19 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
     private async Task RewindAsync(ulong end, CancellationToken cancellationToken)
     {
         var (start, moves) = (_subscriber.Next.OffsetBefore(end), _subscriber.Moves);
-        stream.Wait(this);
+        _rewound ??= new Courier(_stream, _seat, _subscriber) { IsRewind = true };
+        _stream.Wait(_seat);
         await StoreRewindAsync(start, end, cancellationToken);
         for (var from = start ?? 0; from < end;)
         {
             var page = await Cursor.ReadAsync(from, end, cancellationToken);
             for (ArraySegment<StreamMessage> rest = page.Messages; rest.Count > 0;)
             {
-                var done = await AttemptAsync(rest, isRewind: true, cancellationToken);
-                stream.Note(this, done > 0 ? PlaceAfter(rest[done - 1], end) : null);
+                var (done, pause) = await _rewound.AttemptAsync(rest, cancellationToken);
+                await (pause is null ? Task.CompletedTask : Services.Reading.PauseAsync(pause.Value, [], cancellationToken));
+                _stream.Note(_seat, done > 0 ? PlaceAfter(rest[done - 1], end) : null);
                 rest = rest[done..];
-                if (_subscriber.Moves != moves || IsRemoved)
+                if (_subscriber.Moves != moves || _seat.IsRemoved)
                 {
                     return;
                 }
@@ -121,8 +174,7 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
             // A subscriber that asks for the oldest event misses nothing by what was removed before that.
             if (page.Gap is { } gap && (start is not null || _subscriber.Next.OffsetBefore(end) is not null))
             {
-                Services.Node.Losses.Report(LossCause.Gap, Services.Channel, Losses.Between(gap.Wanted, gap.First));
-                await _subscriber.ReportAsync(gap, cancellationToken);
+                await ReportAsync(gap, cancellationToken);
             }
 
             from = page.Next;
@@ -131,23 +183,26 @@ internal sealed partial class Pump(ActiveStream stream, Subscription subscriptio
         (_subscriber.IsBehind, _cursor) = (false, null);
     }
 
+    private Task ReportAsync(DurableGapException gap, CancellationToken cancellationToken)
+    {
+        Services.Node.Losses.Report(LossCause.Gap, Services.Channel, Losses.Between(gap.Wanted, gap.First));
+        return _subscriber.ReportAsync(gap, cancellationToken);
+    }
+
     /// <summary>Orleans keeps a token only in the activation. Most tokens need no record, because the grain has missed nothing after them.</summary>
-    private Task StoreRewindAsync(ulong? start, ulong end, CancellationToken cancellationToken) => IsClient || !Cursor.MayHave(start + 1 ?? 0, end)
+    private Task StoreRewindAsync(ulong? start, ulong end, CancellationToken cancellationToken) => _seat.IsClient || !Cursor.MayHave(start + 1 ?? 0, end)
         ? Task.CompletedTask
-        : stream.StoreAsync(this, new PumpPlace(_subscriber.Next, end), cancellationToken);
+        : _stream.StoreAsync(_seat, new PumpPlace(_subscriber.Next, end), cancellationToken);
 
     private void Resume(StreamMessage head)
     {
         _hasBegun = true;
-        if (stream.Load(this) is { } place && head.Offset <= place.Until)
+        if (_stream.Load(_seat) is { } place && head.Offset <= place.Until)
         {
             _subscriber.MoveTo(place.Next, isBehind: place.Next.FirstIndexIn(head) != EventPosition.End);
         }
     }
 
     /// <returns><see langword="null"/> if the subscriber did not need the message, or is a client, which keeps its position itself.</returns>
-    private PumpPlace? PlaceAfter(StreamMessage message, ulong until) => !IsClient && _subscriber.Next == EventPosition.After(message) ? new PumpPlace(_subscriber.Next, until) : null;
+    private PumpPlace? PlaceAfter(StreamMessage message, ulong until) => !_seat.IsClient && _subscriber.Next == EventPosition.After(message) ? new PumpPlace(_subscriber.Next, until) : null;
 }
-
-/// <summary>The position of a subscriber. It matters until the group has passed the message at an offset.</summary>
-internal readonly record struct PumpPlace(EventPosition Next, ulong Until);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Chirps.Channels.Groups;
+using Chirps.Channels.Retries;
 using Chirps.Engine.Messaging;
 using Chirps.Iggy.Backend;
 using Orleans.Serialization;
@@ -19,6 +20,11 @@ internal sealed record StreamMessage(StoredEvents Stored, ulong Offset, DateTime
 
     /// <summary>The message as the store has it.</summary>
     public ConsumedMessage? Source { get; private init; }
+
+    /// <summary>If not, the message must be read again before it is delivered.</summary>
+    public bool HasEvents => Source is not { Payload.IsEmpty: true };
+
+    public StreamMessage WithoutEvents() => this with { Stored = Stored with { Events = null }, Source = Source! with { Payload = default } };
 
     /// <exception cref="UnreadableMessageException">Something else than the provider has published the message.</exception>
     public static StreamMessage Read(Serializer serializer, ConsumedMessage message)

@@ -53,6 +53,9 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
     /// <summary>Whether it has named a position behind the start of its <see cref="Subscription.Successor"/>, so that earlier events would arrive out of order.</summary>
     public bool IsOvertaken { get; private set; }
 
+    /// <summary>When the first call began that it has not answered.</summary>
+    public long? UnansweredSince { get; set; }
+
     /// <summary>Counts how often it has asked for another position.</summary>
     public int Moves { get; private set; }
 
@@ -184,7 +187,7 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
 
     private EventBatch BatchOf(StreamMessage message) => new(message.Stored, new DeliveryMark(message.Sequence, message.StoredAt.UtcTicks, IsBehind), Next.FirstIndexIn(message), services.Serializer)
     {
-        NeedsObserver = Subscription.IsInherited && services.Explicit.AwaitsRenewals,
+        NeedsObserver = Subscription.IsInherited,
     };
 
     /// <summary>Orleans' own class, which older subscribers know too. It takes the mark of the part that it has when it is created.</summary>

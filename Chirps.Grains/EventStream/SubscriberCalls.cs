@@ -11,6 +11,9 @@ internal sealed class SubscriberCalls(DeliveryServices services)
     private readonly CallLimit _grains = new(services.Options.ConcurrentCallsMax, TimeProvider.System);
     private readonly CallLimit _clients = new(services.Options.ConcurrentCallsMax, TimeProvider.System);
 
+    /// <summary>Limits the pumps that have read their message again, and so their memory.</summary>
+    public CallLimit Rereads { get; } = new(services.Options.ConcurrentCallsMax, TimeProvider.System);
+
     /// <summary>Clients have their own places, because calls to one that has ended take long.</summary>
     public CallLimit LimitOf(GrainId subscriber) => subscriber.IsClient() ? _clients : _grains;
 

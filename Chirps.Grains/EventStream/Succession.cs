@@ -1,16 +1,16 @@
 namespace Chirps.Grains.EventStream;
 
 /// <summary>Keeps a grain's subscription from overtaking its earlier one in another cluster, whose backlog it gets if that cluster stops. Immutable.</summary>
-internal sealed class Succession((Pump Earlier, Pump Later)[] pairs)
+internal sealed class Succession((Seat Earlier, Seat Later)[] pairs)
 {
-    private readonly ILookup<Pump, Pump> _earlier = pairs.ToLookup(static pair => pair.Later, static pair => pair.Earlier);
-    private readonly ILookup<Pump, Pump> _later = pairs.ToLookup(static pair => pair.Earlier, static pair => pair.Later);
+    private readonly ILookup<Seat, Seat> _earlier = pairs.ToLookup(static pair => pair.Later, static pair => pair.Earlier);
+    private readonly ILookup<Seat, Seat> _later = pairs.ToLookup(static pair => pair.Earlier, static pair => pair.Later);
 
     /// <returns><see langword="null"/> if one cluster has made all subscriptions.</returns>
-    public static Succession? Of(Pump[] pumps)
+    public static Succession? Of(Seat[] seats)
     {
-        var recorded = Array.FindAll(pumps, static pump => pump is { IsClient: false, Subscription.Record: not null });
-        if (Array.TrueForAll(recorded, pump => MakerOf(pump) == MakerOf(recorded[0])))
+        var recorded = Array.FindAll(seats, static seat => seat is { IsClient: false, Subscription.Record: not null });
+        if (Array.TrueForAll(recorded, seat => MakerOf(seat) == MakerOf(recorded[0])))
         {
             return null;
         }
@@ -23,10 +23,10 @@ internal sealed class Succession((Pump Earlier, Pump Later)[] pairs)
     }
 
     /// <summary>Whether an earlier subscription is still owed messages from before the start of this one.</summary>
-    public bool MustWait(Pump pump, StreamMessage head) => _earlier[pump].Any(earlier => !earlier.IsRemoved && pump.Subscription.Lineage.Start.IsAfter(head, earlier.Owed));
+    public bool MustWait(Seat seat, StreamMessage head) => _earlier[seat].Any(earlier => !earlier.IsRemoved && seat.Subscription.Lineage.Start.IsAfter(head, earlier.Owed));
 
     /// <summary>Returns the pumps that may be waiting for this one.</summary>
-    public IEnumerable<Pump> After(Pump pump) => _later[pump];
+    public IEnumerable<Seat> After(Seat seat) => _later[seat];
 
-    private static (string, long) MakerOf(Pump pump) => (pump.Subscription.Record!.Cluster, pump.Subscription.Record.Run);
+    private static (string, long) MakerOf(Seat seat) => (seat.Subscription.Record!.Cluster, seat.Subscription.Record.Run);
 }

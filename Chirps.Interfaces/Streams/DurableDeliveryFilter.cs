@@ -36,6 +36,9 @@ internal sealed class DurableDeliveryFilter(bool isSilo, OtherTypeReports otherT
     private const int SubscriptionArgument = 0;
     private const int BatchArgument = 2;
 
+    /// <summary>The end of the error for a delivery without an observer. The reading silo recognizes it, also from an older subscriber.</summary>
+    private const string Unobserved = " has unsubscribed, or has not resumed its subscription. The message stays unread.";
+
     private readonly ConcurrentDictionary<(object? Subscription, object Delivery), Task> _running = new();
 
     public static void AddTo(IServiceCollection services, bool isSilo = false) => services.TryAddEnumerable(
@@ -53,6 +56,8 @@ internal sealed class DurableDeliveryFilter(bool isSilo, OtherTypeReports otherT
             throw new InvalidOperationException($"The subscriber has called a client that is not available: {exception.Message}", exception);
         }
     }
+
+    public static bool LacksObserver(Exception failure) => failure.GetType() == typeof(InvalidOperationException) && failure.Message.EndsWith(Unobserved, StringComparison.Ordinal);
 
     /// <summary>Returns what a delivery carries. For any other call, the result is of another type.</summary>
     public static object? BatchOf(IGrainCallContext context) => context.Request.GetArgumentCount() > BatchArgument ? context.Request.GetArgument(BatchArgument) : null;
@@ -99,7 +104,7 @@ internal sealed class DurableDeliveryFilter(bool isSilo, OtherTypeReports otherT
         // With a result, the subscriber asks the silo for another position, and the message does not count as delivered either.
         if (context.Result is null && delivery.StaysUnread(isSilo))
         {
-            throw new InvalidOperationException($"The subscriber of {delivery.StreamId} has unsubscribed, or has not resumed its subscription. The message stays unread.");
+            throw new InvalidOperationException($"The subscriber of {delivery.StreamId}{Unobserved}");
         }
     }
 }

@@ -94,13 +94,13 @@ public sealed class StandstillTests : IAsyncLifetime
     [InlineData(false)]
     [InlineData(true)]
     [Expects(LogEvent.ConsumerFailed, LogEvent.DurableHeldUp, LogEvent.ConsumerGaveUp)]
-    public async Task An_outage_of_15_minutes_makes_dead_letters_only_if_the_application_has_set_a_limit(bool hasLimit)
+    public async Task An_outage_of_15_minutes_makes_dead_letters_only_if_the_application_has_set_a_shorter_duration(bool hasLimit)
     {
         var (failures, dead) = (0, 0);
         var retry = new RetryOptions { LongestPause = TimeSpan.FromMilliseconds(500) };
         var options = new ConsumeOptions
         {
-            Retry = hasLimit ? retry with { Duration = TimeSpan.FromMinutes(10) } : retry,
+            Retry = hasLimit ? retry with { Duration = TimeSpan.FromMinutes(9) } : retry,
             WarnAfter = Timeout.InfiniteTimeSpan,
             OnError = (_, _) => Interlocked.Increment(ref dead),
         };
@@ -145,7 +145,7 @@ public sealed class StandstillTests : IAsyncLifetime
 
     [Fact]
     [Expects(LogEvent.ConsumerFailed, LogEvent.DurableHeldUp)]
-    public async Task A_probe_finds_the_good_message_behind_more_bad_ones_than_are_retried_at_once()
+    public async Task A_good_message_passes_more_bad_ones_than_fit_into_memory()
     {
         _released.SetResult();
         await PublishAsync(2001, static job => $"{job}");

@@ -61,6 +61,26 @@ public sealed class PumpTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task A_subscription_counts_toward_an_outage_of_its_class_from_its_failure_until_it_succeeds_or_ends()
+    {
+        await _cluster.InitializeAsync();
+        var outages = _cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<EventChannel>(StreamCluster.Events).Delivery.Outages;
+        string[] keys = ["ann", "bob", "eve"];
+        await Task.WhenAll(keys.Select(key => _cluster.Auditor(key).Subscribe(_prices)));
+
+        await Task.WhenAll(_cluster.Ledger.Of("ann").FailAt(1), _cluster.Ledger.Of("bob").FailAt(1), _cluster.PublishAsync(_prices, 1, 2));
+
+        await _cluster.Ledger.Of("eve").AssertGetsAsync(1, 2);
+        await MeshFixture.Eventually("two fail", () => Failing() == 2);
+        _cluster.Ledger.Of("ann").Handler = static _ => Task.CompletedTask;
+        await _cluster.Auditor("bob").Unsubscribe(_prices);
+        await MeshFixture.Eventually("none fails", () => Failing() == 0);
+
+        int Failing() => outages.Add(_cluster.Auditor("ann").GetGrainId().Type, 0);
+    }
+
+    [Fact]
     public async Task A_client_that_has_lost_its_subscriptions_continues_at_its_position_or_is_told()
     {
         var isCutOff = false;

@@ -3,7 +3,6 @@ using Chirps.Testing;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
-using Orleans.Streams;
 using Orleans.TestingHost;
 
 namespace Chirps.Tests.StreamProvider;

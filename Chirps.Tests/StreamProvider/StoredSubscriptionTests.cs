@@ -1,5 +1,7 @@
+using Chirps.Grains.EventStream;
 using Chirps.Iggy.Durable;
 using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Providers.Streams.Common;
 
 namespace Chirps.Tests.StreamProvider;
@@ -65,6 +67,44 @@ public sealed class StoredSubscriptionTests : IAsyncLifetime
         await _cluster.PublishAsync(_prices, 2);
 
         await _cluster.Ledger.Of("prompted").AssertGetsAsync(1, 2);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp, "Orleans")]
+    public async Task Events_for_a_grain_that_subscribes_again_too_late_become_dead_letters()
+    {
+        await _cluster.InitializeAsync();
+        await _cluster.Orleans.Client.GetGrain<IPrompted>("prompted").Subscribe(_prices);
+        await _cluster.DrainAsync();
+        await _cluster.RestartAsync();
+        var delivery = _cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<EventChannel>(StreamCluster.Events).Delivery;
+        delivery.Explicit.RenewalTime = TimeSpan.Zero;
+
+        await _cluster.PublishAsync(_prices, 1, 2, 3);
+        await _cluster.DrainAsync();
+
+        await _cluster.Orleans.Client.GetGrain<IPrompted>("prompted").Subscribe(_prices);
+        Assert.Equal(3, await _cluster.Channels.ResendAsync($"{_cluster.Channel}.dead"));
+        await _cluster.Ledger.Of("prompted").AssertGetsAsync(1, 2, 3);
+    }
+
+    [Fact]
+    [Expects(LogEvent.DurableHeldUp, LogEvent.EventsOfOtherType, "Orleans")]
+    public async Task Large_events_that_wait_for_an_absent_class_hold_up_no_other_subscriber()
+    {
+        _cluster.Options = static options => options.Partitions = 1;
+        await RestartWithoutClassesAsync();
+        var witness = await _cluster.SubscribeAsync<int>(_prices);
+        StreamId[] accounts = [.. Enumerable.Range(0, 1500).Select(static _ => StreamId.Create(AccountReader.Namespace, Guid.NewGuid()))];
+        object[] events = [7, new byte[32 * 1024]];
+
+        await Parallel.ForEachAsync(accounts, async (account, _) => await _cluster.Stream<object>(account).OnNextBatchAsync(events));
+        await _cluster.PublishAsync(_prices, 1);
+
+        await witness.AssertGetsAsync(1);
+        _cluster.Configure = null;
+        await _cluster.Orleans.StartAdditionalSiloAsync();
+        await MeshFixture.Eventually("the class has got its events", () => accounts.All(account => _cluster.Ledger.Of(account).Items is [7]));
     }
 
     [Fact]

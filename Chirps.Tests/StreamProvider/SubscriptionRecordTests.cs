@@ -67,17 +67,4 @@ public sealed class SubscriptionRecordTests
         Assert.Equal("blue", map.ClusterOf(new ClassNeed(GrainType.Create(name), null, "blue")));
         Assert.Empty(map.Corrections(default));
     }
-
-    [Fact]
-    public void Ten_failing_subscriptions_of_a_class_are_an_outage_until_one_succeeds()
-    {
-        var (outages, type, hour) = (new ClassOutages(TimeSpan.FromHours(1)), GrainType.Create("account"), TimeSpan.FromHours(1));
-        Assert.All(Enumerable.Range(0, 18), number => Assert.Null(outages.Fail(type, new Guid(number / 2, 0, 0, new byte[8]), hour)));
-        outages.Succeed(GrainType.Create("other"));
-
-        Assert.Equal((hour / 4, hour), (outages.Fail(type, Guid.AllBitsSet, hour / 4), outages.Fail(type, Guid.Empty, hour * 2)));
-
-        outages.Succeed(type);
-        Assert.Null(outages.Fail(type, Guid.Empty, hour));
-    }
 }

@@ -1,6 +1,4 @@
-using Chirps.Iggy.Durable;
 using Chirps.Tests.Node;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Tests.StreamProvider;
 
@@ -66,19 +64,13 @@ public sealed partial class SubscriptionSuite(SuiteCluster shared) : IClassFixtu
         var (subscriber, witness) = await shared.SubscribeWithWitnessAsync(provider, kind);
         var attempts = 0;
         subscriber.Inbox.Handler = number => number == 2 || Interlocked.Increment(ref attempts) == 1 ? throw new IOException("database") : Task.CompletedTask;
-        var before = await DeadLettersAsync();
+        var before = await shared.DeadLettersAsync(provider, subscriber.Stream);
 
         await subscriber.PublishAsync(1, 2, 3);
 
         await Task.WhenAll(subscriber.Inbox.AssertGetsAsync(1, 3), witness.AssertGetsAsync(1, 2, 3));
         await MeshFixture.Eventually("it is told", () => !subscriber.Inbox.Errors.IsEmpty);
-        Assert.Equal(_promises[provider].StoresEvents ? 1ul : 0, await DeadLettersAsync() - before);
-
-        async Task<ulong> DeadLettersAsync()
-        {
-            var channel = provider == StreamCluster.Events ? $"orleans/{shared.Orleans.Options.ServiceId}/{provider}" : subscriber.Stream;
-            return (await shared.Orleans.Silos[0].ServiceProvider.GetRequiredService<IDurableChannels>().FindAsync(channel + ChirpsStreams.DeadLetterSuffix))?.Messages ?? 0;
-        }
+        Assert.Equal(_promises[provider].StoresEvents ? 1ul : 0, await shared.DeadLettersAsync(provider, subscriber.Stream) - before);
     }
 
     [Fact]

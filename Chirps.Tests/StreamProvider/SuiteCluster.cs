@@ -1,4 +1,5 @@
 using Chirps.Grains;
+using Chirps.Iggy.Durable;
 using Chirps.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
@@ -48,6 +49,13 @@ public sealed class SuiteCluster : IAsyncLifetime, IAsyncDisposable
     {
         var subscriber = await SubscribeAsync(provider, kind);
         return (subscriber, (await SubscribeAsync(provider, SubscriberKind.Grain, subscriber.Stream)).Inbox);
+    }
+
+    /// <summary>Counts the dead letters of a stream. Those of <see cref="StreamCluster.Events"/> are all in one channel.</summary>
+    public async Task<ulong> DeadLettersAsync(string provider, string stream)
+    {
+        var channel = provider == StreamCluster.Events ? $"orleans/{Orleans.Options.ServiceId}/{provider}" : stream;
+        return (await Orleans.Silos[0].ServiceProvider.GetRequiredService<IDurableChannels>().FindAsync(channel + ChirpsStreams.DeadLetterSuffix))?.Messages ?? 0;
     }
 
     public async Task DisposeAsync()

@@ -25,8 +25,8 @@ public sealed record ConsumeOptions
     /// <value>Retries for 10 minutes.</value>
     public RetryOptions Retry { get; init; } = new();
 
-    /// <summary>By how much an outage may extend the retries of a key. In an outage, at least ten keys fail and none succeeds. With zero, retries continue as usual.</summary>
-    /// <value><see langword="null"/>: 1 hour, or zero if <see cref="Retry"/> sets a duration or a number of attempts.</value>
+    /// <summary>By how much an outage may extend the retries of a key. In an outage, at least ten keys of a member fail.</summary>
+    /// <value><see langword="null"/>: 1 hour, or zero if <see cref="Retry"/> sets a duration below 10 minutes, or only a number of attempts.</value>
     public TimeSpan? OutageExtension { get; init; }
 
     /// <summary>Where the group begins if it is new. A group that has run before ignores it.</summary>

@@ -27,6 +27,6 @@ public sealed record RetryOptions
     /// <summary>Chooses by the handler's exception: a dead letter now, a retry after a given time, or the usual retry. If it throws, the usual retry follows.</summary>
     public Func<Exception, RetryDecision>? Decide { get; init; }
 
-    /// <summary>Whether the application has chosen when a message is given up.</summary>
-    internal bool HasLimit => _duration is not null || AttemptsMax is not null;
+    /// <summary>The default of <see cref="ConsumeOptions.OutageExtension"/>: none if the application wants to give up sooner than usual.</summary>
+    internal TimeSpan OutageExtension => (_duration is null ? AttemptsMax is null : _duration >= new RetryOptions().Duration) ? TimeSpan.FromHours(1) : TimeSpan.Zero;
 }

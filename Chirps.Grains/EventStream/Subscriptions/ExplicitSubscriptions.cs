@@ -11,12 +11,12 @@ internal sealed class ExplicitSubscriptions(DeliveryServices services)
 {
     private const int QuickAttemptsMax = 10;
 
-    private static readonly TimeSpan _renewalTime = TimeSpan.FromMinutes(1);
-
     private readonly long _startedAt = services.Time.GetTimestamp();
 
+    public TimeSpan RenewalTime { get; set; } = TimeSpan.FromMinutes(1);
+
     /// <summary>Whether the silo has just started, so that its program may be about to call the grains that subscribe again.</summary>
-    public bool AwaitsRenewals => services.Time.GetElapsedTime(_startedAt) < _renewalTime;
+    public bool AwaitsRenewals => services.Time.GetElapsedTime(_startedAt) < RenewalTime;
 
     /// <summary>Whether the application's storage keeps new subscriptions. The log then only adds where and when they were made.</summary>
     public bool HasOwnStore { get; } = services.Silo.GetKeyedService<IGrainStorage>(services.Provider) is not NoStorage;

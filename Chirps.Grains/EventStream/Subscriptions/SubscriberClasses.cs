@@ -93,14 +93,17 @@ internal sealed partial class SubscriberClasses
     /// <exception cref="SiloUnavailableException">Its cluster has stopped since the lookup. The next one may find a successor.</exception>
     public string ClusterOf(Subscription subscription)
     {
-        var record = subscription.Successor ?? subscription.Record;
-
-        // A later cluster with the same id is not the maker.
-        var maker = record is not null && !_services.Explicit.Runs.IsInherited(record) ? record.Cluster : null;
-        var need = new ClassNeed(subscription.Grain.Type, subscription.Bindings, maker);
+        var (record, need) = (subscription.Successor ?? subscription.Record, NeedOf(subscription));
         var cluster = Current.Map.ClusterOf(need) ?? throw Absent(need);
         var isOutdated = record is not null && cluster != record.Cluster && !subscription.IsInherited && _services.Explicit.LogDecides(record);
         return isOutdated ? throw new SiloUnavailableException($"Cluster '{record!.Cluster}' has stopped.") : cluster;
+    }
+
+    /// <summary>Returns for how long events have waited for the class of a subscriber; <see langword="null"/> if a cluster has it.</summary>
+    public TimeSpan? AbsenceOf(Subscription subscription)
+    {
+        var need = NeedOf(subscription);
+        return Current.Map.ClusterOf(need) is null ? Absent(need).Time : null;
     }
 
     /// <summary>Returns the record of the class of a new subscriber, unless the log has one.</summary>
@@ -137,6 +140,13 @@ internal sealed partial class SubscriberClasses
                 LogClassGone(_services.Log, GrainType.Create(name), now - since, _services.Provider);
             }
         }
+    }
+
+    private ClassNeed NeedOf(Subscription subscription)
+    {
+        // A later cluster with the same id is not the maker.
+        var record = subscription.Successor ?? subscription.Record;
+        return new ClassNeed(subscription.Grain.Type, subscription.Bindings, record is not null && !_services.Explicit.Runs.IsInherited(record) ? record.Cluster : null);
     }
 
     private async Task<TimeSpan?> RetentionAsync()

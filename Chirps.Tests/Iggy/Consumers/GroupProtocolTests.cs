@@ -150,6 +150,24 @@ public sealed class GroupProtocolTests
     });
 
     [Fact]
+    public void Entries_and_snapshots_stay_small_while_all_partitions_have_thousands_of_failing_keys()
+    {
+        var progress = new string('1', 1_500_000);
+        var world = new GroupSimulation(seed: 1) { Work = static (_, _) => { } };
+        var first = world.Start();
+        world.Run(2000);
+
+        Array.ForEach(Grants(world), grant => grant.Save(progress, 0));
+        world.Run(2000);
+        Assert.All(first.Member.Grants.Values, static grant => Assert.Equal(grant.Version, grant.SavedVersion));
+        Assert.InRange(world.LargestEntry, progress.Length, progress.Length + 1000);
+        world.Start();
+        world.Run(2000);
+
+        Assert.InRange(world.LargestEntry, 2 * progress.Length, GroupState.SnapshotProgressMax);
+    }
+
+    [Fact]
     public void Progress_of_an_older_epoch_does_not_count()
     {
         var state = Apply(
@@ -236,7 +254,7 @@ public sealed class GroupProtocolTests
     {
         var timeouts = new ClaimTimeouts(4000);
 
-        timeouts.Lapsed(3000, 4000, poolDelay);
+        timeouts.Lapsed(3000, 4000, poolDelay, hadHandlers: true);
         timeouts.Observe(60_000, poolDelay: 0);
         timeouts.Observe(63_999, poolDelay: 0);
         Assert.Equal(isBlocked, timeouts.IsBlocked);
@@ -246,19 +264,18 @@ public sealed class GroupProtocolTests
     }
 
     [Theory]
-    [InlineData(1000, new long[] { 10_000 }, 16_000)] // the pool is blocked
-    [InlineData(0, new long[] { 10_000, 10_000, 10_000, 14_000 }, 4000)] // several partitions report one lapse
-    [InlineData(0, new long[] { 10_000, 14_000, 18_000 }, 16_000)] // the store is slow
-    [InlineData(0, new long[] { 10_000, 30_000, 50_000 }, 4000)] // it restarts now and then
-    public void The_timeout_grows_when_claims_keep_lapsing_and_returns_after_a_calm_time(long poolDelay, long[] lapses, long grown)
+    [InlineData(true, 16_000)]
+    [InlineData(false, 4000)]
+    public void The_timeout_grows_when_a_lapse_cancels_handlers_and_returns_after_a_calm_time(bool hadHandlers, long grown)
     {
         var timeouts = new ClaimTimeouts(4000);
 
-        Array.ForEach(lapses, at => timeouts.Lapsed(at, 4000, poolDelay));
-        timeouts.Observe(lapses[^1] + ClaimTimeouts.CalmTime - 1, poolDelay: 0);
+        // Each partition reports the same lapse.
+        Array.ForEach([false, hadHandlers, hadHandlers], had => timeouts.Lapsed(10_000, 4000, poolDelay: 0, had));
+        timeouts.Observe(10_000 + ClaimTimeouts.CalmTime - 1, poolDelay: 0);
         Assert.Equal(grown, timeouts.Current);
 
-        timeouts.Observe(lapses[^1] + ClaimTimeouts.CalmTime, poolDelay: 0);
+        timeouts.Observe(10_000 + ClaimTimeouts.CalmTime, poolDelay: 0);
         Assert.Equal(4000, timeouts.Current);
     }
 
@@ -269,7 +286,7 @@ public sealed class GroupProtocolTests
     {
         const long Calm = ClaimTimeouts.CalmTime;
         var timeouts = new ClaimTimeouts(4000);
-        timeouts.Lapsed(0, 4000, poolDelay: 1000);
+        timeouts.Lapsed(0, 4000, poolDelay: 0, hadHandlers: true);
         timeouts.Observe(Calm, poolDelay: 0);
         timeouts.ObserveSession(Calm, 16_000);
 

@@ -15,6 +15,7 @@ internal sealed class GroupSimulation(int seed)
     private readonly PriorityQueue<Append, (long At, int Order)> _arriving = new();
     private readonly List<Append> _unreplicated = [];
     private readonly ulong[] _newestEpoch = new ulong[Partitions];
+    private readonly GroupState _state = new();
     private int _names;
     private int _firstRetained;
     private long _replicatesAt;
@@ -27,12 +28,17 @@ internal sealed class GroupSimulation(int seed)
     /// <summary>The session that its node has announced as blocked.</summary>
     public string? BlockedSession { get; set; }
 
+    /// <summary>Works on the grants of a process, at its time. By default, they are saved and released at random.</summary>
+    public Action<Process, long>? Work { get; init; }
+
     public List<Process> Processes { get; } = [];
 
     /// <summary>The largest number of entries that a process has read to reach the end of the log after its start.</summary>
     public int LongestLoad { get; private set; }
 
     public int LogLength => _log.Count;
+
+    public int LargestEntry => _log.Max(static entry => entry.Length);
 
     /// <summary>Whether each partition is worked on.</summary>
     public bool IsServed => Processes.SelectMany(process => process.Active(Now)).Count() == Partitions;
@@ -103,6 +109,16 @@ internal sealed class GroupSimulation(int seed)
         Processes.ForEach(process => (process.HasReadLost, process.HasFailedOver) = (process.HasReadLost || process.Next > _log.Count, true));
     }
 
+    public GroupState StateAtEnd()
+    {
+        while (_state.Next < (ulong)_log.Count)
+        {
+            _state.Apply(_state.Next, GroupEntry.Parse(_log[(int)_state.Next]));
+        }
+
+        return _state;
+    }
+
     public void CutAll(long until) => Processes.ForEach(process => process.DeafUntil = process.MuteUntil = until);
 
     /// <summary>Runs, and checks after each step that no partition has two owners and that owners follow the order of their epochs.</summary>
@@ -164,18 +180,7 @@ internal sealed class GroupSimulation(int seed)
             }
         }
 
-        foreach (var grant in process.Member.Grants.Values.Where(static grant => !grant.IsReleased))
-        {
-            if (grant.IsRevoked && _random.Next(5) == 0)
-            {
-                grant.Release(_random.Next(2) == 0 ? grant.Progress : null);
-            }
-            else if (_random.Next(50) == 0)
-            {
-                grant.Save($"{Now}", now + 200);
-            }
-        }
-
+        (Work ?? WorkAtRandom)(process, now);
         if (process.HasFailedOver && process.MuteUntil <= Now)
         {
             process.HasFailedOver = false;
@@ -188,6 +193,21 @@ internal sealed class GroupSimulation(int seed)
             for (; copies > 0; copies--)
             {
                 _arriving.Enqueue(new Append(process, entry), (Now + _random.Next(IsLossy && _random.Next(10) == 0 ? 8000 : 40), ++_names));
+            }
+        }
+    }
+
+    private void WorkAtRandom(Process process, long now)
+    {
+        foreach (var grant in process.Member.Grants.Values.Where(static grant => !grant.IsReleased))
+        {
+            if (grant.IsRevoked && _random.Next(5) == 0)
+            {
+                grant.Release(_random.Next(2) == 0 ? grant.Progress : null);
+            }
+            else if (_random.Next(50) == 0)
+            {
+                grant.Save($"{Now}", now + 200);
             }
         }
     }

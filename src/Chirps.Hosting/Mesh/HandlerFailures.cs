@@ -10,14 +10,14 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Hosting;
 
 /// <summary>Handles failed messages: logs and counts them, calls <see cref="SubscribeOptions.OnError"/>, and moves Durable ones to the dead-letter channel.</summary>
-internal sealed partial class HandlerFailures(MeshNode node, Func<ChannelBackend?> backend, Func<bool> areServicesEnding, ILogger logger)
+internal sealed partial class HandlerFailures(MeshNode node, Func<ChannelBackend?> backend, ILogger logger)
 {
     private readonly MeshMetrics _metrics = node.Counters;
 
     /// <summary>Logs and counts a failure before a retry.</summary>
-    public void Retry(InboundMessage message, Exception exception, int attempt)
+    public void Retry(InboundMessage message, Exception exception, HandlerFailure failure, int attempt)
     {
-        _metrics.HandlerFailed(HandlerFailure.Threw);
+        _metrics.HandlerFailed(failure);
         LogRetry(logger, message.Topic, message.From.ToString(), attempt, exception);
     }
 
@@ -27,16 +27,9 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<ChannelBackend
     public TimeProvider Time => backend()?.Reading.Time ?? TimeProvider.System;
 
     /// <summary>Handles a message that is not retried again.</summary>
-    /// <returns>Whether it is processed. A Durable one is not if the host stops, or its subscription ended before the dead letter was stored.</returns>
+    /// <returns>Whether it is processed. A Durable one is not if its subscription ended before the dead letter was stored.</returns>
     public async ValueTask<bool> GiveUpAsync(InboundMessage message, Exception exception, HandlerFailure failure, Action<MeshMessage, Exception>? onError, Func<bool> hasEnded, int attempts = 1)
     {
-        // A service that the handler or the serializer needs may have ended, so the message gets another attempt after the restart.
-        if (message.Profile == Profile.Durable && areServicesEnding())
-        {
-            Retry(message, exception, attempts);
-            return false;
-        }
-
         if (message.Profile == Profile.Durable && !await StoreDeadLetterAsync(message, exception, failure, attempts, hasEnded).ConfigureAwait(false))
         {
             return false;

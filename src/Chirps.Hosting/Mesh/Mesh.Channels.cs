@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Chirps.Channels.Groups;
 using Chirps.Channels.Publishing;
+using Chirps.Channels.Retries;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
@@ -73,16 +74,15 @@ internal sealed partial class Mesh
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout ?? TimeSpan.MaxValue, TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.HandoverTimeout, TimeSpan.Zero, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(HandlerTimeout.OrForever(options.WarnAfter), TimeSpan.Zero, nameof(options));
-        var outageExtension = HandlerTimeout.OrForever(options.OutageExtension ?? (options.Retry.HasLimit ? TimeSpan.Zero : Outage.DefaultExtension));
+        var outageExtension = HandlerTimeout.OrForever(options.OutageExtension ?? options.Retry.OutageExtension);
         ArgumentOutOfRangeException.ThrowIfLessThan(outageExtension, TimeSpan.Zero, nameof(options));
         Action<ConsumedMessage, Exception>? givenUp = options.OnError is { } onError ? (message, exception) => onError(Raw(message), exception) : null;
         ConsumerHandler? consumer = null;
-        var settings = new ConsumerSettings(channel, group, options.Concurrency, options.Retry.ToRule(_logger), HandleAsync, givenUp)
+        var settings = new ConsumerSettings(channel, group, options.Concurrency, options.Retry.ToRule(_logger) with { OutageExtension = outageExtension }, HandleAsync, givenUp)
         {
             Timeout = options.Timeout,
             HandoverTimeout = options.HandoverTimeout,
             WarnAfter = HandlerTimeout.OrForever(options.WarnAfter),
-            OutageExtension = outageExtension,
             Start = options.Start.Time,
             IsStopping = _handlers.AreServicesEnding,
         };

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Chirps.Channels.Retries;
 using Chirps.Node;
 
 namespace Chirps.Hosting;
@@ -81,7 +82,8 @@ internal sealed partial class Mesh
                 }
                 catch (Exception exception) when (exception is not OutOfMemoryException)
                 {
-                    if (!await _failures.GiveUpAsync(message, exception, HandlerFailure.Unreadable, onError: null, () => cancellationToken.IsCancellationRequested).ConfigureAwait(false))
+                    var isLeft = message.Profile == Profile.Durable && Verdict.Last(_handlers.AreServicesEnding()).Kind == VerdictKind.Leave;
+                    if (isLeft || !await _failures.GiveUpAsync(message, exception, HandlerFailure.Unreadable, onError: null, () => cancellationToken.IsCancellationRequested).ConfigureAwait(false))
                     {
                         // Requesting the next message would mark this one as processed.
                         cancellationToken.ThrowIfCancellationRequested();

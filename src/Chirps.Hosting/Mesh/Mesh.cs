@@ -25,7 +25,7 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
     {
         (_node, _values, _durable, _logger) = (node, values, durable, logger);
         (_members, _handlers) = (MemberLists.Of(node), handlers);
-        _failures = new HandlerFailures(node, () => durable.Backend, handlers.AreServicesEnding, logger);
+        _failures = new HandlerFailures(node, () => durable.Backend, logger);
         _handlerServices = new HandlerServices(node, values, _failures, handlers, new HandlerWatch(node, durable.Reading.Time, logger));
         _usage = new UsageWarnings(node.Subscribers, durable.Channels, logger);
         stop.Begun.Register(() => durable.Backend?.BeginStop());

@@ -1,5 +1,4 @@
 using Chirps.Channels.Crashes;
-using Chirps.Channels.Groups;
 using Chirps.Channels.Retries;
 using Chirps.Channels.Subscribing;
 using Chirps.Node;
@@ -142,21 +141,16 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                     _retries.Succeed();
                     break;
                 }
-                catch (Exception exception) when (!isRead && exception is not OutOfMemoryException)
-                {
-                    isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Unreadable, attempt).ConfigureAwait(false);
-                    break;
-                }
-                catch (Exception exception) when (message.Profile == Profile.Durable && _services.LifeCycle.IsCausedByStop(exception, _services.Node.Ended))
+                catch (Exception exception) when (isRead && message.Profile == Profile.Durable && _services.LifeCycle.IsCausedByStop(exception, _services.Node.Ended))
                 {
                     _leavesDurable = true;
                     return;
                 }
-                catch (Exception) when (_ending.IsCancellationRequested && message.Profile == Profile.Durable)
+                catch (Exception) when (isRead && _ending.IsCancellationRequested && message.Profile == Profile.Durable)
                 {
                     return; // not processed, so it is delivered again to the next subscription
                 }
-                catch (OperationCanceledException) when (_ending.IsCancellationRequested)
+                catch (OperationCanceledException) when (isRead && _ending.IsCancellationRequested)
                 {
                     ReportDiscarded(message.Profile == Profile.Control ? 1 : 0);
                     break; // the handler has stopped as requested
@@ -164,14 +158,21 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
                 catch (Exception exception)
                 {
                     begun ??= _failures.Time.GetTimestamp();
-                    if (message.Profile != Profile.Durable || exception is CrashedHandlerException || _retries.PauseAfter(exception, attempt, begun.Value, _failures.Time) is not { } pause)
+                    var kind = isRead || exception is OutOfMemoryException ? HandlerFailure.Threw : HandlerFailure.Unreadable;
+                    var verdict = message.Profile == Profile.Durable ? Judge(exception, kind, attempt, begun.Value) : new Verdict(VerdictKind.GiveUp);
+                    if (verdict.Kind == VerdictKind.GiveUp)
                     {
-                        isProcessed = await GiveUpAsync(message, exception, HandlerFailure.Threw, attempt).ConfigureAwait(false);
+                        isProcessed = await GiveUpAsync(message, exception, kind, attempt).ConfigureAwait(false);
                         break;
                     }
 
-                    _failures.Retry(message, exception, attempt);
-                    await Task.Delay(pause, _failures.Time, _ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    _failures.Retry(message, exception, kind, attempt);
+                    await Task.Delay(verdict.Kind == VerdictKind.Leave ? TimeSpan.Zero : verdict.Pause, _failures.Time, _ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    if (verdict.Kind == VerdictKind.Leave || _ending.IsCancellationRequested)
+                    {
+                        isProcessed = false;
+                        break;
+                    }
                 }
             }
         }
@@ -185,6 +186,9 @@ internal sealed class MessageHandler<T> : IHandler, IMeshSubscription
 
         _leavesDurable = true;
     }
+
+    private Verdict Judge(Exception exception, HandlerFailure kind, int attempts, long since) => _retries.Judge(
+        kind == HandlerFailure.Unreadable ? new UnreadableMessageException(exception) : exception, attempts, since, _failures.Time, _services.LifeCycle.AreServicesEnding());
 
     private ValueTask CallAsync(InboundMessage message, MeshMessage<T> read)
         => message.Origin is (SubscriptionPosition { Backlog: { } backlog, Partition: var partition }, var offset) && backlog.Contains(partition, offset)

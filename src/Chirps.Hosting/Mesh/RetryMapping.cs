@@ -10,7 +10,7 @@ internal static partial class RetryMapping
     public static RetryRule ToRule(this RetryOptions options, ILogger log)
     {
         options.Check();
-        return new RetryRule(options.FirstPause, options.LongestPause, options.Duration, options.AttemptsMax) { Choose = Choose };
+        return new RetryRule(options.FirstPause, options.LongestPause, options.Duration, options.AttemptsMax) { Choose = Choose, OutageExtension = options.OutageExtension };
 
         RetryChoice Choose(Exception failure)
         {

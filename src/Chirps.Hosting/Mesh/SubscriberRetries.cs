@@ -9,9 +9,7 @@ internal sealed class SubscriberRetries(RetryRule? configured)
 {
     private const long Never = long.MaxValue;
 
-    private static readonly TimeSpan _outageTime = TimeSpan.FromSeconds(30);
-    private static readonly RetryRule _unlimited = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(500), TimeSpan.MaxValue);
-    private static readonly RetryRule _brief = _unlimited with { AttemptsMax = 8 };
+    private static readonly RetryRule _default = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(30)) { AttemptsMin = 8 };
 
     private long _failingSince = Never;
 
@@ -27,11 +25,16 @@ internal sealed class SubscriberRetries(RetryRule? configured)
     /// <param name="attempts">The number of failed attempts for the message, including this one.</param>
     /// <param name="since">When the first of them failed.</param>
     /// <param name="time">The clock.</param>
-    /// <returns>The pause before the next attempt; <see langword="null"/> if this was the last one.</returns>
-    public TimeSpan? PauseAfter(Exception failure, int attempts, long since, TimeProvider time)
+    /// <param name="isStopping">Whether the host stops.</param>
+    public Verdict Judge(Exception failure, int attempts, long since, TimeProvider time, bool isStopping)
     {
-        var first = Math.Min(since, Interlocked.CompareExchange(ref _failingSince, time.GetTimestamp(), Never));
-        var rule = configured ?? (time.GetElapsedTime(first) < _outageTime ? _unlimited : _brief);
-        return rule.PauseAfter(attempts, time.GetElapsedTime(since), Random.Shared.NextDouble(), rule.Choose(failure));
+        var rule = configured ?? _default;
+        var choice = rule.ChoiceFor(failure);
+        if (configured is null && !choice.IsFinal)
+        {
+            since = Math.Min(since, Interlocked.CompareExchange(ref _failingSince, since, Never));
+        }
+
+        return rule.Judge(new Failure(attempts, time.GetElapsedTime(since), choice, Random.Shared.NextDouble()) { IsStopping = isStopping });
     }
 }

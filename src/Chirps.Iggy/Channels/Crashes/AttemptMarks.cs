@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Chirps.Channels.Groups;
+using Chirps.Channels.Retries;
 using Chirps.Channels.Stores;
 
 namespace Chirps.Channels.Crashes;

@@ -1,5 +1,5 @@
-using Chirps.Channels.Groups;
 using Chirps.Channels.Reading;
+using Chirps.Channels.Retries;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 

@@ -1,4 +1,5 @@
 using Chirps.Channels.Groups;
+using Chirps.Channels.Groups.Core;
 using Chirps.Channels.Reading;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;

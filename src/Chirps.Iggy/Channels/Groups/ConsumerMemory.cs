@@ -1,3 +1,5 @@
+using Chirps.Channels.Groups.Core;
+
 namespace Chirps.Channels.Groups;
 
 /// <summary>Divides the memory for messages that are read ahead evenly among the partitions that the consumers of a node own. Thread-safe.</summary>

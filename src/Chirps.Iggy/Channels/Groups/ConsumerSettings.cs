@@ -18,9 +18,6 @@ internal sealed record ConsumerSettings(
     /// <summary>After how long a running handler is reported.</summary>
     public TimeSpan WarnAfter { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>By how much outages may extend the retries of a key; <see langword="null"/> if they are not even reported.</summary>
-    public TimeSpan? OutageExtension { get; init; }
-
     /// <summary>The time at which a new group begins; <see langword="null"/> for the oldest message.</summary>
     public DateTimeOffset? Start { get; init; }
 
@@ -38,12 +35,6 @@ internal sealed record ConsumerSettings(
     /// <summary>Replaces <see cref="Handle"/>. Gets a partition and the offset of the first message that its handler previews.</summary>
     public Func<int, ulong, IPartitionHandler>? OpenPartition { get; init; }
 }
-
-/// <summary>The exception that is thrown when a message cannot be deserialized as the type that its handler expects. It is not retried.</summary>
-internal sealed class UnreadableMessageException(Exception cause) : Exception(cause.Message, cause);
-
-/// <summary>The error of a message whose attempts have ended with their processes.</summary>
-internal sealed class CrashedHandlerException(int crashes) : Exception($"The process ended or stalled during each of the last {crashes} attempts to handle the message.");
 
 /// <summary>The exception that is thrown when a handler has probably failed only because its host stops. The attempt does not count.</summary>
 internal sealed class StoppedHandlerException(Exception cause) : Exception(cause.Message, cause);

@@ -1,5 +1,6 @@
 using Chirps.Channels.Backend;
 using Chirps.Channels.DeadLetters;
+using Chirps.Channels.Retries;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Chirps.Channels.Monitoring;
+using Chirps.Channels.Groups.Core;
 using Chirps.Channels.Retries;
 using Chirps.Channels.Subscribing;
 using Chirps.Node;
@@ -18,54 +18,57 @@ internal sealed partial class GroupConsumer
 
     /// <summary>If the calling code is a handler of a group, or was started by one, returns a function that tells whether that handler still runs.</summary>
     public static Func<bool>? FindCaller(string channel, string group)
-        => _calling.Value is { Partition.Claim.State: var state } attempt && state.Channel == channel && state.Group == group ? () => !attempt.HasReturned : null;
+        => _calling.Value is { Partition: PartitionConsumer { Claim.State: var state } } attempt && state.Channel == channel && state.Group == group
+            ? () => !attempt.HasReturned
+            : null;
 
-    private async Task RunAsync(Attempt attempt)
+    private async Task RunAsync(Attempt attempt, PartitionConsumer partition, IPartitionHandler? handler)
     {
-        var item = attempt.Item;
-        var isHandled = false;
-        TimeSpan? retryAfter;
+        Ending ending;
         try
         {
-            var (hasRun, failure) = item.Crashes >= OwnedPartition.CrashesMax ? (true, new CrashedHandlerException(item.Crashes)) : await TryAsync(attempt).ConfigureAwait(false);
-            isHandled = hasRun && failure is null;
-            retryAfter = isHandled ? null : TimeSpan.Zero;
+            ending = attempt.HasCrashedTooOften ? Ending.Failed(new CrashedHandlerException(attempt.Crashes)) : await TryAsync(attempt, partition, handler).ConfigureAwait(false);
 
             // A canceled handler has not failed. Its message is handled again, by this member or the next one.
-            if (failure is not (null or StoppedHandlerException) && !attempt.Token.IsCancellationRequested)
+            if (ending.Failure is { } failure and not StoppedHandlerException && !attempt.Token.IsCancellationRequested)
             {
-                retryAfter = await FailAsync(attempt, failure).ConfigureAwait(false);
+                ending = await FailAsync(attempt, failure).ConfigureAwait(false);
             }
         }
         catch (Exception exception)
         {
             // An attempt that never ends would hold up its key and the handover.
             ChannelReader.LogBroken(_services.Log, exception);
-            retryAfter = _watchInterval;
+            ending = new Ending { RetryAfter = TimeSpan.FromMilliseconds(ConsumerCore.WatchMilliseconds) };
         }
 
-        End(attempt, isHandled, retryAfter);
-        Pump();
+        End(attempt, partition, ending);
     }
 
     /// <summary>Records the attempt if that is needed, and calls the handler if the claim still allows it.</summary>
-    private async Task<(bool HasRun, Exception? Failure)> TryAsync(Attempt attempt)
+    private async ValueTask<Ending> TryAsync(Attempt attempt, PartitionConsumer partition, IPartitionHandler? handler)
     {
-        var hasTurn = attempt.Item.Crashes > 0 && await WaitForTurnAsync(attempt).ConfigureAwait(false);
+        var hasTurn = attempt.IsLastChance && await WaitForTurnAsync(attempt).ConfigureAwait(false);
         try
         {
-            var mayRun = await attempt.Partition.RecordIfSuspectAsync(attempt.Item).ConfigureAwait(false);
-            if (!mayRun || !attempt.Partition.Claim.MayServe)
+            if ((attempt.MustRecord && !await partition.RecordAsync(attempt, static key => key.IsRecorded = true).ConfigureAwait(false)) || !partition.MayServe)
             {
-                return (false, null);
+                return Ending.Repeated;
             }
 
             attempt.TimesOutAt = _settings.Timeout is { Ticks: >= 0 } timeout ? _services.Now + (long)timeout.TotalMilliseconds : long.MaxValue;
-            return (true, await HandleAsync(attempt).ConfigureAwait(false));
+            var ending = await HandleAsync(attempt, handler).ConfigureAwait(false);
+            (attempt.TimesOutAt, attempt.HasReturned) = (long.MaxValue, true);
+            if (attempt.IsLastChance)
+            {
+                // The message that crashes the process may be the next one.
+                await partition.RecordAsync(attempt, static key => key.Acquit()).ConfigureAwait(false);
+            }
+
+            return ending;
         }
         finally
         {
-            (attempt.TimesOutAt, attempt.HasReturned) = (long.MaxValue, true);
             if (hasTurn)
             {
                 _services.SuspectTurn.Release();
@@ -85,82 +88,72 @@ internal sealed partial class GroupConsumer
         }
     }
 
-    /// <summary>Whether a message is a dead letter that was resent to another group.</summary>
-    private bool IsForOtherGroup(WorkItem item) => item.Message.Header?.Group is { } only && only != _settings.Group;
-
-    /// <returns>The error; <see langword="null"/> if the message was handled.</returns>
-    private async Task<Exception?> HandleAsync(Attempt attempt)
+    private async ValueTask<Ending> HandleAsync(Attempt attempt, IPartitionHandler? handler)
     {
-        var (item, header) = (attempt.Item, attempt.Item.Message.Header);
-        if (IsForOtherGroup(item))
+        var header = attempt.Message.Header;
+        if (header?.Group is { } only && only != _settings.Group)
         {
-            return null;
+            return default; // a dead letter that was resent to another group
         }
 
         using var span = MeshTracing.StartHandling(_node.Self.ToString(), _settings.Channel, header?.Trace ?? default);
         span.Activity?.SetTag("chirps.source", header?.Sender.ToString()).SetTag("messaging.message.id", header?.MessageId.ToString())
-            .SetTag("messaging.consumer.group.name", _settings.Group).SetTag("chirps.attempt", RetryRule.Next(item.Attempts));
+            .SetTag("messaging.consumer.group.name", _settings.Group).SetTag("chirps.attempt", attempt.Number);
         try
         {
-            if (item.Handler is { } handler)
+            if (handler is not null)
             {
-                attempt.DeferredUntil = await handler.HandleAsync(item.Message, attempt.Token).ConfigureAwait(false);
-            }
-            else
-            {
-                _calling.Value = attempt;
-                await _settings.Handle!(item.Message, RetryRule.Next(item.Attempts), attempt.Token).ConfigureAwait(false);
+                var until = await handler.HandleAsync(attempt.Message, attempt.Token).ConfigureAwait(false);
+                return new Ending { IsHandled = until is null, DeferredUntil = until };
             }
 
-            return null;
+            _calling.Value = attempt;
+            await _settings.Handle!(attempt.Message, attempt.Number, attempt.Token).ConfigureAwait(false);
+            return new Ending { IsHandled = true };
         }
         catch (Exception exception)
         {
             span.Activity?.SetStatus(ActivityStatusCode.Error, exception.Readable().Message);
-            return exception;
+            return Ending.Failed(exception);
         }
     }
 
-    /// <returns>The pause before the next attempt; <see langword="null"/> if the message was given up.</returns>
-    private async Task<TimeSpan?> FailAsync(Attempt attempt, Exception failure)
+    private async Task<Ending> FailAsync(Attempt attempt, Exception failure)
     {
         _node.CountHandlerFailure(failure is UnreadableMessageException ? HandlerFailure.Unreadable : HandlerFailure.Threw);
-        var item = attempt.Item;
-        var choice = failure is UnreadableMessageException or CrashedHandlerException ? new RetryChoice(IsFinal: true) : _settings.Retry.Choose(failure);
-
-        // The time of an outage must be taken off first.
-        Watch();
-
-        // Crashes are already counted as attempts.
-        var pause = failure is CrashedHandlerException ? null : attempt.Partition.Fail(item, _settings.Retry, choice);
-        if (pause is null && failure is not CrashedHandlerException && _settings.IsStopping())
+        var (choice, isStopping) = (_settings.Retry.ChoiceFor(failure), _settings.IsStopping());
+        Verdict verdict;
+        lock (_gate)
         {
-            // A service that the handler or the serializer needs may have ended, so the next member makes the last attempt.
-            pause = _watchInterval;
+            verdict = _core.Fail(attempt, choice, isStopping, _services.Now, Random.Shared.NextDouble());
+            _lastFailure = FailureReports.CauseOf(failure).GetType();
+            if (_core.Declines(attempt, _services.Now))
+            {
+                _member.Decline();
+            }
         }
 
-        if (pause is null)
+        if (verdict.Kind == VerdictKind.GiveUp)
         {
-            return await GiveUpAsync(attempt, failure).ConfigureAwait(false) ? null : TimeSpan.Zero;
+            return await GiveUpAsync(attempt, failure).ConfigureAwait(false) ? default : Ending.Repeated;
         }
 
-        _lastFailure = failure;
-        _failures.Retry(item.Message, item.Attempts, pause.Value, failure);
-        return pause;
+        _failures.Retry(attempt.Message, attempt.Key.Attempts, verdict.Pause, FailureReports.CauseOf(failure));
+        return new Ending { RetryAfter = verdict.Pause };
     }
 
     /// <summary>Stores a message as a dead letter.</summary>
     /// <returns>Whether the message is processed.</returns>
     private async Task<bool> GiveUpAsync(Attempt attempt, Exception failure)
     {
-        if (!await _failures.GiveUpAsync(attempt.Item.Message, attempt.Item.Attempts, failure, () => attempt.Partition.Claim.Revoked.IsCompleted).ConfigureAwait(false))
+        if (!await _failures.GiveUpAsync(attempt.Message, attempt.Key.Attempts, failure, () => attempt.Partition.IsRevoked).ConfigureAwait(false))
         {
             return false;
         }
 
         try
         {
-            _settings.GivenUp?.Invoke(attempt.Item.Message, FailureReports.CauseOf(failure));
+            _settings.GivenUp?.Invoke(attempt.Message, FailureReports.CauseOf(failure));
         }
         catch (Exception exception)
         {
@@ -173,32 +166,11 @@ internal sealed partial class GroupConsumer
     [LoggerMessage(3274, LogLevel.Error, "The error handler of a consumer of channel {Channel} failed")]
     private static partial void LogBroken(ILogger logger, string channel, Exception exception);
 
-    /// <summary>One attempt to handle a message.</summary>
-    private sealed class Attempt(PartitionConsumer partition, WorkItem item)
+    /// <summary>How an attempt ends. With the default value, its message is processed without being handled.</summary>
+    private readonly record struct Ending(bool IsHandled, TimeSpan? RetryAfter, Task? DeferredUntil, Exception? Failure)
     {
-        public PartitionConsumer Partition => partition;
+        public static Ending Repeated => new() { RetryAfter = TimeSpan.Zero };
 
-        public WorkItem Item => item;
-
-        public long StartedAt { get; set; }
-
-        public bool HasReturned { get; set; }
-
-        public CancellationToken Token { get; set; }
-
-        /// <summary>Set if the handler has deferred the message.</summary>
-        public Task? DeferredUntil { get; set; }
-
-        /// <summary>When the timeout cancels the token of the running handler.</summary>
-        public long TimesOutAt { get; set; } = long.MaxValue;
-
-        /// <summary>When its token was first seen canceled.</summary>
-        public long? CanceledAt { get; set; }
-
-        /// <summary>Whether it was reported for running unusually long.</summary>
-        public bool IsLong { get; set; }
-
-        /// <summary>Set when the handler has ignored its token.</summary>
-        public DurableProblem? Stuck { get; set; }
+        public static Ending Failed(Exception failure) => Repeated with { Failure = failure };
     }
 }

@@ -1,4 +1,5 @@
 using Chirps.Channels.Backend;
+using Chirps.Channels.Groups.Core;
 using Chirps.Channels.Monitoring;
 using Chirps.Channels.Reading;
 using Chirps.Node;
@@ -6,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Channels.Groups;
 
-/// <summary>Runs the handler of <c>Consume</c> for the messages of the partitions that this node owns, with retries and dead letters. Thread-safe.</summary>
+/// <summary>Runs the handler of <c>Consume</c> for the partitions that this node owns, as its <see cref="ConsumerCore"/> decides. Thread-safe.</summary>
 internal sealed partial class GroupConsumer : IAsyncDisposable
 {
     private readonly INodeContext _node;
@@ -15,20 +16,13 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     private readonly ConsumerSettings _settings;
     private readonly ILogger _log;
     private readonly Lock _gate = new();
-    private readonly List<PartitionConsumer> _partitions = [];
-    private readonly HashSet<Attempt> _running = [];
+    private readonly ConsumerCore _core;
     private readonly ChangeSignal _attemptEnded = new();
     private readonly OlderConsumers _older;
     private readonly GroupMember _member;
     private readonly GuardedTimer _timer;
     private readonly Lazy<Task> _ending;
-    private readonly Outage _outage;
-
-    /// <summary>A message that may have ended a process. It runs alone, so that no other message is blamed for the next crash.</summary>
-    private Attempt? _suspect;
-
     private long _timerAt = long.MaxValue;
-    private int _turn;
     private bool _isCanceled;
 
     /// <summary>Joins the group. It takes no partition until the former members on this node have left.</summary>
@@ -39,7 +33,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         _older = new OlderConsumers(node, settings.Channel, settings.Group, formerLeft);
         _timer = new GuardedTimer(OnTimer, log, _services.Time);
         _ending = new Lazy<Task>(LeaveAsync);
-        _outage = new Outage((long)settings.OutageExtension.GetValueOrDefault().TotalMilliseconds);
+        _core = new ConsumerCore(settings);
         _noPlace = _services.Health.Track(ProblemKind.NoPlace, $"group {settings.Group} of channel {settings.Channel}");
         _noSuccess = _services.Health.Track(ProblemKind.NoSuccess, $"group {settings.Group} of channel {settings.Channel}");
 
@@ -62,13 +56,15 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     /// <summary>Whether <see cref="DisposeAsync"/> was called.</summary>
     public bool IsLeaving => _ending.IsValueCreated;
 
+    private IEnumerable<PartitionConsumer> Partitions => _core.Partitions.Cast<PartitionConsumer>();
+
     /// <summary>Cancels the running handlers, and starts no more.</summary>
     public void Cancel()
     {
         lock (_gate)
         {
             _isCanceled = true;
-            _partitions.ForEach(static partition => partition.Claim.Cancel());
+            Partitions.ToList().ForEach(static partition => partition.Claim.Cancel());
         }
     }
 
@@ -79,7 +75,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
     {
         lock (_gate)
         {
-            _partitions.ForEach(static partition => partition.BeginLeave());
+            Partitions.ToList().ForEach(static partition => partition.BeginLeave());
         }
 
         await _member.DisposeAsync().ConfigureAwait(false);
@@ -91,74 +87,43 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
     private async Task ConsumeAsync(PartitionClaim claim)
     {
-        using var partition = new PartitionConsumer(_services, claim, Pump, _settings.OpenPartition);
+        using var partition = new PartitionConsumer(_services, claim, _gate, Pump, _settings.OpenPartition);
         using var stopping = new CancellationTokenSource();
         lock (_gate)
         {
-            _partitions.Add(partition);
+            _core.Add(partition);
             _services.Memory.AddPartitions(1);
         }
 
         var reading = partition.RunAsync(stopping.Token);
         await claim.FollowUntilRevokedAsync(Pump).ConfigureAwait(false);
-        await _services.GuardAsync("Handing over a partition", () => DrainAsync(partition), CancellationToken.None).ConfigureAwait(false);
+        await _services.GuardAsync("Handing over a partition", () => HandOverAsync(partition), CancellationToken.None).ConfigureAwait(false);
+        _services.Memory.AddPartitions(-1);
         await stopping.CancelAsync().ConfigureAwait(false);
         await reading.ConfigureAwait(false);
     }
 
-    /// <summary>Serves other keys until the running messages of a partition have ended, and then waits for those that it has started meanwhile.</summary>
-    private async Task DrainAsync(PartitionConsumer partition)
+    private async Task HandOverAsync(PartitionConsumer partition)
     {
-        lock (_gate)
+        var pause = TimeSpan.FromMilliseconds(Math.Clamp(_settings.HandoverTimeout.TotalMilliseconds / 20, 50, ConsumerCore.WatchMilliseconds));
+        for (var ended = _attemptEnded.Next; !TryRelease(); ended = _attemptEnded.Next)
         {
-            partition.Change(work => work.ServeUntilEnded(Running().Select(static attempt => attempt.Item)));
-        }
-
-        var since = _services.Now;
-        for (var ended = _attemptEnded.Next; IsRunning(); ended = _attemptEnded.Next)
-        {
-            // A handover that is no longer wanted cancels nothing, as long as other keys are served.
-            if (partition.Claim.IsStillAssigned && !partition.Read(static work => work.IsDraining))
-            {
-                since = _services.Now;
-            }
-
-            // Nothing starts in the last tenth of the time, so that short handlers are not canceled with the long ones.
-            var left = _settings.HandoverTimeout - TimeSpan.FromMilliseconds(_services.Now - since);
-            if (left <= _settings.HandoverTimeout / 10)
-            {
-                partition.Change(static work => work.ServeUntilEnded([]));
-            }
-
-            if (left <= TimeSpan.Zero)
-            {
-                partition.Claim.Cancel();
-            }
-
-            var pause = TimeSpan.FromMilliseconds(Math.Clamp(_settings.HandoverTimeout.TotalMilliseconds / 20, 50, _watchInterval.TotalMilliseconds));
             await Waits.ForAnyAsync([ended], pause, _services.Time, CancellationToken.None).ConfigureAwait(false);
-        }
-
-        lock (_gate)
-        {
-            var wasOwned = _partitions.Remove(partition);
-            _services.Memory.AddPartitions(wasOwned ? -1 : 0);
-            if (_running.Any(attempt => attempt.Partition == partition))
-            {
-                // The next owner gets the messages of stuck handlers, so a late failure here must not make them dead letters.
-                partition.Claim.Cancel();
-            }
         }
 
         Pump();
 
-        IEnumerable<Attempt> Running() => _running.Where(attempt => attempt.Partition == partition && attempt.Stuck is null);
-
-        bool IsRunning()
+        bool TryRelease()
         {
             lock (_gate)
             {
-                return Running().Any();
+                var (cancels, isReleased) = _core.HandOver(partition, _services.Now);
+                if (cancels)
+                {
+                    partition.Claim.Cancel();
+                }
+
+                return isReleased;
             }
         }
     }
@@ -169,30 +134,12 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         lock (_gate)
         {
             var now = _services.Now;
-            if (_suspect is not null && !_running.Contains(_suspect) && _suspect.Partition.Claim.Revoked.IsCompleted)
+            while (!_isCanceled && _core.TryStart(now) is { } attempt)
             {
-                _suspect = null;
+                Start(attempt, now);
             }
 
-            while (_suspect is null && _running.Count < _settings.Concurrency && TryTake(now) is { } attempt)
-            {
-                // A suspect of a moving partition is left to the next owner.
-                if (attempt.Item.Crashes == 0)
-                {
-                    Start(attempt, now);
-                }
-                else if (!attempt.Partition.Claim.Revoked.IsCompleted)
-                {
-                    _suspect = attempt;
-                }
-            }
-
-            if (_suspect is { } suspect && !_running.Contains(suspect) && _running.All(static attempt => attempt.Stuck is not null))
-            {
-                Start(suspect, now);
-            }
-
-            var due = NextDue(now);
+            var due = _core.NextDue(now);
             if (due < _timerAt)
             {
                 _timerAt = due;
@@ -201,105 +148,51 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns when the next retry, probe or check is due. One that is overdue waits for a running handler or for the claim, whose change pumps again.</summary>
-    private long NextDue(long now)
-    {
-        var due = _outage.IsProbing ? now + (Outage.ProbeMilliseconds / 4) : long.MaxValue;
-        var isWatching = _running.Count > 0 || _noPlace.IsReported || _noSuccess.IsReported;
-        foreach (var partition in _partitions)
-        {
-            if (partition.HasWaiting && partition.Read(static work => work.NextDue) is { } retry && retry > now)
-            {
-                (due, isWatching) = (Math.Min(due, retry), true);
-            }
-        }
-
-        return isWatching ? Math.Min(due, now + (long)_watchInterval.TotalMilliseconds) : due;
-    }
-
-    /// <summary>Takes the next message, or during an outage the next probe.</summary>
-    private Attempt? TryTake(long now) => _outage.IsProbing ? TryProbe(now, isUntried: true) ?? TryProbe(now, isUntried: false) : TryTake(now, isUntried: false);
-
-    private Attempt? TryProbe(long now, bool isUntried)
-    {
-        if (!_outage.MayProbe(now, isUntried) || TryTake(now, isUntried) is not { } probe)
-        {
-            return null;
-        }
-
-        _outage.Probe(now, isUntried);
-        return probe;
-    }
-
-    /// <summary>Takes the next message that can be handled, from each partition in turn.</summary>
-    private Attempt? TryTake(long now, bool isUntried)
-    {
-        for (var tried = 0; tried < _partitions.Count && !_isCanceled; tried++)
-        {
-            _turn = (_turn + 1) % _partitions.Count;
-            var partition = _partitions[_turn];
-            if (!partition.HasWaiting || partition.TryStart(now, isUntried) is not { } item)
-            {
-                continue;
-            }
-
-            try
-            {
-                return new Attempt(partition, item);
-            }
-            catch (OutOfMemoryException)
-            {
-                partition.End(item, isHandled: false, _watchInterval);
-            }
-        }
-
-        return null;
-    }
-
     private void Start(Attempt attempt, long now)
     {
+        var partition = (PartitionConsumer)attempt.Partition;
         try
         {
-            (attempt.StartedAt, attempt.Token) = (now, attempt.Partition.Claim.Token);
-            _running.Add(attempt);
-            Queue(attempt);
+            attempt.Token = partition.Claim.Token;
+            Queue(attempt, partition, partition.Handler);
+            partition.OnStarted();
         }
         catch (OutOfMemoryException)
         {
-            End(attempt, isHandled: false, _watchInterval);
+            _core.Retry(attempt, now + ConsumerCore.WatchMilliseconds);
         }
     }
 
-    private void Queue(Attempt attempt) => _ = Task.Run(() => RunAsync(attempt));
+    private void Queue(Attempt attempt, PartitionConsumer partition, IPartitionHandler? handler) => _ = Task.Run(() => RunAsync(attempt, partition, handler));
 
-    private void End(Attempt attempt, bool isHandled, TimeSpan? retryAfter)
+    /// <summary>Ends an attempt and starts the next ones in one step, so that the reader of a partition never sees a key wait for a free place.</summary>
+    private void End(Attempt attempt, PartitionConsumer partition, Ending ending)
     {
         lock (_gate)
         {
-            _running.Remove(attempt);
-            if (_suspect == attempt)
+            if (ending.DeferredUntil is { } until)
             {
-                _suspect = null;
+                _core.Defer(attempt);
+                _ = partition.ResumeAsync(attempt.Key, until);
             }
-
-            if (isHandled && _lastFailure is not null && !IsForOtherGroup(attempt.Item))
+            else if (ending.RetryAfter is { } pause)
             {
-                _lastFailure = null;
-                _outage.Succeed(_services.Now);
-            }
-
-            attempt.Stuck?.Dispose();
-            if (attempt.DeferredUntil is { } until)
-            {
-                _ = attempt.Partition.DeferAsync(attempt.Item, until);
+                _core.Retry(attempt, _services.Now + (long)pause.TotalMilliseconds);
             }
             else
             {
-                attempt.Partition.End(attempt.Item, isHandled, retryAfter);
+                _core.Finish(attempt, ending.IsHandled);
             }
-        }
 
-        _attemptEnded.Raise();
+            if (_stuck.Remove(attempt, out var problem))
+            {
+                problem.Dispose();
+            }
+
+            partition.OnEnded(attempt, ending.IsHandled);
+            _attemptEnded.Raise();
+            Pump();
+        }
     }
 
     [LoggerMessage(3273, LogLevel.Warning, "Consumers {Idle} of group {Group} receive no messages of channel {Channel}, which has only {Partitions} partitions, "

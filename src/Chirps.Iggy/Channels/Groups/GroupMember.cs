@@ -110,6 +110,9 @@ internal sealed partial class GroupMember : IAsyncDisposable
             .Where(work => work.Running is not null || owned.Contains(work.Partition));
     }
 
+    /// <summary>Leaves its partitions to other members for a time.</summary>
+    public void Decline() => _session.Change(() => _member.DeclineAll(_services.Now + PartitionClaim.DeclineMilliseconds));
+
     /// <summary>Checks the channel now.</summary>
     public void Refresh() => _channelChanged.Raise();
 

@@ -104,14 +104,15 @@ internal sealed partial class GroupSession
         }
     }
 
-    /// <summary>Reports that handlers were canceled, because the session was not renewed in time. Does not block.</summary>
+    /// <summary>Reports that the token of a partition was canceled, because the session was not renewed in time. Does not block.</summary>
     /// <param name="until">Until when it was valid.</param>
-    public void ReportLapse(long until)
+    /// <param name="hadHandlers">Whether handlers were running.</param>
+    public void ReportLapse(long until, bool hadHandlers)
     {
         long timeout;
         lock (_gate)
         {
-            var hasGrown = _services.Connection is not null && _timeouts.Lapsed(until, _participant.Timeout, _services.PoolDelay);
+            var hasGrown = _services.Connection is not null && _timeouts.Lapsed(until, _participant.Timeout, _services.PoolDelay, hadHandlers);
             Announce(_timeouts.IsBlocked ? _participant.Session : null);
             if (!hasGrown)
             {

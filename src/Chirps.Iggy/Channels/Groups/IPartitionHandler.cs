@@ -3,6 +3,9 @@ namespace Chirps.Channels.Groups;
 /// <summary>A handler with state for one partition. It is disposed when the partition is released, or when its offsets start again. Thread-safe.</summary>
 internal interface IPartitionHandler : IDisposable
 {
+    /// <summary>Whether it holds so many messages that no more should be read.</summary>
+    bool IsFull { get; }
+
     /// <summary>Sees each message once, when the group first reads it: before it is handled, and also while its key waits.</summary>
     void Preview(IEnumerable<ConsumedMessage> messages);
 

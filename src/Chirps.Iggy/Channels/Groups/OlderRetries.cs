@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Chirps.Channels.Groups.Core;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Protocol;

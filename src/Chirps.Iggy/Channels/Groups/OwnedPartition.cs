@@ -15,10 +15,7 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     public const int CrashesMax = 3;
 
     /// <summary>The number of attempts that are recorded first after the previous owner has failed. It cannot have been much further than its stored progress.</summary>
-    protected const int RecordedMax = 512;
-
-    /// <summary>Progress with this many keys is written half as often as progress with one, which limits the growth of the log.</summary>
-    private const int ManyKeys = 32;
+    public const int RecordedMax = 512;
 
     private const long SaveMilliseconds = 200;
 
@@ -31,6 +28,7 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
 
     private readonly Lock _saving = new();
     private long _savedAt = long.MinValue / 2;
+    private int _savedKeys;
     private ulong? _stored;
     private volatile bool _isOffsetUnknown;
 
@@ -86,6 +84,9 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     /// <param name="progress">Further progress.</param>
     /// <param name="recordBefore">Earlier messages may have ended the process of the previous owner; 0 if it has released the partition.</param>
     protected abstract void Begin(ulong done, WorkProgress? progress, ulong recordBefore);
+
+    /// <summary>Returns the offset before which everything is processed, and the number of keys that have later messages.</summary>
+    protected virtual (ulong Done, int Keys) Position() => (CurrentProgress().Done, 0);
 
     /// <summary>Returns the offset before which everything is processed, and the further progress if there is any.</summary>
     protected abstract (ulong Done, WorkProgress? Progress) CurrentProgress();
@@ -191,21 +192,19 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     {
         lock (_saving)
         {
-            var (done, progress) = CurrentProgress();
-            if (progress is null)
-            {
-                return (done, true);
-            }
-
-            var keys = progress.Keys.Count;
-            if (!isUrgent && services.Now - _savedAt < SaveMilliseconds * (keys / ManyKeys))
+            var (done, keys) = Position();
+            if (!isUrgent && services.Now - _savedAt < WorkProgress.SaveInterval(Math.Min(keys, _savedKeys)))
             {
                 return (done, false);
             }
 
-            var delay = keys == 0 ? PlainSaveMilliseconds : SaveMilliseconds;
-            claim.Save(progress, isUrgent ? 0 : delay);
-            _savedAt = services.Now;
+            if (CurrentProgress().Progress is { } progress)
+            {
+                var delay = progress.Keys.Count == 0 ? PlainSaveMilliseconds : SaveMilliseconds;
+                claim.Save(progress, isUrgent ? 0 : delay);
+                (_savedAt, _savedKeys) = (services.Now, progress.Keys.Count);
+            }
+
             return (done, true);
         }
     }

@@ -9,8 +9,8 @@ namespace Chirps.Channels.Groups;
 [SuppressMessage("Design", "CA1001", Justification = "Its token sources have no timers, and handlers may use their tokens after the release.")]
 internal sealed class PartitionClaim(ReadServices services, GroupSession session, LocalMember member, Grant grant, ChangeSignal channelChanged)
 {
-    /// <summary>How long other members are preferred for a partition that this one cannot read.</summary>
-    private const long DeclineMilliseconds = 60_000;
+    /// <summary>How long other members are preferred for a partition that this one has declined.</summary>
+    public const long DeclineMilliseconds = 60_000;
 
     private readonly TaskCompletionSource _revoked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
@@ -37,6 +37,9 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
 
     /// <summary>Whether the session has ended.</summary>
     public bool IsLost => session.Read(_ => grant.IsLost);
+
+    /// <summary>Returns whether handlers run with its token.</summary>
+    public Func<bool> HasHandlers { get; set; } = static () => false;
 
     /// <summary>Completes when the partition must be released, or is lost.</summary>
     public Task Revoked => _revoked.Task;
@@ -175,7 +178,7 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
     private TimeSpan CancelIfLapsed(CancellationTokenSource work)
     {
         var (until, isReleased) = session.FreshnessOf(grant);
-        var now = services.Now;
+        var (now, hadHandlers) = (services.Now, HasHandlers());
         lock (_gate)
         {
             if (_work != work || isReleased)
@@ -195,7 +198,7 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
 
         if (until != long.MinValue)
         {
-            session.ReportLapse(until);
+            session.ReportLapse(until, hadHandlers);
         }
 
         return TimeSpan.Zero;

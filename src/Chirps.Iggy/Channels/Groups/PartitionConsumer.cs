@@ -1,57 +1,47 @@
+using Chirps.Channels.Groups.Core;
 using Chirps.Channels.Reading;
-using Chirps.Channels.Retries;
 using Chirps.Channels.Stores;
 using Chirps.Channels.Subscribing;
 using Chirps.Node;
 
 namespace Chirps.Channels.Groups;
 
-/// <summary>Reads one partition for a consumer while it owns it. <see cref="PartitionWork"/> decides which message is handled when. Thread-safe.</summary>
-/// <remarks><paramref name="arrived"/> runs without the lock, so the consumer may call this class while it holds its own.</remarks>
-/// <param name="services">The services of the readers.</param>
-/// <param name="claim">The partition.</param>
-/// <param name="arrived">Called when there may be new messages to handle.</param>
-/// <param name="open">See <see cref="ConsumerSettings.OpenPartition"/>.</param>
-internal sealed class PartitionConsumer(ReadServices services, PartitionClaim claim, Action arrived, Func<int, ulong, IPartitionHandler>? open) : OwnedPartition(services, claim)
+/// <summary>Reads one partition for a consumer while it owns it, as its <see cref="PartitionWork"/> asks. Thread-safe.</summary>
+internal sealed class PartitionConsumer : OwnedPartition, IClaimedPartition
 {
-    /// <summary>Many messages are deferred together, as when all grains of a partition resume after a restart.</summary>
-    private const int DeferredMax = 16 * 1024;
-
-    private static readonly TimeSpan _hotTime = TimeSpan.FromMilliseconds(PartitionWork.HotMilliseconds);
-
-    private readonly Lock _gate = new();
-    private readonly PartitionWork _work = new() { BlockedMax = open is null ? PartitionWork.OpenMax : DeferredMax };
+    private readonly Lock _gate;
+    private readonly Action _arrived;
+    private readonly Func<int, ulong, IPartitionHandler>? _open;
     private readonly ChangeSignal _room = new();
     private readonly ChangeSignal _refill = new();
 
     /// <summary>None for an <see cref="IPartitionHandler"/>, which may keep its messages.</summary>
-    private readonly SparePayloads? _spare = open is null ? new() : null;
-    private IPartitionHandler? _handler;
-    private ulong _recordBefore;
-    private int _recorded;
+    private readonly SparePayloads? _spare;
+    private volatile int _handlers;
 
-    /// <inheritdoc cref="PartitionWork.HasWaiting"/>
-    /// <remarks>Read without the lock, because the consumer checks every partition after each message. A stale value is harmless: adding work triggers another check.</remarks>
-    public bool HasWaiting => _work.HasWaiting;
-
-    /// <summary>Runs a function that reads the work.</summary>
-    public T Read<T>(Func<PartitionWork, T> read)
+    /// <param name="services">The services of the readers.</param>
+    /// <param name="claim">The partition.</param>
+    /// <param name="gate">The lock of the consumer, which guards <see cref="Work"/>.</param>
+    /// <param name="arrived">Called when there may be new messages to handle.</param>
+    /// <param name="open">See <see cref="ConsumerSettings.OpenPartition"/>.</param>
+    public PartitionConsumer(ReadServices services, PartitionClaim claim, Lock gate, Action arrived, Func<int, ulong, IPartitionHandler>? open)
+        : base(services, claim)
     {
-        lock (_gate)
-        {
-            return read(_work);
-        }
+        (_gate, _arrived, _open, _spare) = (gate, arrived, open, open is null ? new() : null);
+        Work = new PartitionWork(_refill.Raise);
+        claim.HasHandlers = () => _handlers > 0;
     }
 
-    /// <summary>Runs a function that changes the work.</summary>
-    public void Change(Action<PartitionWork> change)
-    {
-        lock (_gate)
-        {
-            change(_work);
-            SignalRoom();
-        }
-    }
+    public PartitionWork Work { get; }
+
+    /// <summary>The handler of this partition, if it has its own.</summary>
+    public IPartitionHandler? Handler { get; private set; }
+
+    public bool MayServe => Claim.MayServe;
+
+    public bool IsRevoked => Claim.Revoked.IsCompleted;
+
+    public bool IsStillAssigned => Claim.IsStillAssigned;
 
     /// <summary>Reads and stores progress until it is stopped. Then stores the last progress, so no handler should be running.</summary>
     public async Task RunAsync(CancellationToken stopping)
@@ -63,40 +53,17 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
 
         var storing = StoreAsync(stopping);
         await Services.GuardAsync("Reading a partition", () => KeepReadingAsync(stopping), stopping).ConfigureAwait(false);
-        _handler?.Dispose();
-        await Task.WhenAll(storing, _handler?.SaveAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        Handler?.Dispose();
+        await Task.WhenAll(storing, Handler?.SaveAsync() ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the next message that can be handled, if the claim allows it.</summary>
-    public WorkItem? TryStart(long now, bool isUntried)
-    {
-        lock (_gate)
-        {
-            if (_work.InMemory == 0 || !Claim.MayServe)
-            {
-                return null;
-            }
-
-            var item = isUntried ? _work.TryStartUntried() : _work.TryStart(now);
-            item?.Handler = _handler;
-            return item;
-        }
-    }
-
-    /// <summary>Writes an attempt to the group log if its message may have ended the process of the previous owner. Call it once before each attempt.</summary>
+    /// <summary>Changes the key of an attempt, and writes that to the group log.</summary>
     /// <returns><see langword="false"/> if the claim stopped being active first.</returns>
-    public Task<bool> RecordIfSuspectAsync(WorkItem item)
+    public Task<bool> RecordAsync(Attempt attempt, Action<KeyQueue> change)
     {
         lock (_gate)
         {
-            var isSuspect = item.Crashes > 0 || (item.Message.Offset < _recordBefore && _recorded < RecordedMax);
-            if (!isSuspect)
-            {
-                return Task.FromResult(true);
-            }
-
-            _recorded++;
-            item.IsRecorded = true;
+            change(attempt.Key);
         }
 
         return SaveAsync();
@@ -105,62 +72,53 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
     /// <inheritdoc cref="PartitionWork.IsLeaving"/>
     public void BeginLeave()
     {
-        Change(static work => work.IsLeaving = true);
+        Work.IsLeaving = true;
         Signal.Passed();
     }
 
-    /// <inheritdoc cref="PartitionWork.Fail"/>
-    public TimeSpan? Fail(WorkItem item, RetryRule rule, RetryChoice choice)
-    {
-        lock (_gate)
-        {
-            return PartitionWork.Fail(item, rule, Services.Now, Random.Shared.NextDouble(), choice);
-        }
-    }
+    /// <summary>Follows the start of an attempt. Call it with the lock held.</summary>
+    public void OnStarted() => _handlers++;
 
-    /// <summary>Ends an attempt.</summary>
-    /// <param name="item">The message.</param>
-    /// <param name="isHandled">Whether its handler succeeded.</param>
-    /// <param name="retryAfter">The pause before the next attempt; <see langword="null"/> if the message is processed.</param>
-    public void End(WorkItem item, bool isHandled, TimeSpan? retryAfter)
+    /// <summary>Follows the end of an attempt. Call it with the lock held.</summary>
+    public void OnEnded(Attempt attempt, bool isHandled)
     {
-        lock (_gate)
-        {
-            if (retryAfter is { } pause)
-            {
-                _work.Retry(item, Services.Now + (long)pause.TotalMilliseconds);
-            }
-            else
-            {
-                _work.Finish(item, isHandled);
-            }
-
-            Signal.Finished();
-            SignalRoom();
-        }
+        _handlers--;
+        Signal.Finished();
+        _room.Raise();
 
         // The error handler of a message that was given up may keep its payload.
         if (isHandled)
         {
-            _spare?.Return(item.Message.Payload);
+            _spare?.Return(attempt.Message.Payload);
         }
     }
 
-    /// <summary>Ends an attempt without a result, and offers its message again when a task has ended.</summary>
-    public async Task DeferAsync(WorkItem item, Task until)
+    /// <summary>Offers a deferred key again when a task has ended.</summary>
+    public async Task ResumeAsync(KeyQueue key, Task until)
     {
-        Change(work => work.Defer(item));
-        Signal.Passed();
         await until.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
-        Change(work => work.Resume(item));
-        arrived();
+        lock (_gate)
+        {
+            Work.Offer(key);
+        }
+
+        _room.Raise();
+        _arrived();
+    }
+
+    protected override (ulong Done, int Keys) Position()
+    {
+        lock (_gate)
+        {
+            return (Work.Done, Work.Keys.Count);
+        }
     }
 
     protected override (ulong Done, WorkProgress? Progress) CurrentProgress()
     {
         lock (_gate)
         {
-            return (_work.Done, _work.Progress(Services.Now));
+            return (Work.Done, Work.Progress(Services.Now));
         }
     }
 
@@ -168,19 +126,12 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
     {
         lock (_gate)
         {
-            _work.Begin(Services.Now, done, progress);
-            (_recordBefore, _handler) = (recordBefore, open?.Invoke(Claim.Partition, _work.Next));
+            Work.Begin(Services.Now, done, progress, recordBefore);
+            Handler = _open?.Invoke(Claim.Partition, Work.Next);
         }
-    }
 
-    /// <summary>Signals that there may be space for more messages. Call it with the lock held.</summary>
-    private void SignalRoom()
-    {
-        _room.Raise();
-        if (_work.NeedsRefill)
-        {
-            _refill.Raise();
-        }
+        // Keys that were failing are read when their turn has come.
+        _arrived();
     }
 
     private async Task KeepReadingAsync(CancellationToken stopping)
@@ -203,29 +154,29 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
     {
         // Taken before the decision, so that any later change ends the wait.
         var (room, refill) = (_room.Next, _refill.Next);
-        ulong? wanted;
+        (ulong From, int Count)? wanted;
         lock (_gate)
         {
-            _work.OpenBytesMax = Services.Memory.Share;
-            wanted = _work.TakeReadOffset(Services.Now);
+            Work.CachedBytesMax = Services.Memory.Share;
+            wanted = Handler?.IsFull == true ? null : Work.TakeRead(Services.Now, Services.Memory.BatchFor(Cursor.MessageBytes));
         }
 
-        if (wanted is not { } from)
+        if (wanted is not var (from, count))
         {
             // Progress is stored only on a connection on which the partition was checked.
             Restart(await Cursor.CheckAsync(store, 0, stopping).ConfigureAwait(false));
-            await Services.PauseAsync(_hotTime, [room, reconnected], stopping).ConfigureAwait(false);
+            await Services.PauseAsync(TimeSpan.FromMilliseconds(PartitionWork.KeptMilliseconds), [room, refill, reconnected], stopping).ConfigureAwait(false);
             return;
         }
 
-        var answer = await Cursor.ReadAsync(store, from, Services.Memory.BatchFor(Cursor.MessageBytes), stopping).ConfigureAwait(false);
+        var answer = await Cursor.ReadAsync(store, from, count, stopping).ConfigureAwait(false);
         var hasMoved = Take(from, answer);
         Cursor.Succeed();
         ulong next;
         bool needsRefill;
         lock (_gate)
         {
-            (next, needsRefill) = (_work.Next, _work.NeedsRefill);
+            (next, needsRefill) = (Work.Next, Work.NeedsRefill);
         }
 
         if (from < next && !hasMoved)
@@ -252,10 +203,10 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
         using var polled = answer.Messages;
         var messages = polled is null ? [] : ConsumedMessage.AllOf(Claim.Partition, polled, _spare);
         var to = messages.Count > 0 ? messages[^1].Offset + 1 : answer.Next;
-        _handler?.Preview(messages.Where(message => message.Offset >= _work.Next)); // only this loop changes Next
+        Handler?.Preview(messages.Where(message => message.Offset >= Work.Next)); // only this loop changes Next
         lock (_gate)
         {
-            _work.Add(Services.Now, from, messages, to);
+            Work.Add(Services.Now, from, messages, to);
         }
 
         foreach (var message in messages)
@@ -266,7 +217,7 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
 
         ReportMissing(from, to);
         Signal.Passed();
-        arrived();
+        _arrived();
         return true;
     }
 
@@ -282,17 +233,17 @@ internal sealed class PartitionConsumer(ReadServices services, PartitionClaim cl
     /// <summary>Starts again if the partition has other messages from an offset on than those that were read.</summary>
     private void Restart(ulong? offset)
     {
-        var former = _handler;
+        var former = Handler;
         lock (_gate)
         {
-            if (offset is not { } first || first >= _work.Next)
+            if (offset is not { } first || first >= Work.Next)
             {
                 return;
             }
 
             // Unprocessed messages before that offset may still exist.
-            _work.Begin(Services.Now, Math.Min(first, _work.Done));
-            _handler = open?.Invoke(Claim.Partition, _work.Next);
+            Work.Begin(Services.Now, Math.Min(first, Work.Done));
+            Handler = _open?.Invoke(Claim.Partition, Work.Next);
         }
 
         former?.Dispose();

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Chirps.Channels.Groups.Core;
 
 namespace Chirps.Channels.Groups;
 

@@ -29,17 +29,33 @@ internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<Ke
                 return null;
             }
 
-            var pause = rest is [var left, ..] ? Count(left, long.MaxValue / 2) : null;
-            keys.Add(new KeyProgress(key, from, (int)(Count(attempts, int.MaxValue) ?? 0), (int)(Count(crashes, int.MaxValue) ?? 0), Count(failing, long.MaxValue / 2), pause));
+            keys.Add(new KeyProgress(key, from, (int)(Count(attempts, int.MaxValue) ?? 0), (int)(Count(crashes, int.MaxValue) ?? 0), Time(failing), Time(rest.ElementAtOrDefault(0)))
+            {
+                Extended = Time(rest.ElementAtOrDefault(1)) ?? 0,
+            });
         }
 
         return new WorkProgress(next, storedAt, keys);
     }
 
     /// <inheritdoc/>
-    public override string ToString() => string.Join(' ', Keys
-        .Select(static key => string.Create(CultureInfo.InvariantCulture, $"{key.Key:x}:{key.From}:{key.Attempts}:{key.Crashes}:{key.FailingFor}{(key.Pause is null ? "" : ":")}{key.Pause}"))
-        .Prepend(string.Create(CultureInfo.InvariantCulture, $"{Next} {StoredAt}")));
+    public override string ToString() => string.Join(' ', Keys.Select(Format).Prepend(string.Create(CultureInfo.InvariantCulture, $"{Next} {StoredAt}")));
+
+    /// <summary>Returns the pause between two saves of a progress with some keys. It grows with them, which limits the growth of the log.</summary>
+    public static long SaveInterval(int keys) => 200L * (keys / 32);
+
+    private static string Format(KeyProgress key)
+    {
+        var rest = key switch
+        {
+            { Extended: > 0 } => string.Create(CultureInfo.InvariantCulture, $":{key.Pause}:{key.Extended}"),
+            { Pause: not null } => string.Create(CultureInfo.InvariantCulture, $":{key.Pause}"),
+            _ => "",
+        };
+        return string.Create(CultureInfo.InvariantCulture, $"{key.Key:x}:{key.From}:{key.Attempts}:{key.Crashes}:{key.FailingFor}{rest}");
+    }
+
+    private static long? Time(string? text) => Count(text ?? "", TimeSpan.MaxValue.Ticks / TimeSpan.TicksPerMillisecond / 4);
 
     private static bool TryRead(string text, out ulong number) => ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
 
@@ -51,6 +67,10 @@ internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<Ke
 /// <param name="From">All messages of the key from this offset on are unprocessed.</param>
 /// <param name="Attempts">The number of attempts for the message at that offset.</param>
 /// <param name="Crashes">How many of the last attempts have not returned.</param>
-/// <param name="FailingFor">The milliseconds since the first failure of the key; <see langword="null"/> if it is not failing.</param>
+/// <param name="FailingFor">The milliseconds since the first failure of the key, without <see cref="Extended"/>; <see langword="null"/> if it is not failing.</param>
 /// <param name="Pause">The remaining milliseconds of a pause that the application has chosen.</param>
-internal readonly record struct KeyProgress(ulong Key, ulong From, int Attempts = 0, int Crashes = 0, long? FailingFor = null, long? Pause = null);
+internal readonly record struct KeyProgress(ulong Key, ulong From, int Attempts = 0, int Crashes = 0, long? FailingFor = null, long? Pause = null)
+{
+    /// <summary>The milliseconds that outages have excused.</summary>
+    public long Extended { get; init; }
+}

@@ -203,6 +203,19 @@ internal sealed class DurableProblem(DurableHealth health, (ProblemKind Kind, st
         }
     }
 
+    /// <summary>Reports the problem, or its end for <see langword="null"/>.</summary>
+    public void Set(string? why)
+    {
+        if (why is null)
+        {
+            Clear();
+        }
+        else
+        {
+            Report(why);
+        }
+    }
+
     /// <summary>Records a success.</summary>
     public void Clear() => End(isSolved: true);
 

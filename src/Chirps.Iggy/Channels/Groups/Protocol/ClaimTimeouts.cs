@@ -2,7 +2,7 @@ namespace Chirps.Channels.Groups.Protocol;
 
 /// <summary>Chooses the timeout of a process's claims. Times are monotonic milliseconds. Not thread-safe.</summary>
 /// <remarks>
-/// A renewal needs the thread pools of this process and of the store's host. While one of them is too busy for the timeout, handlers would be canceled, begin again, and never finish.
+/// A renewal needs the thread pool of this process, and the store. While one of them stalls for longer than the timeout, handlers would be canceled, begin again, and never finish.
 /// So the timeout grows until they do.
 /// </remarks>
 /// <param name="configured">The timeout while renewals are on time.</param>
@@ -19,15 +19,10 @@ internal sealed class ClaimTimeouts(long configured)
 
     private const int Growth = 4;
 
-    /// <summary>Single lapses have other causes, such as a restart of the store. This many, each within two timeouts of the last one, do not.</summary>
-    private const int LapsesInRow = 3;
-
     private readonly long _configured = configured;
     private long _busyAt;
-    private long? _lapsedAt;
     private long? _returningSince;
     private long? _calmSince;
-    private int _lapses;
 
     public long Current { get; private set; } = configured;
 
@@ -38,25 +33,19 @@ internal sealed class ClaimTimeouts(long configured)
     /// <param name="at">Until when they were valid.</param>
     /// <param name="timeout">Their timeout.</param>
     /// <param name="poolDelay">How long work waits for the pool.</param>
+    /// <param name="hadHandlers">Whether that has canceled a handler.</param>
     /// <returns>Whether the timeout has grown.</returns>
-    public bool Lapsed(long at, long timeout, long poolDelay)
+    public bool Lapsed(long at, long timeout, long poolDelay, bool hadHandlers)
     {
-        if (at == _lapsedAt)
-        {
-            return false;
-        }
-
         // Half the usual delay is enough, because the probe of the pool may start a second after the block.
-        (IsBlocked, _calmSince) = (IsBlocked || IsBusy(2 * poolDelay), null);
-        _lapses = at - _lapsedAt <= 2 * timeout ? _lapses + 1 : 1;
-        (_lapsedAt, _busyAt) = (at, at);
+        (IsBlocked, _calmSince, _busyAt) = (IsBlocked || IsBusy(2 * poolDelay), null, at);
         var longer = Math.Min(timeout * Growth, Max);
-        if ((!IsBusy(poolDelay) && _lapses < LapsesInRow) || longer <= Current)
+        if (!hadHandlers || longer <= Current)
         {
             return false;
         }
 
-        (Current, _lapses) = (longer, 0);
+        Current = longer;
         return true;
     }
 

@@ -66,7 +66,7 @@ internal sealed record GroupChange(string Kind)
     /// <summary>Join: the number of partitions of the channel.</summary>
     public int Partitions { get; init; }
 
-    /// <summary>Join: the partitions that the member cannot read.</summary>
+    /// <summary>Join: the partitions that the member cannot work on.</summary>
     public int[]? Declined { get; init; }
 
     public int Partition { get; init; }

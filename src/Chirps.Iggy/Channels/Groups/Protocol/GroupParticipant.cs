@@ -20,6 +20,9 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     /// <summary>The same limit in bytes, without those of snapshots.</summary>
     private const long SnapshotBytes = 4 * 1024 * 1024;
 
+    /// <summary>An entry takes no further progress once it has this many bytes of it, so that it still renews the session in time.</summary>
+    private const int ProgressBytesMax = 512 * 1024;
+
     private const int UnconfirmedMax = 8;
 
     private readonly List<LocalMember> _members = [];
@@ -195,7 +198,8 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
             return Send(now, []) with { Reset = true, Timeout = Math.Max(Timeout, _longestTimeout) };
         }
 
-        List<GroupChange> changes = [.. Expirations(now, state), .. _members.SelectMany(member => ChangesOf(member, state))];
+        var room = ProgressBytesMax;
+        List<GroupChange> changes = [.. Expirations(now, state), .. _members.SelectMany(member => ChangesOf(member, state)).Where(change => Fits(change.Progress))];
         var unsaved = _members.SelectMany(static member => member.Grants.Values)
             .Where(static grant => grant is { IsLost: false, IsDoubted: false, IsReleased: false } && grant.Version > grant.SavedVersion).ToArray();
         NextDeadline = unsaved.Select(static grant => grant.SaveAt).Append(NextDeadline).Min();
@@ -205,6 +209,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
             return null;
         }
 
+        unsaved = [.. unsaved.OrderBy(static grant => grant.SaveAt).Where(grant => Fits(grant.Progress))];
         changes.AddRange(unsaved.Select(static grant => ChangeOf(GroupChange.Save, grant)));
         if (snapshot is not null)
         {
@@ -218,6 +223,13 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
             Snapshot = snapshot,
             Changes = changes.Count > 0 ? [.. changes] : null,
         };
+
+        bool Fits(string? progress)
+        {
+            var fits = room > 0 || progress is null;
+            room -= fits ? progress?.Length ?? 0 : 0;
+            return fits;
+        }
     }
 
     private static GroupChange ChangeOf(string kind, LocalMember member) => new(kind) { Channel = member.Channel, Group = member.Group, Member = member.Id };

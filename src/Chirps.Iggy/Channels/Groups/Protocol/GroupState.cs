@@ -9,6 +9,9 @@ internal sealed class GroupState
     /// <summary>The maximum number of free partitions whose progress is kept. Without it, a group continues at its stored offset.</summary>
     public const int FreeClaimsMax = 4096;
 
+    /// <summary>The bytes of progress in a snapshot. The largest ones are left out, so a new reader has only the stored offset of these partitions until their next save.</summary>
+    public const int SnapshotProgressMax = 4 * 1024 * 1024;
+
     /// <summary>The session that stands for the owners that a reset has forgotten. No claim is granted until it has expired.</summary>
     private const string UnknownOwners = "";
 
@@ -92,7 +95,17 @@ internal sealed class GroupState
         Next,
         [.. _sessions.Values],
         [.. _members.OrderBy(static group => group.Key.Channel, StringComparer.Ordinal).ThenBy(static group => group.Key.Group, StringComparer.Ordinal).SelectMany(static group => group.Value)],
-        [.. OldestFirst(_claims.Values)]);
+        [.. OldestFirst(WithinSnapshot(_claims.Values))]);
+
+    private static IEnumerable<ClaimRecord> WithinSnapshot(IEnumerable<ClaimRecord> claims)
+    {
+        var bytes = 0L;
+        foreach (var claim in claims.OrderBy(static claim => claim.Progress?.Length))
+        {
+            bytes += claim.Progress?.Length ?? 0;
+            yield return bytes > SnapshotProgressMax ? claim with { Progress = null } : claim;
+        }
+    }
 
     private static IEnumerable<ClaimRecord> OldestFirst(IEnumerable<ClaimRecord> claims) => claims
         .OrderBy(static claim => claim.Epoch).ThenBy(static claim => claim.Channel, StringComparer.Ordinal)

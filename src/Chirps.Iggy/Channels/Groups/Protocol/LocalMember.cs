@@ -15,7 +15,7 @@ internal sealed class LocalMember(string channel, string group, string id)
     /// <summary>The number of partitions of the channel; 0 while the member wants none.</summary>
     public int Partitions { get; set; }
 
-    /// <summary>The partitions that it cannot read, each with the time at which it tries again.</summary>
+    /// <summary>The partitions that it cannot work on, each with the time at which it tries again.</summary>
     public SortedDictionary<int, long> Declined { get; } = [];
 
     /// <summary>Whether it leaves the group for good.</summary>
@@ -37,6 +37,15 @@ internal sealed class LocalMember(string channel, string group, string id)
     public bool IsKeptOut { get; set; }
 
     public bool WantsPartitions => Partitions > 0 && !IsLeaving && !IsKeptOut;
+
+    /// <summary>Leaves all partitions to other members until a time.</summary>
+    public void DeclineAll(long until)
+    {
+        for (var partition = 0; partition < Partitions; partition++)
+        {
+            Declined[partition] = until;
+        }
+    }
 }
 
 /// <summary>The ownership of a partition in one epoch. Not thread-safe.</summary>
