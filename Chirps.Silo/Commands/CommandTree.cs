@@ -50,6 +50,7 @@ internal static class CommandTree
         ["replay"] = ReplayCommand.Make,
         ["channels"] = ChannelsCommand.Make,
         ["lag"] = LagCommand.Make,
+        ["dead"] = DeadCommand.Make,
         ["groups"] = GroupsCommand.Make,
         ["subscriptions"] = SubscriptionsCommand.Make,
         ["lock"] = LockCommand.Make,

@@ -349,6 +349,26 @@ public sealed class ScheduleTests(ScheduleTests.ThreeNodes nodes) : IClassFixtur
         Assert.Equal(attempts, _runs.Reader.Count);
     }
 
+    [Fact]
+    [Expects(LogEvent.ScheduledRunFailed)]
+    public async Task A_job_that_fails_degrades_all_its_nodes_until_a_run_succeeds()
+    {
+        var third = _firstNight.AddDays(2);
+        nodes.Hosts.ForEach(host => Schedule(host, (run, _) => run.DueAt == third ? Task.CompletedTask : throw new IOException(), _stop.Token));
+        _clock.Advance(_day);
+        await FinishedAsync(nodes.Hosts[0], _firstNight);
+        _clock.Advance(_day);
+        await FinishedAsync(nodes.Hosts[0], _firstNight + _day);
+
+        await AllReportAsync($"'{_name}' has failed in every run since 2026-06-02 03:00:00Z");
+        Assert.Equal(_firstNight, (await Store.ListAsync(_stop.Token)).Single(one => one.Name == _name).FailingSince);
+        _clock.Advance(_day);
+        await AllReportAsync(null);
+
+        Task AllReportAsync(string? text) => MeshFixture.Eventually($"all nodes report '{text}'", () => nodes.Hosts.TrueForAll(host
+            => host.Services.GetRequiredService<MeshNode>().Health().Checks.FirstOrDefault(static check => check is { Name: "schedules", IsDegraded: true })?.Text == text));
+    }
+
     private static async Task ReturnWhenCanceledAsync(ScheduledRun run, CancellationToken lost) => await Task.Delay(Timeout.Infinite, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>Stores what processes leave behind that crash in the first night.</summary>

@@ -33,7 +33,8 @@ public sealed class PageMeshTests(BrowserFixture browser) : IAsyncLifetime
         await Expect(page.Locator(".line.open")).ToHaveCountAsync(2);
         await second.Node.SetStateAsync("zone", "north"u8.ToArray());
         await page.ClickAsync("#members tr[data-id=node-2]");
-        await Expect(page.Locator("#detail .keys")).ToContainTextAsync("north");
+        await Expect(page.Locator("#detail .keys:visible tbody th")).ToHaveTextAsync("zone");
+        await Expect(page.Locator("#detail .keys:visible")).ToContainTextAsync("north");
 
         await third.Node.DisposeAsync();
         await Expect(page.Locator("#members tr[data-id=node-3]")).ToContainTextAsync("Dead");

@@ -1,6 +1,5 @@
 using Chirps.Hosting.Http;
 using Chirps.Hosting.Page;
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
 using DemoTools;
 using Microsoft.AspNetCore.Builder;
@@ -195,7 +194,7 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
         var page = await browser.OpenAsync(host.Address, 1366, 768);
         await Expect(page.Locator("#members tbody tr")).ToHaveCountAsync(5);
 
-        await Expect(page.Locator("#durable tbody tr")).ToBeInViewportAsync();
+        await Expect(page.Locator("#durable tbody tr:visible")).ToBeInViewportAsync();
         Assert.Equal(0, await page.Locator("#members").EvaluateAsync<int>("table => table.scrollWidth - table.clientWidth"));
         await page.Context.CloseAsync();
     }
@@ -239,19 +238,21 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
     }
 
     [ChromiumFact]
-    public async Task Channels_show_the_lag_of_readers_and_the_dead_letters_that_were_not_resent_and_a_missing_server_is_reported()
+    public async Task Channels_show_their_readers_and_oldest_message_before_the_failing_schedules_and_a_missing_server_is_reported()
     {
         await using var with = await PageHost.StartAsync(new SimulatedMesh(3), more: Channels);
         await using var without = await PageHost.StartAsync(new SimulatedMesh(3));
         var page = await browser.OpenAsync(with.Address);
         var other = await browser.OpenAsync(without.Address);
 
-        await Expect(page.Locator("#durable tbody tr")).ToContainTextAsync("orders");
-        await Expect(page.Locator("#durable .behind")).ToContainTextAsync("3 chirps.stream.node-1");
-        await Expect(page.Locator("#durable .owners")).ToHaveTextAsync("node-2 owns 0");
-        await Expect(page.Locator("#durable td.bad")).ToHaveTextAsync("2");
-        await Expect(page.Locator("#problems .problem")).ToHaveTextAsync("2 dead letters wait in orders.dead.");
-        await Expect(page.Locator("#problems .remedy")).ToContainTextAsync("chirps channels orders.dead --resend");
+        await Expect(page.Locator("#durable tbody th:visible")).ToHaveTextAsync("orders");
+        await Expect(page.Locator("#durable .behind:visible")).ToContainTextAsync("3 chirps.stream.node-1");
+        await Expect(page.Locator("#durable .owners:visible")).ToHaveTextAsync("node-2 owns 0");
+        await Expect(page.Locator("#durable td .bad:visible")).ToContainTextAsync("kept for 15 min");
+        await Expect(page.Locator("#schedules tbody tr")).ToContainTextAsync(["reportfailing since", "backup"]);
+        await Expect(page.Locator("main h2:visible")).ToContainTextAsync(["Durable channels", "Schedules", "Members"]);
+        await page.GetByText("1 internal channel").ClickAsync();
+        await Expect(page.Locator("#durable tbody th:visible")).ToHaveTextAsync(["orders", "chirps.broadcast"]);
         await Expect(other.Locator("#durable-note")).ToHaveTextAsync("no durable server");
         await page.Context.CloseAsync();
         await other.Context.CloseAsync();
@@ -260,11 +261,14 @@ public sealed class PageTests(BrowserFixture browser) : IAsyncLifetime
     private static void Channels(WebApplication app)
     {
         app.MapGet("/api/channels", () => Results.Content(
-            """{"server":{"connected":true,"url":"127.0.0.1:40123","host":"node-1","stream":"demo"},"outbox":{"messages":0,"bytes":0,"messagesMax":100000,"bytesMax":268435456},"channels":[{"name":"orders","messages":1812,"sizeBytes":345622,"partitions":[]},{"name":"orders.dead","messages":5,"sizeBytes":900,"partitions":[]}]}""",
+            """{"server":{"connected":true,"url":"127.0.0.1:40123","host":"node-1","stream":"demo"},"outbox":{"messages":0,"bytes":0,"messagesMax":100000,"bytesMax":268435456},"channels":[{"name":"orders","messages":1812,"sizeBytes":345622,"partitions":[],"retention":"00:15:00"},{"name":"chirps.broadcast","messages":5,"sizeBytes":900,"partitions":[]}]}""",
             "application/json"));
         var partition = new PartitionLag(0, StoredOffset: 1808, NextOffset: 1812, Lag: 3) { Owner = "node-2" };
-        app.MapGet("/api/lag", (string channel, string? consumer) => Results.Json(
-            new LagReply(channel, [new ConsumerLagReply(consumer ?? "chirps.stream.node-1", Group: false, consumer == DurableChannels.Resender ? 2u : 3u, [partition])])));
+        var lag = new ConsumerLagReply("chirps.stream.node-1", Group: false, 3, [partition]) { OldestStoredAt = DateTimeOffset.UnixEpoch };
+        app.MapGet("/api/lag", (string channel) => Results.Json(new LagReply(channel, [lag])));
+        var night = new DateTimeOffset(2026, 6, 1, 3, 0, 0, TimeSpan.Zero);
+        var backup = new ScheduleInfo("1", "backup", "0 3 * * *", night, night.AddDays(1));
+        app.MapGet("/api/leases/schedules", () => Results.Json<ScheduleInfo[]>([backup, backup with { Name = "report", FailingSince = night }]));
     }
 
     private static async Task TabTo(IPage page, string selector)

@@ -2,6 +2,7 @@ using Chirps.Channels.Stores;
 using Chirps.Postgres;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Iggy.Stores;
+using Chirps.Tests.Node;
 using Npgsql;
 
 namespace Chirps.Tests.Postgres;
@@ -90,6 +91,30 @@ public sealed class PgBouncerContractTests(SharedServer shared) : PostgresContra
 public sealed class PostgresConsumerTests(SharedServer shared) : ChannelConsumerTests
 {
     public override async Task InitializeAsync() => Hosts.Postgres = await shared.NewStoreAsync();
+}
+
+[Collection(SharedServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class PostgresDeadLetterTests(SharedServer shared) : DeadLetterTests
+{
+    public override async Task InitializeAsync()
+    {
+        Hosts.Postgres = await shared.NewStoreAsync();
+        await base.InitializeAsync();
+    }
+
+    [Fact]
+    [Expects(LogEvent.SettingsDiffer)]
+    public async Task A_member_with_a_lower_name_and_without_the_database_does_not_stop_the_measurement()
+    {
+        Hosts.Postgres = null;
+        var other = NodeOf(await Hosts.StartHostAsync("a"));
+        await MeshFixture.Eventually("they know each other's settings", () => other.Health().Checks.Any(static check => check.Name == "settings"));
+        await MeshFixture.Eventually("b knows a", async () => (await MeasureAsync()).Contains("chirps_membership_alive 2\n", StringComparison.Ordinal));
+
+        await MeshFixture.Eventually("b measures", async () => (await MeasureAsync()).Contains("chirps_durable_measuring 1\n", StringComparison.Ordinal));
+    }
 }
 
 [Collection(SharedServer.Collection)]

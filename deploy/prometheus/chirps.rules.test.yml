@@ -274,10 +274,10 @@ tests:
   - name: dead letters, an expired certificate, a full disk, and a node that has not joined
     interval: 1m
     input_series:
-      - series: 'chirps_durable_dead_letters_total{instance="a"}'
-        values: "0 88x10"
-      - series: 'chirps_durable_dead_letters_total{instance="b"}'
-        values: "0x10"
+      - series: 'chirps_durable_dead_waiting{instance="a",channel="orders.dead"}'
+        values: "3x10"
+      - series: 'chirps_durable_dead_waiting{instance="a",channel="resent.dead"}'
+        values: "3 3 stale"
       - series: 'chirps_tls_certificate_expiry_seconds{instance="a"}'
         values: "0-60x10"
       - series: 'chirps_disk_free_bytes{instance="a"}'
@@ -290,8 +290,8 @@ tests:
       - eval_time: 6m
         alertname: ChirpsDeadLetters
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations: {summary: "a gave up durable messages: chirps channels lists the dead letters"}
+          - exp_labels: {severity: warning, instance: a, channel: orders.dead}
+            exp_annotations: {summary: "Dead letters wait: chirps dead list orders.dead"}
       - eval_time: 6m
         alertname: ChirpsCertificateExpires
         exp_alerts:
@@ -401,9 +401,15 @@ tests:
       - series: 'chirps_durable_problems{instance="b"}'
         values: "0 1 1 0x27"
       - series: 'chirps_durable_reader_stalled_lag{instance="a",channel="orders",reader="billing"}'
-        values: "10+5x30"
-      - series: 'chirps_durable_reader_stalled_lag{instance="a",channel="orders",reader="quiet"}'
+        values: "1000x30"
+      - series: 'chirps_durable_reader_age_seconds{instance="a",channel="orders",reader="billing"}'
+        values: "0+30x30"
+      - series: 'chirps_durable_reader_stalled_lag{instance="a",channel="orders",reader="slow"}'
         values: "10x30"
+      - series: 'chirps_durable_reader_age_seconds{instance="a",channel="orders",reader="slow"}'
+        values: "60x30"
+      - series: 'chirps_durable_retention_seconds{instance="a",channel="orders"}'
+        values: "900x30"
     alert_rule_test:
       - eval_time: 3m
         alertname: ChirpsDurableStopped
@@ -414,7 +420,40 @@ tests:
         alertname: ChirpsReaderStuck
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, channel: orders, reader: billing}
-            exp_annotations: {summary: "The lag of billing in channel orders grows, and its progress stands still"}
+            exp_annotations:
+              summary: "Messages of channel orders wait, and billing stands still"
+              description: "If it is retired: chirps channels orders --remove-reader billing"
+      - eval_time: 7m
+        alertname: ChirpsMessagesExpireSoon
+      - eval_time: 8m
+        alertname: ChirpsMessagesExpireSoon
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, channel: orders, reader: billing}
+            exp_annotations: {summary: "Messages of channel orders have waited for billing over half of their retention"}
+  - name: no node measures, and a schedule fails
+    interval: 1m
+    input_series:
+      - {series: 'chirps_node_info{instance="a",cluster="shop"}', values: "1x10"}
+      - {series: 'chirps_node_info{instance="b",cluster="shop"}', values: "1x10"}
+      - {series: 'chirps_node_info{instance="c",cluster="unused"}', values: "1x10"}
+      - {series: 'chirps_durable_measuring{instance="a"}', values: "0x10"}
+      - {series: 'chirps_durable_measuring{instance="b"}', values: "0x7 1x3"}
+      - {series: 'chirps_durable_measuring{instance="c"}', values: "NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN NaN"}
+      - {series: 'chirps_schedules_failing_age_seconds{instance="a"}', values: "0+60x10"}
+      - {series: 'chirps_schedules_failing_age_seconds{instance="b"}', values: "0+60x10"}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ChirpsNotMeasured
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop}
+            exp_annotations: {summary: "No node of shop measures how long durable messages wait"}
+      - eval_time: 9m
+        alertname: ChirpsNotMeasured
+      - eval_time: 6m
+        alertname: ChirpsScheduleFails
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop}
+            exp_annotations: {summary: "A schedule of shop has no successful run: chirps leases schedules names it"}
   - name: certificates and durable messages
     interval: 30s
     input_series:

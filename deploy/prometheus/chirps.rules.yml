@@ -154,12 +154,30 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Something stops durable messages on {{ $labels.instance }}: /readyz names it"
+      # A reader that owes no old message is only slow, or belongs to a silo that is gone.
       - alert: ChirpsReaderStuck
-        expr: chirps_durable_reader_stalled_lag > 0 and delta(chirps_durable_reader_stalled_lag[5m]) > 0
+        expr: chirps_durable_reader_stalled_lag > 0 unless chirps_durable_reader_age_seconds < 300
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The lag of {{ $labels.reader }} in channel {{ $labels.channel }} grows, and its progress stands still"
+          summary: "Messages of channel {{ $labels.channel }} wait, and {{ $labels.reader }} stands still"
+          description: "If it is retired: chirps channels {{ $labels.channel }} --remove-reader {{ $labels.reader }}"
+      - alert: ChirpsMessagesExpireSoon
+        expr: chirps_durable_reader_age_seconds >= on (job, instance, channel) group_left () chirps_durable_retention_seconds / 2
+        labels: {severity: critical}
+        annotations:
+          summary: "Messages of channel {{ $labels.channel }} have waited for {{ $labels.reader }} over half of their retention"
+      - alert: ChirpsNotMeasured
+        expr: max by (cluster) (chirps_durable_measuring * on (job, instance) group_left (cluster) chirps_node_info) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No node of {{ $labels.cluster }} measures how long durable messages wait"
+      - alert: ChirpsScheduleFails
+        expr: max by (cluster) (chirps_schedules_failing_age_seconds * on (job, instance) group_left (cluster) chirps_node_info) > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "A schedule of {{ $labels.cluster }} has no successful run: chirps leases schedules names it"
       - alert: ChirpsDiskLow
         expr: chirps_disk_free_bytes < 1e9 and predict_linear(chirps_disk_free_bytes[1h], 4 * 3600) < 0 or chirps_disk_free_bytes < 1e8
         for: 5m
@@ -172,10 +190,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejects durable messages: its outbox or its disk is full"
       - alert: ChirpsDeadLetters
-        expr: increase(chirps_durable_dead_letters_total[1h]) > 0
+        expr: chirps_durable_dead_waiting > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} gave up durable messages: chirps channels lists the dead letters"
+          summary: "Dead letters wait: chirps dead list {{ $labels.channel }}"
       - alert: ChirpsDurableUnread
         expr: chirps_durable_unclaimed > 0
         for: 15m

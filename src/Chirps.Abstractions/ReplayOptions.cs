@@ -20,4 +20,7 @@ public sealed record ReplayOptions
 
     /// <summary>Whether to skip the stored messages. The replay then starts with the next new message, and follows.</summary>
     public bool NewOnly { get; init; }
+
+    /// <summary>Whether to return the copies of resent dead letters, which repeat an earlier message.</summary>
+    public bool IncludeResent { get; init; }
 }

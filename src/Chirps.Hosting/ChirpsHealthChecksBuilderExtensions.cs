@@ -9,7 +9,7 @@ public static class ChirpsHealthChecksBuilderExtensions
 {
     /// <summary>
     /// Adds a health check that is healthy while the node is ready: its loop is running, it has joined the mesh,
-    /// and, if a route requires it, messages can be stored. It is degraded while something stops durable messages.
+    /// and, if a route requires it, messages can be stored. It is degraded while work stands still or is late, as <c>chirps status</c> shows.
     /// </summary>
     /// <param name="builder">The health checks of the host.</param>
     /// <param name="name">The name of the check.</param>
@@ -27,9 +27,9 @@ public static class ChirpsHealthChecksBuilderExtensions
         {
             var health = node.Health();
             var data = health.Checks.ToDictionary(check => check.Name, check => (object)check.Text, StringComparer.Ordinal);
-            if (health.IsReady && health.Checks.FirstOrDefault(static check => check.IsDegraded) is { } degraded)
+            if (health.IsReady && health.Checks.Where(static check => check.IsDegraded).Select(static check => check.Line).ToArray() is [_, ..] problems)
             {
-                return Task.FromResult(HealthCheckResult.Degraded(degraded.Line, data: data));
+                return Task.FromResult(HealthCheckResult.Degraded(string.Join("; ", problems), data: data));
             }
 
             return Task.FromResult(health.IsReady

@@ -9,6 +9,9 @@ public sealed record ConsumerLag(string Consumer, bool IsGroup, ulong Lag, IRead
 {
     /// <summary>Whether it is a paused group.</summary>
     public bool IsPaused { get; init; }
+
+    /// <summary>When its oldest unprocessed message was stored, by the server's clock; <see langword="null"/> if there is none.</summary>
+    public DateTimeOffset? OldestStoredAt { get; init; }
 }
 
 /// <summary>The progress of a consumer in a partition.</summary>

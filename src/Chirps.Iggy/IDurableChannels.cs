@@ -123,10 +123,35 @@ public interface IDurableChannels
     /// <exception cref="ChannelException">The server or the channel is not available, or the server refused the request.</exception>
     Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
-    /// <summary>
-    /// Resends the messages of a dead-letter channel to the consumer group or the node that could not handle them.
-    /// Each message is resent only once, even if this method is called again. The dead letters are not deleted.
-    /// </summary>
+    /// <summary>Counts the waiting dead letters. Channels without any are left out.</summary>
+    /// <exception cref="ChannelException">No server is available, or it refused the request.</exception>
+    Task<IReadOnlyList<DeadLetterCount>> CountDeadLettersAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <summary>Returns the dead letters that were neither resent nor discarded, the oldest first.</summary>
+    /// <param name="channel">The dead-letter channel, whose name ends with <c>.dead</c>.</param>
+    /// <param name="filter">Selects some; <see langword="null"/> for all.</param>
+    /// <param name="cancellationToken">Stops reading.</param>
+    /// <exception cref="ChannelException">The server or the channel is not available.</exception>
+    IAsyncEnumerable<DeadLetterReport> ListDeadLettersAsync(string channel, DeadLetterFilter? filter = null, CancellationToken cancellationToken = default)
+        => throw new NotSupportedException();
+
+    /// <summary>Resends waiting dead letters to the group, reader or node that gave them up. They then no longer wait, but stay in their channel.</summary>
+    /// <param name="channel">The dead-letter channel, whose name ends with <c>.dead</c>.</param>
+    /// <param name="filter">Selects them.</param>
+    /// <param name="cancellationToken">Stops resending. The rest still waits.</param>
+    /// <returns>Their number.</returns>
+    /// <exception cref="ChannelException">The server or the channel is not available, or a message was not accepted. The rest still waits.</exception>
+    Task<int> ResendDeadLettersAsync(string channel, DeadLetterFilter filter, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <summary>Ends the wait of dead letters without resending them. They stay in their channel.</summary>
+    /// <param name="channel">The dead-letter channel, whose name ends with <c>.dead</c>.</param>
+    /// <param name="filter">Selects them.</param>
+    /// <param name="cancellationToken">Stops discarding. The rest still waits.</param>
+    /// <returns>Their number.</returns>
+    /// <exception cref="ChannelException">The server or the channel is not available.</exception>
+    Task<int> DiscardDeadLettersAsync(string channel, DeadLetterFilter filter, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <summary>Resends the oldest waiting dead letters, as <see cref="ResendDeadLettersAsync"/> does.</summary>
     /// <param name="channel">The dead-letter channel, whose name ends with <c>.dead</c>.</param>
     /// <param name="limit">The maximum number of messages to resend, for example to try a correction with one of them; <see langword="null"/> for all.</param>
     /// <param name="cancellationToken">Stops resending. The next call continues.</param>

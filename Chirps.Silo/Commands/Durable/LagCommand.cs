@@ -67,6 +67,11 @@ internal static class LagCommand
         output.WriteLine(answer.Consumers.Count == 0
             ? $"No reader has stored its progress in {DisplayFormat.Line(answer.Channel)}."
             : $"{DisplayFormat.Line(answer.Channel)}: {readers}, the furthest behind by {DisplayFormat.Count(answer.Consumers.Max(one => one.Lag), "message")}.");
+        if (answer.Consumers.MinBy(static consumer => consumer.OldestStoredAt ?? DateTimeOffset.MaxValue) is { OldestStoredAt: { } oldest } latest)
+        {
+            output.WriteLine($"The oldest message has waited {DisplayFormat.Age(DateTimeOffset.UtcNow - oldest)} for {DisplayFormat.Line(latest.Consumer)}.");
+        }
+
         foreach (var paused in answer.Consumers.Where(static consumer => consumer.Paused))
         {
             output.WriteLine($"{DisplayFormat.Line(paused.Consumer)} is paused, until you run chirps groups resume.");

@@ -32,7 +32,9 @@ internal static class ReplayCommand
         var partition = new Option<int?>("--partition") { Description = "Read only this partition", HelpName = "n" };
         var limit = StreamOptions.Count("messages");
         var follow = new Option<bool>("--follow", "-f") { Description = "Continue with new messages, until Ctrl-C" };
-        return access.Serve(new Command("replay", "Read the messages of a durable channel") { channel, from, partition, limit, follow }, async (call, cancellationToken) =>
+        var resent = new Option<bool>("--include-resent") { Description = "Also show the copies of resent dead letters" };
+        var command = new Command("replay", "Read the messages of a durable channel") { channel, from, partition, limit, follow, resent };
+        return access.Serve(command, async (call, cancellationToken) =>
         {
             if (!call.Json && ReplayFrom.InstantOf(call.Get(from)!) is { } instant)
             {
@@ -42,6 +44,7 @@ internal static class ReplayCommand
             var query = $"/api/replay?channel={Uri.EscapeDataString(call.Get(channel))}&from={Uri.EscapeDataString(call.Get(from)!)}{MessageOutput.WithoutText}"
                 + (call.Get(partition) is { } number ? $"&partition={number}" : "")
                 + (call.Get(limit) is { } most ? $"&limit={most}" : "")
+                + (call.Get(resent) ? "&includeResent=true" : "")
                 + (call.Get(follow) ? "&follow=true" : "");
             return call.Get(follow) || call.Get(from) == "now"
                 ? await StreamOptions.FollowAsync(call.Get(limit), stop => ReadAsync(call, query, call.Get(limit), stop), cancellationToken)

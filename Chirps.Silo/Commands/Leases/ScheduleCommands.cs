@@ -67,5 +67,9 @@ internal static class ScheduleCommands
         }
 
         table.Print(call.Output);
+        foreach (var failing in schedules.Where(static one => one.FailingSince is not null))
+        {
+            call.WriteLine($"{DisplayFormat.Line(failing.Name ?? failing.Id)} has failed in every run since {failing.FailingSince:u}.");
+        }
     }
 }

@@ -73,12 +73,14 @@ public sealed class ChannelTests : IAsyncLifetime
         await link.Client!.StoreOffsetAsync(IggyConsumer.Of("billing"), link.Stream, "orders", (uint)first.Partition, first.Offset);
         var lag = Assert.Single(await _channels.LagAsync("orders"));
         Assert.Equal(("billing", false, 4ul), (lag.Consumer, lag.IsGroup, lag.Lag));
-        var watch = _mesh.Backend(_node).Lags!;
-        var (labels, behind, _) = Assert.Single(await watch.MeasureAsync(isComplete: true, CancellationToken.None));
+        var watch = _mesh.Backend(_node).Owed!;
+        await watch.RunOnceAsync(isComplete: true, CancellationToken.None);
+        var (labels, behind, _) = Assert.Single(watch.Readers);
         Assert.Equal(("orders", "billing", 4), (labels[0], labels[1], behind));
 
         await Publish("orders", "k", 5, 7);
-        Assert.Equal(6, Assert.Single(await watch.MeasureAsync(isComplete: false, CancellationToken.None)).Stalled);
+        await watch.RunOnceAsync(isComplete: false, CancellationToken.None);
+        Assert.Equal(6, Assert.Single(watch.Readers).Stalled);
     }
 
     [Fact]
@@ -284,15 +286,16 @@ public sealed class ChannelTests : IAsyncLifetime
     public async Task Hundreds_of_abandoned_groups_do_not_hide_the_lag_of_another_one()
     {
         await Publish("orders", "k", 0, 5);
-        var (store, watch) = (_mesh.Link(_node).Store!, _mesh.Backend(_node).Lags!);
+        var (store, watch) = (_mesh.Link(_node).Store!, _mesh.Backend(_node).Owed!);
         for (var group = 0; group < 502; group++)
         {
             await store.TryRegisterAsync("orders", ReaderKind.Group, $"group-{group}", CancellationToken.None);
         }
 
-        await watch.MeasureAsync(isComplete: true, CancellationToken.None);
-        var lags = await watch.MeasureAsync(isComplete: true, CancellationToken.None);
+        await watch.RunOnceAsync(isComplete: true, CancellationToken.None);
+        await watch.RunOnceAsync(isComplete: true, CancellationToken.None);
 
+        var lags = watch.Readers;
         Assert.Equal((501, "*", 10, 10), (lags.Length, lags[^1].Labels[1], lags[^1].Lag, lags[^1].Stalled));
     }
 

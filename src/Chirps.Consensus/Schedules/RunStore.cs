@@ -47,7 +47,11 @@ internal sealed partial class RunStore(IAgreedValues values, ConsensusClient cli
             foreach (var row in page.Rows)
             {
                 var stored = JsonSerializer.Deserialize(row.Value.Span, RunJson.Default.ScheduleProgress)!;
-                schedules.Add(new ScheduleInfo(row.Key[prefix.Length..], stored.Name, stored.Schedule, stored.DoneUntil, stored.Next) { HasOpenRun = stored.Open?.Fences.Count > 0 });
+                schedules.Add(new ScheduleInfo(row.Key[prefix.Length..], stored.Name, stored.Schedule, stored.DoneUntil, stored.Next)
+                {
+                    HasOpenRun = stored.Open?.Fences.Count > 0,
+                    FailingSince = stored.FailingSince,
+                });
             }
 
             request = request with { After = last.Key };

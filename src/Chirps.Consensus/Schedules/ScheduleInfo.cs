@@ -10,4 +10,7 @@ public sealed record ScheduleInfo(string Id, string? Name, string Schedule, Date
 {
     /// <summary>Whether a run has begun and not ended. Its process may have crashed.</summary>
     public bool HasOpenRun { get; init; }
+
+    /// <summary>The first occurrence that has failed since the last successful run; <see langword="null"/> if the last run has succeeded.</summary>
+    public DateTimeOffset? FailingSince { get; init; }
 }

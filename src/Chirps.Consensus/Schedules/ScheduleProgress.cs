@@ -15,6 +15,9 @@ internal sealed record ScheduleProgress(string Schedule, DateTimeOffset DoneUnti
     /// <summary>For a frequent schedule, the fences of the runs of earlier occurrences that have not ended since the last one that has. A node of 0.5 or older drops them.</summary>
     public IReadOnlyList<long>? Earlier { get; init; }
 
+    /// <summary>The first occurrence that has failed since the last successful run; <see langword="null"/> for none. A node of 0.6 or older drops it.</summary>
+    public DateTimeOffset? FailingSince { get; init; }
+
     /// <summary>Moves the open runs of another occurrence to <see cref="Earlier"/>.</summary>
     public ScheduleProgress CarryOverTo(DateTimeOffset dueAt) => Open is { } open && open.DueAt != dueAt ? this with { Open = null, Earlier = [.. Earlier ?? [], .. open.Fences] } : this;
 

@@ -32,13 +32,15 @@ internal sealed partial class Scheduler
             LogCrashed(logger, lease.Name, crashed.Fences.Count, crashed.DueAt);
         }
 
+        var failingSince = stored.FailingSince ?? due.DueAt;
+        var failed = due.Progress with { FailingSince = failingSince };
         if (due.Progress.Next - due.DueAt < _crashPause)
         {
             stored = stored.CarryOverTo(due.DueAt);
             long[] inARow = [.. stored.Earlier ?? [], .. stored.OpenRunsOf(due.DueAt)];
             if (inARow.Length >= CrashesMax)
             {
-                await PauseAsync(schedule, inARow, cancellationToken).ConfigureAwait(false);
+                await PauseAsync(schedule, inARow, failingSince, cancellationToken).ConfigureAwait(false);
                 return;
             }
         }
@@ -48,7 +50,7 @@ internal sealed partial class Scheduler
         {
             node.Metrics.RunGivenUp();
             LogGivenUp(logger, lease.Name, due.DueAt, crashes);
-            await store.AdvanceAsync(lease.Name, due.Progress, cancellationToken).ConfigureAwait(false);
+            await store.AdvanceAsync(lease.Name, failed, cancellationToken).ConfigureAwait(false);
             return;
         }
 
@@ -75,16 +77,17 @@ internal sealed partial class Scheduler
         {
             // A stop withdraws the run at once, because the process may be killed before the work ends.
             await ((Task)working).WaitAsync(draining).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!working.IsCompleted || !await working.ConfigureAwait(false))
+            if (!working.IsCompleted || await working.ConfigureAwait(false) == RunEnd.Interrupted)
             {
                 await WithdrawAsync(lease, storing.Token).ConfigureAwait(false);
             }
         }
         finally
         {
-            if (await working.ConfigureAwait(false))
+            var end = await working.ConfigureAwait(false);
+            if (end != RunEnd.Interrupted)
             {
-                await store.AdvanceAsync(lease.Name, due.Progress, storing.Token).ConfigureAwait(false);
+                await store.AdvanceAsync(lease.Name, end == RunEnd.Failed ? failed : due.Progress, storing.Token).ConfigureAwait(false);
             }
         }
     }
@@ -100,13 +103,14 @@ internal sealed partial class Scheduler
     }
 
     /// <summary>Skips the next occurrences. It forgets only one crash, so that the next one pauses the schedule again.</summary>
-    private Task PauseAsync(ScheduledWork schedule, long[] crashes, CancellationToken cancellationToken)
+    private Task PauseAsync(ScheduledWork schedule, long[] crashes, DateTimeOffset failingSince, CancellationToken cancellationToken)
     {
         var until = schedule.Time.GetUtcNow() + _crashPause;
         node.Metrics.RunGivenUp();
         node.Setbacks.Add(schedule.Name, "ended its process", crashes.Length);
         LogPaused(logger, schedule.Name, until, crashes.Length);
-        return store.AdvanceAsync(schedule.Name, schedule.Cron.ProgressAt(until) with { Earlier = crashes[^(CrashesMax - 1)..] }, cancellationToken);
+        var paused = schedule.Cron.ProgressAt(until) with { Earlier = crashes[^(CrashesMax - 1)..], FailingSince = failingSince };
+        return store.AdvanceAsync(schedule.Name, paused, cancellationToken);
     }
 
     /// <returns>Whether the run may begin. It may not if the progress has changed since it was read.</returns>
@@ -135,13 +139,13 @@ internal sealed partial class Scheduler
         await store.WithdrawRunAsync(lease.Name, lease.Fence, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <returns>Whether the occurrence is finished. Work that was interrupted is not, even if it has returned without an exception.</returns>
-    private async Task<bool> WorkAsync(ScheduledRun run, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken cancellationToken)
+    private async Task<RunEnd> WorkAsync(ScheduledRun run, Func<ScheduledRun, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(run.Lease.Lost);
         using var link = either.CancelGuardedWith(logger, cancellationToken);
         node.Metrics.RunStarted();
         LogStarted(logger, run.Lease.Name, run.DueAt);
+        var end = RunEnd.Succeeded;
         try
         {
             // If the job could release the lease, the next holder would find its run open, and repeat it.
@@ -161,13 +165,13 @@ internal sealed partial class Scheduler
             // The job may have given up at ApplicationStopping, or have lost a service.
             _hasFailedInStop = true;
             LogInterrupted(logger, exception, run.Lease.Name, run.DueAt);
-            return false;
+            return RunEnd.Interrupted;
         }
         catch (Exception exception)
         {
             // Rethrowing would stop this host, and then each host that repeats the occurrence.
             node.Metrics.RunFailed();
-            node.Setbacks.Add(run.Lease.Name, $"threw {exception.GetType().Name}");
+            end = RunEnd.Failed;
             LogFailed(logger, exception, run.Lease.Name, run.DueAt);
         }
         finally
@@ -178,11 +182,20 @@ internal sealed partial class Scheduler
         if (IsInterrupted(run.Lease, cancellationToken))
         {
             LogInterrupted(logger, exception: null, run.Lease.Name, run.DueAt);
-            return false;
+            return RunEnd.Interrupted;
         }
 
-        return true;
+        return end;
     }
 
     private static bool IsInterrupted(Lease lease, CancellationToken cancellationToken) => cancellationToken.IsCancellationRequested || !lease.IsHeld;
+
+    private enum RunEnd
+    {
+        Succeeded,
+        Failed,
+
+        /// <summary>The occurrence is not finished, even if the work has returned without an exception.</summary>
+        Interrupted,
+    }
 }

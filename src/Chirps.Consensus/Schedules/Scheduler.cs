@@ -43,6 +43,18 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Hand
     /// <param name="cancellationToken">Cancels a run.</param>
     public async Task RunAsync(ILeases leases, ScheduledWork schedule, CancellationToken draining, CancellationToken cancellationToken)
     {
+        try
+        {
+            await FollowAsync(leases, schedule, draining, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            node.FailingSchedules.Set(schedule, since: null);
+        }
+    }
+
+    private async Task FollowAsync(ILeases leases, ScheduledWork schedule, CancellationToken draining, CancellationToken cancellationToken)
+    {
         var (name, cron, time, _) = schedule;
         var wasAhead = false;
         ScheduleProgress? known = null;
@@ -63,6 +75,7 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Hand
             }
 
             wasAhead = isAhead;
+            node.FailingSchedules.Set(schedule, stored?.FailingSince);
 
             // A schedule that was retired while in use continues where it was, and does not repeat an occurrence.
             known = stored ?? known;

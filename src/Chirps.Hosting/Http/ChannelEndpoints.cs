@@ -25,6 +25,7 @@ internal static class ChannelEndpoints
         routes.MapPost("/channels/remove-reader", RemoveReader);
         routes.MapPost("/channels/accept-server", (IDurableChannels channels) => channels.AcceptServer());
         MapSteering(routes.MapGroup("").WithMetadata(IgnoredParameters.Refused));
+        routes.MapGroup("").WithMetadata(IgnoredParameters.Refused).MapDeadLetters();
         routes.MapPost("/publish", Publish);
         routes.MapGet("/replay", Replay).AsStream();
         routes.MapGet("/lag", async (string channel, IDurableChannels channels, CancellationToken cancellationToken, string[]? consumer = null) =>
@@ -131,10 +132,19 @@ internal static class ChannelEndpoints
         int? partition = null,
         long? limit = null,
         bool? follow = null,
-        bool text = true)
+        bool text = true,
+        bool includeResent = false)
     {
         var start = ReplayFrom.Parse(from) ?? throw new ArgumentException($"from: must be {ReplayFrom.Expected}");
-        var settings = new ReplaySettings { From = start, Partition = partition, Limit = limit, Follow = follow ?? start == ReplayStart.Now, AheadBytes = StreamLimit.Of(request.HttpContext).Share };
+        var settings = new ReplaySettings
+        {
+            From = start,
+            Partition = partition,
+            Limit = limit,
+            Follow = follow ?? start == ReplayStart.Now,
+            IncludeResent = includeResent,
+            AheadBytes = StreamLimit.Of(request.HttpContext).Share,
+        };
         var items = await channels.ReplayAsync(channel, settings, cancellationToken);
         var isEvents = request.Headers.Accept.Any(accept => accept?.Contains(MessageStream.EventsType, StringComparison.OrdinalIgnoreCase) == true);
         var isLive = isEvents || settings.Follow;

@@ -42,7 +42,10 @@ internal sealed record ConsumerLagReply(string Consumer, bool Group, ulong Lag, 
 {
     public bool Paused { get; init; }
 
-    public static ConsumerLagReply Of(ConsumerLag lag) => new(lag.Consumer, lag.IsGroup, lag.Lag, lag.Partitions) { Paused = lag.IsPaused };
+    public DateTimeOffset? OldestStoredAt { get; init; }
+
+    public static ConsumerLagReply Of(ConsumerLag lag)
+        => new(lag.Consumer, lag.IsGroup, lag.Lag, lag.Partitions) { Paused = lag.IsPaused, OldestStoredAt = lag.OldestStoredAt };
 }
 
 /// <summary>The response of <c>/api/subscriptions/retire</c>.</summary>

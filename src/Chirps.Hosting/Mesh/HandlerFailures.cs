@@ -103,10 +103,9 @@ internal sealed partial class HandlerFailures(MeshNode node, Func<ChannelBackend
         var reason = failure == HandlerFailure.Unreadable ? DeadLetterHeaders.Unreadable : FailureReports.ReasonOf(exception);
         var dead = new DeadLetterHeaders(reason, message.Topic, DeadLetterHeaders.NoPartition, 0, self)
         {
-            Error = $"{exception.GetType()}: {exception.Readable().Message}",
             Consumer = self,
             Attempts = attempts,
-        };
+        }.With(exception);
         var header = new DurableHeader(message.MessageId, message.From, message.Topic, default) { Headers = message.Headers, ResentId = message.ResentId };
         if (await durable.DeadLetterAsync(header, message.Payload, dead, logger, hasEnded).ConfigureAwait(false) is not { } outcome)
         {

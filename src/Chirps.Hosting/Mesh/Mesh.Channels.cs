@@ -147,6 +147,7 @@ internal sealed partial class Mesh
             Partition = options.Partition,
             Limit = options.Limit,
             Follow = options.Follow || options.NewOnly,
+            IncludeResent = options.IncludeResent,
         };
         _usage.NoteReader(channel);
         await foreach (var item in (await _durable.Channels.ReplayAsync(channel, settings, cancellationToken).ConfigureAwait(false)).WithCancellation(cancellationToken).ConfigureAwait(false))

@@ -17,6 +17,9 @@ internal static class ReservedKeys
     /// <summary>The prefix of the keys with which silos announce their stream providers.</summary>
     public const string StreamProviders = Iggy + "/streams/";
 
+    /// <summary>The prefix of the keys with which one node reports work that waits in the store.</summary>
+    public const string StoreProblems = Iggy + "/problems/";
+
     /// <summary>The prefix of the keys that name the shards which keep failing on a node.</summary>
     public const string FailingShards = "chirps/failing-shards/";
 

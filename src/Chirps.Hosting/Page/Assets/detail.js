@@ -1,7 +1,7 @@
 // Details of the selected member, loaded when it is selected and again when it changes.
 
-import { byId, make } from "./dom.js";
-import { age, bytes, count, milliseconds, moment, clock, span } from "./format.js";
+import { byId, make, table, withInternal } from "./dom.js";
+import { age, bytes, count, isOfChirps, milliseconds, moment, clock, span } from "./format.js";
 import { badge, badness } from "./states.js";
 
 const host = byId("detail");
@@ -106,14 +106,13 @@ function accusations(evidence) {
 
 function keyValues(keys, leftOff) {
   return part("Key-values", keys.length === 0 ? make("p", { class: "none" }, "None.") : make("div", {},
-    table(["Key", "Value", "Version"], keys.map((one) => [one.key, one.text === undefined || one.text === null ? make("i", {}, `${bytes(one.bytes)}, not text`) : `${one.text}${one.isCut ? `… (${bytes(one.bytes)})` : ""}`, one.version]), "keys"),
+    withInternal("key", keys, (one) => isOfChirps(one.key), (some) => table(["Key", "Value", "Version"], some.map((one) => [one.key, valueOf(one), one.version]), "keys")),
     leftOff > 0 ? make("p", { class: "fine" }, `${leftOff} more at /membership/${host.dataset.id}.`) : null));
 }
 
-const part = (title, content) => make("section", {}, make("h3", {}, title), content);
-
-function table(titles, rows, className = "") {
-  return make("table", { class: `plain ${className}`.trim() },
-    make("thead", {}, make("tr", {}, titles.map((title) => make("th", { scope: "col" }, title)))),
-    make("tbody", {}, rows.map((row) => make("tr", {}, row.map((cell, index) => make(index ? "td" : "th", index ? {} : { scope: "row" }, cell instanceof Node ? cell : String(cell)))))));
+function valueOf(one) {
+  if (one.text === undefined || one.text === null) return make("i", {}, `${bytes(one.bytes)}, not text`);
+  return one.isCut ? `${one.text}… (${bytes(one.bytes)})` : one.text;
 }
+
+const part = (title, content) => make("section", {}, make("h3", {}, title), content);

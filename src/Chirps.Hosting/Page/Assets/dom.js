@@ -41,6 +41,29 @@ export function arrange(parent, children) {
   while (parent.children.length > children.length) parent.lastElementChild.remove();
 }
 
+/** A table whose first cell names each row. A column is a title, or { title, isNumber }. */
+export function table(columns, rows, className = "") {
+  const classOf = (index) => (columns[index].isNumber ? "number" : null);
+  return make("table", { class: `plain ${className}`.trim() },
+    make("thead", {}, make("tr", {}, columns.map((column, index) => make("th", { scope: "col", class: classOf(index) }, column.title ?? column)))),
+    make("tbody", {}, rows.map((row) => make("tr", {}, row.map((cell, index) => make(index ? "td" : "th", { scope: index ? null : "row", class: classOf(index) }, cell))))));
+}
+
+const unfolded = new Set();
+
+/** Content that is folded away. Once it is opened, it stays open when it is built again with the same name. */
+export function fold(name, title, content) {
+  const ontoggle = ({ target }) => (target.open ? unfolded.add(name) : unfolded.delete(name));
+  return make("details", { open: unfolded.has(name), ontoggle }, make("summary", {}, title), content);
+}
+
+/** Renders the items of Chirps itself after the others, folded away. */
+export function withInternal(noun, items, isInternal, render) {
+  const [own, internal] = [items.filter((item) => !isInternal(item)), items.filter(isInternal)];
+  const title = `${internal.length} internal ${noun}${internal.length === 1 ? "" : "s"}`;
+  return make("div", {}, own.length > 0 && render(own), internal.length > 0 && fold(noun, title, render(internal)));
+}
+
 export const byId = (id) => document.getElementById(id);
 
 /** Roving tabindex: only one element of a group is in the tab order; arrow keys, Home and End move the focus within the group. */

@@ -1,27 +1,30 @@
-// Durable channels, how far their readers are behind, and their dead letters. Polled, because the data comes from the durable server.
+// Durable channels, how far their readers are behind, and their oldest waiting message. Polled, because the data comes from the durable server.
 
-import { byId, make, write } from "./dom.js";
-import { age, bytes, count, span } from "./format.js";
+import { byId, make, table, withInternal, write } from "./dom.js";
+import { age, bytes, count, isOfChirps, span } from "./format.js";
 
 const host = byId("durable");
 const everyMilliseconds = 5000;
 const channelsMax = 50;
 const deadSuffix = ".dead";
-const resender = "chirps.resent"; // the reader whose progress says which dead letters were resent
+const columns = ["Channel", { title: "Messages", isNumber: true }, { title: "Size", isNumber: true }, "Lag of readers", { title: "Oldest waiting", isNumber: true }];
 let shown = "";
-let report = () => {};
+let now = null;
 
-/** @param onDeadLetters Gets the channels of dead letters, each { name, waiting }, when they may have changed. */
-export function begin(onDeadLetters) {
-  report = onDeadLetters;
+/**
+ * @param clock Returns the node's time.
+ * @param onChannels Is awaited after each list of channels, with whether some have dead letters.
+ */
+export function begin(clock, onChannels) {
+  now = clock;
   const round = async () => {
-    if (!document.hidden) await refresh();
+    if (!document.hidden) await refresh(onChannels);
     setTimeout(round, everyMilliseconds);
   };
   round();
 }
 
-async function refresh() {
+async function refresh(onChannels) {
   let response;
   try {
     response = await fetch("api/channels", { cache: "no-store" });
@@ -32,32 +35,26 @@ async function refresh() {
   if (response.status === 404) return nothing("no durable server", "This node has no route for Durable messages.");
   if (!response.ok) return nothing(`error ${response.status}`, await problem(response));
   const answer = await response.json();
-  const all = rowsOf(answer.channels);
+  const all = answer.channels.sort((one, other) => isInternal(one) - isInternal(other));
   const channels = await Promise.all(all.slice(0, channelsMax).map(withProgress));
   render(answer, channels, all.length - channels.length);
+  await onChannels(all.some((channel) => channel.name.endsWith(deadSuffix)));
 }
 
-/** Puts dead letters into the row of their channel. Those of messages to a node have no such channel, and keep their own row. */
-function rowsOf(channels) {
-  const known = new Map(channels.map((channel) => [channel.name, channel]));
-  const isDead = (channel) => channel.name.endsWith(deadSuffix);
-  const isInternal = (channel) => channel.name.startsWith("chirps.");
-  const hasDead = (row) => row.dead?.messages > 0;
-  return channels.filter((channel) => !(isDead(channel) && known.has(channel.name.slice(0, -deadSuffix.length))))
-    .map((channel) => ({ ...channel, dead: isDead(channel) ? channel : known.get(channel.name + deadSuffix) }))
-    .sort((one, other) => hasDead(other) - hasDead(one) || isInternal(one) - isInternal(other));
-}
+// Dead letters have their own list.
+const isInternal = ({ name }) => isOfChirps(name) || name.endsWith(deadSuffix);
 
-async function withProgress({ dead, ...channel }) {
+async function withProgress(channel) {
   const lags = await lagOf(channel.name);
-  if (!dead) return { ...channel, lags };
-  const resent = await lagOf(dead.name, resender);
-  return { ...channel, lags, dead: { name: dead.name, waiting: resent?.[0]?.lag ?? dead.messages } };
+  const times = (lags ?? []).filter((one) => one.oldestStoredAt).map((one) => Date.parse(one.oldestStoredAt));
+  if (times.length === 0) return { ...channel, lags };
+  const oldest = Math.min(...times);
+  return { ...channel, lags, waited: age(oldest, now()), isInDanger: Boolean(channel.retention) && now() - oldest >= span(channel.retention) / 2 };
 }
 
-async function lagOf(channel, consumer) {
+async function lagOf(channel) {
   try {
-    const response = await fetch(`api/lag?channel=${encodeURIComponent(channel)}${consumer ? `&consumer=${consumer}` : ""}`, { cache: "no-store" });
+    const response = await fetch(`api/lag?channel=${encodeURIComponent(channel)}`, { cache: "no-store" });
     return response.ok ? (await response.json()).consumers : null;
   } catch {
     return null;
@@ -74,7 +71,6 @@ async function problem(response) {
 
 function nothing(note, text) {
   shown = "";
-  report([]);
   write(byId("durable-note"), note);
   host.replaceChildren(make("p", { class: "none" }, text));
 }
@@ -83,25 +79,26 @@ function render({ server, outbox }, channels, leftOff) {
   const text = JSON.stringify([server, outbox, channels, leftOff]);
   if (text === shown) return;
   shown = text;
-  report(channels.map((channel) => channel.dead).filter(Boolean));
   if (!server.url && !server.problem) return nothing("not used", "No node of this mesh has used durable messages.");
   write(byId("durable-note"), `${server.connected ? "on" : "not connected to"} ${server.url}${server.host ? `, hosted by ${server.host}` : ""}`);
   host.replaceChildren(
     outbox ? make("p", { class: outbox.messages ? "fine bad" : "fine" }, `Outbox: ${count(outbox.messages)} of ${count(outbox.messagesMax)} messages, ${bytes(outbox.bytes)} of ${bytes(outbox.bytesMax)}`) : "",
-    channels.length === 0 ? make("p", { class: "none" }, "No channels yet.") : make("table", { class: "plain" },
-      make("thead", {}, make("tr", {}, ["Channel", "Messages", "Size", "Lag of readers", "Dead letters"].map((title, index) => make("th", { scope: "col", class: [1, 2, 4].includes(index) ? "number" : null }, title)))),
-      make("tbody", {}, channels.map((channel) => make("tr", {},
-        make("th", { scope: "row" }, channel.name),
-        make("td", { class: "number" }, count(channel.messages)),
-        make("td", { class: "number" }, bytes(channel.sizeBytes)),
-        make("td", {}, behind(channel.lags)),
-        make("td", { class: channel.dead?.waiting ? "number bad" : "number none" }, count(channel.dead?.waiting ?? 0)))))),
+    channels.length === 0 ? make("p", { class: "none" }, "No channels yet.") : withInternal("channel", channels, isInternal, (some) => table(columns, some.map(row))),
     leftOff > 0 ? make("p", { class: "fine" }, `${leftOff} more at /api/channels.`) : "");
 }
 
-function behind(consumers) {
-  if (!consumers) return "unknown";
-  if (consumers.length === 0) return make("span", { class: "none" }, "no readers yet");
+const row = (channel) => [channel.name, count(channel.messages), bytes(channel.sizeBytes), behind(channel.lags), waited(channel)];
+
+function waited(channel) {
+  if (!channel.waited) return make("span", { class: "none" }, "–");
+  if (!channel.isInDanger) return channel.waited;
+  return make("span", { class: "bad" }, channel.waited, make("br"), make("small", {}, `kept for ${age(0, span(channel.retention))}`));
+}
+
+function behind(all) {
+  if (!all) return "unknown";
+  const consumers = all.filter((one) => one.lag > 0 || !isOfChirps(one.consumer));
+  if (consumers.length === 0) return make("span", { class: "none" }, all.length > 0 ? "none is behind" : "no readers yet");
   return make("ul", { class: "lags" }, consumers.map((one) => make("li", { class: one.lag > 0 ? "behind" : null }, make("b", {}, count(one.lag)), ` ${one.consumer}${one.group ? " (group)" : ""}`,
     one.paused ? make("span", { class: "bad" }, " paused") : "", owners(one.partitions))));
 }

@@ -5,6 +5,9 @@ const names = new Intl.Collator("en", { numeric: true });
 /** Sorts node-2 before node-10. */
 export const byName = (one, other) => names.compare(one, other);
 
+/** Whether a topic or a key belongs to Chirps itself. */
+export const isOfChirps = (name) => /^chirps[./]/.test(name);
+
 /** A round trip: 0.31 ms, 12 ms. */
 export function milliseconds(value) {
   if (value === null || value === undefined) return "–";

@@ -7,16 +7,17 @@ import { empty, fromSnapshot, withChange } from "./store.js";
 import * as detail from "./detail.js";
 import * as durable from "./durable.js";
 import * as leases from "./leases.js";
+import * as letters from "./letters.js";
 import * as graph from "./graph.js";
 import * as members from "./members.js";
 import * as rates from "./rates.js";
+import * as schedules from "./schedules.js";
 import * as tiles from "./tiles.js";
 import * as timeline from "./timeline.js";
 import * as verdict from "./verdict.js";
 
 const detailMilliseconds = 5000;
 let data = empty;
-let deadLetters = [];
 let selected = decodeURIComponent(location.hash.replace(/^#node=/, ""));
 let isScheduled = false;
 
@@ -48,7 +49,7 @@ function render() {
   write(byId("title-cluster"), `cluster ${data.node.cluster} · Chirps ${data.node.software}`);
   set(byId("dashboard"), { hidden: !data.node.dashboard });
   set(byId("sign-out"), { hidden: !data.node.tokenNeeded });
-  verdict.show(data, deadLetters);
+  verdict.show(data);
   tiles.show(data);
   graph.show(data, shown, now());
   members.show(data, shown, now());
@@ -70,10 +71,9 @@ graph.begin(select);
 members.begin(select);
 timeline.begin(select);
 timeline.reset();
-durable.begin((channels) => {
-  deadLetters = channels;
-  schedule();
-});
+durable.begin(now, letters.refresh);
+letters.begin(now);
+schedules.begin();
 leases.begin();
 setInterval(detail.refresh, detailMilliseconds);
 addEventListener("hashchange", () => select(decodeURIComponent(location.hash.replace(/^#node=/, ""))));

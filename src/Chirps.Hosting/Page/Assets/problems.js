@@ -5,15 +5,13 @@ import { remedyOf } from "./remedies.js";
 
 const namedMax = 3;
 
-/** @param deadLetters The channels of dead letters, each { name, waiting }. */
-export function problemsOf({ node, members }, deadLetters) {
+export function problemsOf({ node, members }) {
   return [
     ...node.troubles.map((line) => check(line, true)),
     inState(members, "Dead", "Restart what has crashed. If a dead member still runs, run `chirps status` on it: without an answer it is frozen, otherwise check its network."),
     inState(members, "Suspect", "Wait a few seconds. If it happens often, check the member's CPU, memory and network."),
     ...node.notes.map((line) => check(line, false)),
     outbox(node.waiting),
-    failed(deadLetters.filter((channel) => channel.waiting > 0)),
     ...(node.clusters ?? []).map(cluster),
   ].filter(Boolean);
 }
@@ -33,18 +31,6 @@ function outbox(waiting) {
     text: `${subject} server${isFull ? ", and new ones are rejected: the outbox is full" : ""}.`,
     remedy: "The outbox is on this node's disk, and empties by itself when the server accepts messages again.",
     isSevere: isFull,
-  };
-}
-
-function failed(channels) {
-  if (channels.length === 0) return null;
-  const total = channels.reduce((sum, channel) => sum + channel.waiting, 0);
-  const names = channels.map((channel) => channel.name);
-  // The commands are copied into a shell, and the name of a channel can be any text.
-  const name = names.length === 1 && /^\w[\w./-]*$/.test(names[0]) ? names[0] : "NAME";
-  return {
-    text: `${count(total)} dead ${total === 1 ? "letter waits" : "letters wait"} in ${list(names)}.`,
-    remedy: `\`chirps replay ${name}\` shows why the handler failed. Correct that, then run \`chirps channels ${name} --resend\`.`,
   };
 }
 

@@ -1,7 +1,7 @@
 // Charts of the messages per second by profile, and the queues of subscribers.
 
-import { arrange, byId, draw, make, set, write } from "./dom.js";
-import { bytes, clock, count, rate } from "./format.js";
+import { arrange, byId, draw, make, set, table, withInternal, write } from "./dom.js";
+import { bytes, clock, count, isOfChirps, rate } from "./format.js";
 
 const width = 300;
 const height = 64;
@@ -80,11 +80,11 @@ function showQueues(queues) {
   const text = JSON.stringify(queues);
   if (host.dataset.text === text) return;
   host.dataset.text = text;
-  host.replaceChildren(queues.length === 0 ? make("p", { class: "fine" }, "No subscribers on this node.") : make("table", { class: "plain" },
-    make("thead", {}, make("tr", {}, ["Subscribers' topic", "Waiting", "Received", "Lost"].map((title, index) => make("th", { scope: "col", class: index ? "number" : null }, title)))),
-    make("tbody", {}, queues.map((queue) => make("tr", {},
-      make("th", { scope: "row" }, queue.topic),
-      make("td", { class: "number" }, `${count(queue.queued)} of ${count(queue.capacity)}`),
-      make("td", { class: "number" }, count(queue.received)),
-      make("td", { class: `number${queue.dropped ? " bad" : ""}` }, count(queue.dropped)))))));
+  const columns = ["Subscribers' topic", ...["Waiting", "Received", "Lost"].map((title) => ({ title, isNumber: true }))];
+  const row = (queue) => [
+    queue.topic, `${count(queue.queued)} of ${count(queue.capacity)}`, count(queue.received), make("span", { class: queue.dropped ? "bad" : null }, count(queue.dropped)),
+  ];
+  host.replaceChildren(queues.length === 0
+    ? make("p", { class: "fine" }, "No subscribers on this node.")
+    : withInternal("topic", queues, (queue) => isOfChirps(queue.topic), (some) => table(columns, some.map(row))));
 }

@@ -21,6 +21,9 @@ const remedies = [
   ["handlers", "Find what the handler waits for. `SubscribeOptions.Timeout` cancels it after a time."],
   ["durable messages: group ", "Check what the handler needs, such as its database. In the log, event 3280 names the slow messages, and 3270 the errors."],
   ["durable messages", "`chirps channels` names the durable server. Start it if it is down; otherwise check its disk and its log."],
+  ["dead letters", "Open one below to see why its handler failed. Correct that and resend it, or discard it. `chirps dead` does the same."],
+  ["retention", "Start or resume the reader, or keep messages longer with `chirps channels NAME --retain`. If it is retired, use `--remove-reader`."],
+  ["schedules", "The log of the node that ran the job has its exception."],
   ["disk: no space", "Free space, or enlarge the volume."],
   ["voter", "Leases need a majority of the voters. `chirps leases` shows who votes."],
 ];

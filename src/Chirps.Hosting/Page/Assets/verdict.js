@@ -15,9 +15,9 @@ export function worst({ node, members, links }) {
   return bad[0]?.id ?? node.id;
 }
 
-export function show(data, deadLetters) {
+export function show(data) {
   const { node, members } = data;
-  const problems = problemsOf(data, deadLetters);
+  const problems = problemsOf(data);
   const isReady = node.troubles.length === 0;
   const title = `${node.id} is ${isReady ? "ready" : "not ready"}.`;
   const text = summary(members, problems);

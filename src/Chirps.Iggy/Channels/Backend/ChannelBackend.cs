@@ -81,6 +81,8 @@ internal sealed class ChannelBackend(
     /// <inheritdoc cref="WorkInquiry"/>
     internal WorkInquiry Inquiry { get; } = new(node, reading);
 
+    internal DeadLetterCounter DeadLetters { get; } = new();
+
     /// <summary>The services of all readers.</summary>
     internal ReadServices Reading => reading;
 
@@ -101,8 +103,8 @@ internal sealed class ChannelBackend(
     /// <summary><see langword="null"/> until durable messages are used.</summary>
     internal StoreWatch? StoreWatch { get; private set; }
 
-    /// <summary>Measures the lag of readers. Exposed for tests.</summary>
-    internal ReaderLagWatch? Lags { get; private set; }
+    /// <summary>Exposed for tests.</summary>
+    internal OwedWorkWatch? Owed { get; private set; }
 
     /// <summary><see langword="null"/> until durable messages are used.</summary>
     internal OutboxPrecedence? Precedence { get; private set; }
@@ -194,7 +196,7 @@ internal sealed class ChannelBackend(
         node.OnLeaving(HandOverAsync);
         _names = new ReaderNameWatch(names, node, time, loggers.CreateLogger(LogCategories.ReaderNames));
         _orphans = new OrphanedOutboxes(node, time, loggers.CreateLogger(LogCategories.Outbox));
-        Lags = new ReaderLagWatch(new MeshChannels(() => this, feeds), node, time, loggers.CreateLogger(LogCategories.ReaderLag));
+        Owed = new OwedWorkWatch(new MeshChannels(() => this, feeds), node, time, loggers.CreateLogger(LogCategories.ReaderLag));
         _startedAt = time.GetTimestamp();
         if (MayHost)
         {
@@ -361,7 +363,7 @@ internal sealed class ChannelBackend(
         IAsyncDisposable?[] parts;
         lock (_opening)
         {
-            parts = [Lags, _names, _orphans, Cleaner, _reader, _outboxWatch, StoreWatch, _sender, _notifications, link, _host];
+            parts = [Owed, _names, _orphans, Cleaner, _reader, _outboxWatch, StoreWatch, _sender, _notifications, link, _host];
         }
 
         await DisposeAllAsync(parts).ConfigureAwait(false);

@@ -14,7 +14,11 @@ internal sealed partial class MeshChannels
     public async Task<IReadOnlyList<ConsumerLag>> LagAsync(string channel, IReadOnlyList<string>? consumers, CancellationToken cancellationToken)
     {
         var lags = await CountLagAsync(channel, consumers, cancellationToken).ConfigureAwait(false);
-        return await RequestAsync((backend, store) => Task.WhenAll(lags.Select(lag => backend.Inquiry.CompleteAsync(store, channel, lag, cancellationToken)))).ConfigureAwait(false);
+        return await Task.WhenAll(lags.Select(async lag =>
+        {
+            var dated = await WithOldestAsync(channel, lag, cancellationToken).ConfigureAwait(false);
+            return await RequestAsync((backend, store) => backend.Inquiry.CompleteAsync(store, channel, dated, cancellationToken)).ConfigureAwait(false);
+        })).ConfigureAwait(false);
     }
 
     public Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken)
@@ -62,6 +66,25 @@ internal sealed partial class MeshChannels
             return await measuring.ConfigureAwait(false);
         }, cancellationToken);
     }
+
+    /// <summary>Adds <see cref="ConsumerLag.OldestStoredAt"/>. That reads one message from each partition in which the reader is behind.</summary>
+    internal Task<ConsumerLag> WithOldestAsync(string channel, ConsumerLag lag, CancellationToken cancellationToken) => RequestAsync(async (_, store) =>
+    {
+        var times = new List<DateTimeOffset?>();
+        foreach (var partition in lag.Partitions.Where(static partition => partition.Lag > 0))
+        {
+            try
+            {
+                times.Add(await store.TimeFromAsync(channel, (uint)partition.Partition, partition.NextOffset - partition.Lag, cancellationToken).ConfigureAwait(false));
+            }
+            catch (StoreException exception) when (exception.IsRefusal)
+            {
+                // Readers report a partition that cannot be read. It must not hide their lag.
+            }
+        }
+
+        return lag with { OldestStoredAt = times.Min() };
+    });
 
     private Task<T> CommandAsync<T>(string channel, string group, Func<GroupCommands, Task<T>> command, CancellationToken cancellationToken)
     {

@@ -22,7 +22,7 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
     public DurableStatus Status => find() is { } backend ? backend.Status : new DurableStatus(false, null, default, "", new OutboxReport(0, 0, 0, 0));
 
     /// <summary>Whether no node in the mesh uses durable messages, so that there are no channels. Checking this does not start a server.</summary>
-    private bool IsUnused => find() is { IsOpen: false };
+    internal bool IsUnused => find() is { IsOpen: false };
 
     public Task<IReadOnlyList<ChannelReport>> ListAsync(CancellationToken cancellationToken)
         => DiscoverAndRequestAsync<IReadOnlyList<ChannelReport>>(async (backend, store) =>
@@ -114,6 +114,11 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
         {
             _ = await backend.Link.PartitionsAsync(channel, retention, cancellationToken).ConfigureAwait(false); // creates a missing channel, with small segments
             await store.RetainAsync(channel, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
+            if (DurableChannels.HasDeadLetters(channel))
+            {
+                await store.RetainAsync(DurableChannels.SettledOf(channel), retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
+            }
+
             return true;
         }, cancellationToken).ConfigureAwait(false);
     }
@@ -134,15 +139,6 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
 
         await (find()?.UseAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
         return await DiscoverAndRequestAsync((backend, store) => new PartitionCommand(backend, store, channel).RunAsync(count, force, cancellationToken), cancellationToken).ConfigureAwait(false);
-    }
-
-    public Task<int> ResendAsync(string channel, int? limit, CancellationToken cancellationToken)
-    {
-        CheckName(channel, "channel");
-        ArgumentOutOfRangeException.ThrowIfLessThan(limit ?? 1, 1, nameof(limit));
-        return DurableChannels.HasDeadLetters(channel)
-            ? DiscoverAndRequestAsync((backend, store) => DeadLetterSender.ResendAsync(backend, store, channel, limit ?? int.MaxValue, cancellationToken), cancellationToken)
-            : throw new ArgumentException($"channel: the name of a dead-letter channel must end with {DurableChannels.DeadLetterSuffix}");
     }
 
     public void AcceptServer() => ((find() ?? throw NoRoute()).Link as IggyStoreLink)?.AcceptServer();
@@ -237,6 +233,11 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
         {
             _ = await store.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);
             await change(store).ConfigureAwait(false);
+            if (DurableChannels.HasDeadLetters(channel))
+            {
+                await new SettledLetters(backend, store, channel).DeleteAsync(cancellationToken).ConfigureAwait(false);
+            }
+
             await backend.Notices.AnnounceAsync(channel).ConfigureAwait(false);
             return true;
         }, cancellationToken).ConfigureAwait(false);

@@ -4,6 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
+using Chirps.Channels.Format;
 using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Iggy.Channels;
@@ -54,7 +55,9 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
     internal const int NoPartition = -1;
 
     private const string ReaderKey = "chirps.dead.reader";
+    private const string StackTraceKey = "chirps.dead.trace";
     private const int TextBytesMax = 255;
+    private const int StackTraceBytesMax = 8 * 1024;
 
     /// <summary>The type and the text of the exception, up to 255 bytes; <see langword="null"/> if unknown.</summary>
     public string? Error { get; init; }
@@ -64,6 +67,9 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
 
     /// <summary>The number of attempts; <see langword="null"/> if unknown.</summary>
     public int? Attempts { get; init; }
+
+    /// <summary>The exception with its stack trace, up to 8 KiB.</summary>
+    internal string? StackTrace { get; init; }
 
     /// <summary>The subscriber of <c>chirps-durable</c> that failed, by the name that finds it again.</summary>
     internal string? Reader { get; init; }
@@ -104,22 +110,23 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
             Consumer = UserHeaders.TryFind(userHeaders, "chirps.dead.consumer"u8, out var consumer) ? consumer.Text : null,
             Attempts = UserHeaders.TryFind(userHeaders, "chirps.dead.attempts"u8, out var attempts) ? attempts.Signed32 : null,
             Reader = UserHeaders.TryFind(userHeaders, "chirps.dead.reader"u8, out var reader) ? reader.Text : null,
+            StackTrace = UserHeaders.TryFind(userHeaders, "chirps.dead.trace"u8, out var trace)
+                ? StoredHeaders.ReadText(userHeaders, StackTraceKey, trace.Value, StackTraceBytesMax)
+                : null,
         };
         return true;
     }
+
+    /// <summary>Returns these headers with the exception of the last attempt.</summary>
+    internal DeadLetterHeaders With(Exception exception)
+        => this with { Error = $"{exception.GetType()}: {exception.Readable().Message}", StackTrace = TraceOf(exception) };
 
     /// <summary>Adds these headers to those of a message.</summary>
     internal void AddTo(UserHeadersBuilder headers)
     {
         headers.Add(ReasonKey, Reason).Add(ChannelKey, Channel).Add(PartitionKey, Partition).Add(OffsetKey, Offset).Add(SubscriptionKey, Subscription);
-        if (!string.IsNullOrEmpty(Error))
-        {
-            // Truncates the text at a character boundary.
-            var text = new byte[TextBytesMax];
-            Utf8.FromUtf16(Error, text, out _, out var length);
-            headers.Add(ErrorKey, HeaderKind.Text, text.AsSpan(0, length));
-        }
-
+        StoredHeaders.AddText(headers, ErrorKey, Truncate(Error, TextBytesMax));
+        StoredHeaders.AddText(headers, StackTraceKey, Truncate(StackTrace, StackTraceBytesMax));
         if (Consumer is { } consumer)
         {
             headers.Add(ConsumerKey, consumer);
@@ -144,5 +151,26 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
     {
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{message:x}/{Channel}/{Partition}/{Offset}/{Subscription}"));
         return BinaryPrimitives.ReadUInt128BigEndian(hash);
+    }
+
+    private static string? TraceOf(Exception exception)
+    {
+        try
+        {
+            return exception.ToString();
+        }
+        catch (Exception)
+        {
+            // The text includes the messages of inner exceptions, which is the application's code.
+            return null;
+        }
+    }
+
+    /// <summary>Returns UTF-8 that ends at a character boundary.</summary>
+    private static ReadOnlySpan<byte> Truncate(string? text, int bytesMax)
+    {
+        var bytes = new byte[bytesMax];
+        Utf8.FromUtf16(text, bytes, out _, out var length);
+        return bytes.AsSpan(0, length);
     }
 }

@@ -56,7 +56,7 @@ public static class DurableChannels
     /// <summary>The prefix of the names with which readers without a group count crashes.</summary>
     internal const string AttemptPrefix = "chirps.attempt/";
 
-    /// <summary>The consumer whose offset records which dead letters were resent.</summary>
+    /// <summary>The consumer before whose offset all dead letters were resent or discarded.</summary>
     internal const string Resender = "chirps.resent";
 
     /// <summary>The prefix of channels that are being removed. For an inbox, the name of its node follows.</summary>
@@ -67,6 +67,7 @@ public static class DurableChannels
 
     private const string LeadPrefix = SiloPrefix + "/ahead/";
     private const string SubscriptionsPrefix = "chirps.subscriptions/";
+    private const string SettledPrefix = "chirps.settled/";
     private const string ArchivePrefix = "chirps.archive.";
     private const string InboxPrefix = "chirps.inbox.";
     private const string ConsumerPrefix = "chirps.node.";
@@ -75,6 +76,12 @@ public static class DurableChannels
     internal static bool IsReserved(string name) => name.StartsWith(ReservedPrefix, StringComparison.Ordinal);
 
     internal static bool HasDeadLetters(string channel) => channel.EndsWith(DeadLetterSuffix, StringComparison.Ordinal);
+
+    /// <summary>Returns the channel with the ids of the dead letters that were resent or discarded.</summary>
+    internal static string SettledOf(string letters)
+        => SettledPrefix + (Encoding.UTF8.GetByteCount(letters) < 200 ? letters[..^DeadLetterSuffix.Length] : $"{HashOf(letters):x16}");
+
+    internal static bool IsOfSettled(string channel) => channel.StartsWith(SettledPrefix, StringComparison.Ordinal);
 
     /// <summary>Returns the channel with the processed messages that a former host has handed over.</summary>
     /// <param name="host">That node.</param>
@@ -149,7 +156,7 @@ public static class DurableChannels
     /// <summary>Returns the number of partitions for a new channel.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="partitions">The configured number for channels other than inboxes.</param>
-    public static int PartitionsOf(string channel, int partitions) => IsInbox(channel) || channel is GroupLog or Steering ? 1 : partitions;
+    public static int PartitionsOf(string channel, int partitions) => IsInbox(channel) || IsOfSettled(channel) || channel is GroupLog or Steering ? 1 : partitions;
 
     /// <summary>Returns the partitioning of a message. Messages with the same ordering key go to the same partition, and so keep their order.</summary>
     /// <param name="channel">The channel.</param>

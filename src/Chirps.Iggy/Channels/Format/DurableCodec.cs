@@ -41,6 +41,8 @@ public static class DurableCodec
     /// <remarks>It cannot be the other way around: 0.4.0 derives the id of a dead letter from <see cref="IdKey"/>, so the server would drop the second one of a message.</remarks>
     private const string OriginalIdKey = "chirps.original";
 
+    private const string OriginalPartitionKey = "chirps.original.partition";
+    private const string OriginalOffsetKey = "chirps.original.offset";
     private const int IdBytes = 16;
 
     /// <summary>Creates an Iggy message. It references <paramref name="payload"/>, which must not be modified until the message is sent.</summary>
@@ -83,6 +85,11 @@ public static class DurableCodec
         {
             header.MessageId.TryWriteBytes(id, bigEndian: true, out _);
             headers.Add(OriginalIdKey, HeaderKind.Raw, id);
+        }
+
+        if (header is { Original: { } place, Dead: null })
+        {
+            headers.Add(OriginalPartitionKey, place.Partition).Add(OriginalOffsetKey, place.Offset);
         }
 
         StoredHeaders.AddTo(headers, header.Headers);
@@ -137,7 +144,7 @@ public static class DurableCodec
         };
         if (known.OriginalId is { Value.Length: IdBytes } original && original.Value.ContainsAnyExcept((byte)0))
         {
-            header = header with { MessageId = new Guid(original.Value, bigEndian: true), ResentId = header.MessageId };
+            header = header with { MessageId = new Guid(original.Value, bigEndian: true), ResentId = header.MessageId, Original = OriginalOf(userHeaders) };
         }
 
         return true;
@@ -158,6 +165,14 @@ public static class DurableCodec
         id.TryWriteBytes(bytes, bigEndian: true, out _);
         return BinaryPrimitives.ReadUInt128BigEndian(bytes);
     }
+
+    /// <summary>The offsets of a channel change when it is copied to another store, so the place no longer holds then.</summary>
+    private static MessagePlace? OriginalOf(ReadOnlySpan<byte> headers)
+        => UserHeaders.TryFind(headers, "chirps.original.partition"u8, out var partition) && partition.ValueKind == HeaderKind.Signed32
+            && UserHeaders.TryFind(headers, "chirps.original.offset"u8, out var offset) && offset.ValueKind == HeaderKind.Unsigned64
+            && !UserHeaders.TryFind(headers, "chirps.copied"u8, out _)
+            ? new MessagePlace(partition.Signed32, offset.Unsigned64)
+            : null;
 
     /// <summary>Reads UTF-8 text. Chirps only writes valid UTF-8, so another program wrote anything else.</summary>
     private static bool TryReadText(in UserHeader header, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out string? text)

@@ -1,3 +1,4 @@
+using Chirps.Channels.Format;
 using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Engine.Time;
@@ -27,6 +28,9 @@ public readonly record struct DurableHeader(
     /// <summary>The id under which a resent dead letter is stored, because a server would drop <see cref="MessageId"/> as a duplicate; <see langword="null"/> for other messages.</summary>
     internal Guid? ResentId { get; init; }
 
+    /// <summary>In a resent dead letter, where the message was that failed; <see langword="null"/> if that is unknown.</summary>
+    internal MessagePlace? Original { get; init; }
+
     /// <summary>The id by which the server detects duplicates.</summary>
     internal Guid StoredId => ResentId ?? MessageId;
 
@@ -44,4 +48,8 @@ public readonly record struct DurableHeader(
 
     /// <summary>The ordering key, unless it was generated for a message without one.</summary>
     internal string? ChosenKey => OrderingKey == DurableChannels.SingleKey(StoredId) ? null : OrderingKey;
+
+    /// <summary>Returns this header with another <see cref="StoredId"/>. A generated key follows that id.</summary>
+    internal DurableHeader StoredAs(Guid id)
+        => this with { ResentId = id, OrderingKey = OrderingKey == DurableChannels.SingleKey(StoredId) ? DurableChannels.SingleKey(id) : OrderingKey };
 }

@@ -24,15 +24,21 @@ internal static class StoredHeaders
             var name = Encoding.UTF8.GetString(utf8Name);
             if (value.IsEmpty)
             {
-                stored.Add(KeyOf(name, part: 1), HeaderKind.Raw, [0]);
+                stored.Add(Prefix + name, HeaderKind.Raw, [0]);
             }
 
-            for (var part = 1; !value.IsEmpty; part++)
-            {
-                var length = PartLength(value);
-                stored.Add(KeyOf(name, part), HeaderKind.Text, value[..length]);
-                value = value[length..];
-            }
+            AddText(stored, Prefix + name, value);
+        }
+    }
+
+    /// <summary>Adds valid UTF-8 of any length, in parts.</summary>
+    public static void AddText(UserHeadersBuilder stored, string key, ReadOnlySpan<byte> value)
+    {
+        for (var part = 1; !value.IsEmpty; part++)
+        {
+            var length = PartLength(value);
+            stored.Add(KeyOf(key, part), HeaderKind.Text, value[..length]);
+            value = value[length..];
         }
     }
 
@@ -54,7 +60,7 @@ internal static class StoredHeaders
             }
 
             var name = Encoding.UTF8.GetString(header.Key[Utf8Prefix.Length..]);
-            var value = header.ValueKind == HeaderKind.Text ? ReadValue(stored, name, header.Value) : "";
+            var value = header.ValueKind == HeaderKind.Text ? ReadText(stored, Prefix + name, header.Value, HeaderBlock.TextBytesMax) : "";
             bytesLeft -= value.Length;
             if (headers.Count == HeaderBlock.CountMax || bytesLeft < 0)
             {
@@ -67,7 +73,21 @@ internal static class StoredHeaders
         return HeaderBlock.Encode([.. headers]);
     }
 
-    private static string KeyOf(string name, int part) => part == 1 ? Prefix + name : string.Create(CultureInfo.InvariantCulture, $"{Prefix}{name}{PartSeparator}{part}");
+    /// <summary>Joins the parts of a value. They are searched by key, because other clients may not preserve the order.</summary>
+    public static string ReadText(ReadOnlySpan<byte> stored, string key, ReadOnlySpan<byte> first, int lengthMax)
+    {
+        var value = Encoding.UTF8.GetString(first);
+        var last = first;
+        for (var part = 2; IsFull(last) && value.Length <= lengthMax && UserHeaders.TryFind(stored, Encoding.UTF8.GetBytes(KeyOf(key, part)), out var next); part++)
+        {
+            value += next.Text;
+            last = next.Value;
+        }
+
+        return value;
+    }
+
+    private static string KeyOf(string key, int part) => part == 1 ? key : string.Create(CultureInfo.InvariantCulture, $"{key}{PartSeparator}{part}");
 
     /// <summary>Returns the length of the next part of a value. It ends between two characters, because Iggy's text must be valid UTF-8.</summary>
     private static int PartLength(ReadOnlySpan<byte> value)
@@ -79,20 +99,6 @@ internal static class StoredHeaders
         }
 
         return length;
-    }
-
-    /// <summary>Joins the parts of a value. They are searched by key, because other clients may not preserve the order.</summary>
-    private static string ReadValue(ReadOnlySpan<byte> stored, string name, ReadOnlySpan<byte> first)
-    {
-        var value = Encoding.UTF8.GetString(first);
-        var last = first;
-        for (var part = 2; IsFull(last) && value.Length <= HeaderBlock.TextBytesMax && UserHeaders.TryFind(stored, Encoding.UTF8.GetBytes(KeyOf(name, part)), out var next); part++)
-        {
-            value += next.Text;
-            last = next.Value;
-        }
-
-        return value;
     }
 
     /// <summary>Whether another part may follow this one: the next character, of up to 4 bytes, may not have fitted.</summary>

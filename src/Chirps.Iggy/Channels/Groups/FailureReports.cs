@@ -29,10 +29,9 @@ internal sealed partial class FailureReports(ChannelBackend backend, string chan
         var cause = CauseOf(failure);
         var dead = new DeadLetterHeaders(ReasonOf(failure), channel, message.Partition, message.Offset, group)
         {
-            Error = $"{cause.GetType()}: {cause.Readable().Message}",
             Consumer = backend.Self.ToString(),
             Attempts = attempts,
-        };
+        }.With(cause);
         var header = message.Header ?? new DurableHeader(DurableCodec.MessageIdOf(message.Id == 0 ? 1 : message.Id), backend.Self, channel, default);
         var outcome = DeadLetterWriter.WhyNone(channel) ?? (await backend.DeadLetterAsync(header, message.Payload, dead, log, isAbandoned).ConfigureAwait(false))?.ToString();
         if (outcome is not null)

@@ -34,6 +34,15 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
         }
     }
 
+    /// <summary>Starts at an offset in each partition of a known channel.</summary>
+    public void Start(ChannelState state, ulong[] starts)
+    {
+        foreach (var (index, partition) in state.Partitions.Index().Where(one => settings.Partition is null || one.Item.Id == settings.Partition))
+        {
+            _cursors.Add(new ReplayCursor(backend.Reading, channel, partition.Id, starts[index], settings.Follow ? ulong.MaxValue : partition.End, partition.MessageBytes));
+        }
+    }
+
     public async IAsyncEnumerable<ReplayItem> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         try
@@ -117,11 +126,7 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
             ReplayStartKind.Offset => [.. ends.Select(_ => from.OffsetValue)],
             _ => await StartOf(from).ResolveAsync(store, channel, state.Partitions, cancellationToken).ConfigureAwait(false),
         };
-        foreach (var (index, partition) in state.Partitions.Index().Where(one => settings.Partition is null || one.Item.Id == settings.Partition))
-        {
-            _cursors.Add(new ReplayCursor(backend.Reading, channel, partition.Id, starts[index], settings.Follow ? ulong.MaxValue : ends[index], partition.MessageBytes));
-        }
-
+        Start(state, starts);
         return true;
     }
 
@@ -136,8 +141,11 @@ internal sealed class Replay(ChannelBackend backend, string channel, ReplaySetti
             if (Oldest() is { } cursor)
             {
                 var item = cursor.Read.Dequeue();
-                left -= item.Gap is null ? 1 : 0;
-                yield return item;
+                if (settings.IncludeResent || item is not { Header.ResentId: not null, Dead: null })
+                {
+                    left -= item.Gap is null ? 1 : 0;
+                    yield return item;
+                }
             }
             else if (settings.Follow)
             {

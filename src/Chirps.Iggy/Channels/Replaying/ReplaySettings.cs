@@ -19,6 +19,10 @@ public sealed record ReplaySettings
     /// <value><see langword="false"/>.</value>
     public bool Follow { get; init; }
 
+    /// <summary>Whether to return the copies of resent dead letters, which repeat an earlier message. A dead-letter channel always returns all its messages.</summary>
+    /// <value><see langword="false"/>.</value>
+    public bool IncludeResent { get; init; }
+
     /// <summary>The approximate size of messages to read ahead, in bytes.</summary>
     /// <value>4 MiB.</value>
     public long AheadBytes { get; init; } = 4 << 20;

@@ -27,6 +27,19 @@ internal static class StoreExtensions
         return found.TryGetFirst(out var message) ? (message.Offset, IggyTime.ToInstant(message.BrokerMicroseconds)) : null;
     }
 
+    /// <summary>Returns when the first message from an offset on was stored; <see langword="null"/> if there is none, or it cannot be read.</summary>
+    public static async Task<DateTimeOffset?> TimeFromAsync(this IChannelStore store, string channel, uint partition, ulong offset, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await store.FindOneAsync(channel, partition, Seek.Offset(offset), cancellationToken).ConfigureAwait(false))?.StoredAt;
+        }
+        catch (StoreException exception) when (exception.IsOfMessages)
+        {
+            return null;
+        }
+    }
+
     /// <returns><see langword="null"/> if there is no readable message at the offset.</returns>
     public static async Task<ReadMark?> MarkAtAsync(this IChannelStore store, string channel, uint partition, ulong offset, CancellationToken cancellationToken)
     {

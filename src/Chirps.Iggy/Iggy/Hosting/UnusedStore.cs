@@ -66,7 +66,7 @@ internal static partial class UnusedStore
 
         var offsets = store.Offsets.All().ToLookup(static offset => offset.Key.TopicKey);
         var (stored, unread) = (0ul, 0ul);
-        foreach (var topic in store.State.Find(stream)?.Topics.Values.Where(static topic => ChannelCopy.IsCopied(topic.Name) && !DurableChannels.IsOfSubscriptions(topic.Name)) ?? [])
+        foreach (var topic in store.State.Find(stream)?.Topics.Values.Where(static topic => HasMessages(topic.Name)) ?? [])
         {
             var consumers = offsets[topic.Key].Select(static offset => offset.Key.Consumer).Distinct().ToArray();
             if (DurableChannels.HasDeadLetters(topic.Name))
@@ -87,6 +87,8 @@ internal static partial class UnusedStore
 
         return (stored, unread);
     }
+
+    private static bool HasMessages(string channel) => ChannelCopy.IsCopied(channel) && !DurableChannels.IsOfSubscriptions(channel) && !DurableChannels.IsOfSettled(channel);
 
     [LoggerMessage(3208, LogLevel.Warning, "This node uses a configured store, but {Count} unread durable messages remain in its former store, {Directory}. Copy them with: chirps channels copy")]
     private static partial void LogUnread(ILogger logger, ulong count, string directory);

@@ -1,0 +1,232 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using System.Text;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Durable;
+using Chirps.Node;
+using Chirps.Tests.Iggy;
+using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Chirps.Tests.Hosting;
+
+/// <summary>Dead letters as a list that an operator works through, and other work that waits.</summary>
+[Trait(TestServer.Trait, "Iggy")]
+[Expects(LogEvent.ConsumerGaveUp)]
+public class DeadLetterTests : IAsyncLifetime
+{
+    private const string Letters = "jobs.dead";
+
+    private static readonly DeadLetterFilter _all = new();
+
+    private readonly ConcurrentQueue<string> _handled = new();
+    private IHost _host = null!;
+    private volatile bool _isDown = true;
+
+    protected MeshHosts Hosts { get; } = new() { Server = TestServer.Configured() };
+
+    private IMesh Mesh => _host.Services.GetRequiredService<IMesh>();
+
+    private IDurableChannels Channels => _host.Services.GetRequiredService<IDurableChannels>();
+
+    public virtual async Task InitializeAsync()
+    {
+        _host = await Hosts.StartHostAsync("b", configure: static options => options.Backends.Iggy.Partitions = 2);
+        await MeshFixture.Eventually("the store is reached", async () => (await Mesh.PublishAsync("others", 0)).Outcome == SendOutcome.Persisted);
+    }
+
+    public Task DisposeAsync() => Hosts.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task A_dead_letter_tells_what_failed_where_and_why()
+    {
+        await using var billing = Consume("billing");
+        var receipt = await Mesh.PublishAsync("jobs", 7, new SendOptions { OrderingKey = "alice", Headers = new MessageHeaders([new("tenant", "42")]) });
+
+        var letter = Assert.Single(await WaitForAsync(1));
+
+        Assert.Equal((receipt.MessageId, "billing", "alice", "b", 1), (letter.MessageId, letter.Reader, letter.Key, letter.Node, letter.Attempts));
+        Assert.Equal(("refused", "System.TimeoutException: no database for 7"), (letter.Reason, letter.Error));
+        Assert.Contains($"{nameof(DeadLetterTests)}.{nameof(Handle)}", letter.StackTrace, StringComparison.Ordinal);
+        Assert.Equal("7", Encoding.UTF8.GetString(letter.Payload));
+        Assert.Equal([new("tenant", "42")], letter.Headers);
+        Assert.Equal([new DeadLetterCount(Letters, 1, letter.StoredAt)], await Channels.CountDeadLettersAsync());
+    }
+
+    [Fact]
+    public async Task A_long_exception_is_cut_between_two_characters()
+    {
+        var options = new ConsumeOptions { Retry = new RetryOptions { AttemptsMax = 1 } };
+        await using var billing = Mesh.Consume<int>("jobs", "billing", static (_, _, _) => throw new IOException(new string('€', 5000)), options);
+        await Mesh.PublishAsync("jobs", 7);
+
+        var letter = Assert.Single(await WaitForAsync(1));
+
+        Assert.Equal("System.IO.IOException: " + new string('€', (8192 - 23) / 3), letter.StackTrace);
+    }
+
+    [Fact]
+    public async Task One_letter_is_resent_another_is_discarded_and_the_earlier_ones_still_wait()
+    {
+        await using var billing = Consume("billing");
+        var letters = await FailAsync(4);
+
+        Assert.Equal(1, await Channels.ResendDeadLettersAsync(Letters, new DeadLetterFilter { Ids = [letters[2].Id] }));
+        Assert.Equal(1, await Channels.DiscardDeadLettersAsync(Letters, new DeadLetterFilter { Error = "FOR 1" }));
+
+        Assert.Equal([letters[0].Id, letters[3].Id], (await ListAsync()).Select(static letter => letter.Id));
+        Assert.Equal(2, Assert.Single(await Channels.CountDeadLettersAsync()).Waiting);
+        Assert.Equal(0, await Channels.ResendDeadLettersAsync(Letters, new DeadLetterFilter { Ids = [letters[1].Id, letters[2].Id] }));
+        Assert.Equal(2, await Channels.ResendAsync(Letters));
+        await MeshFixture.Eventually("three are handled", () => _handled.Count >= 3);
+        Assert.Equal(["billing 2", "billing 0", "billing 3"], _handled);
+        Assert.Empty(await Channels.CountDeadLettersAsync());
+    }
+
+    [Fact]
+    public async Task The_offset_that_older_versions_see_passes_settled_letters_but_no_waiting_one()
+    {
+        await using var billing = Consume("billing");
+        var letters = await FailAsync(3);
+
+        await Channels.DiscardDeadLettersAsync(Letters, new DeadLetterFilter { Ids = [letters[1].Id] });
+        var before = await Channels.LagAsync(Letters, [DurableChannels.Resender]);
+        await Channels.DiscardDeadLettersAsync(Letters, new DeadLetterFilter { Limit = 1 });
+
+        Assert.Equal((3ul, 1ul), (before[0].Lag, (await Channels.LagAsync(Letters, [DurableChannels.Resender]))[0].Lag));
+    }
+
+    [Fact]
+    public async Task The_letters_of_two_groups_for_one_message_are_settled_separately()
+    {
+        await using var billing = Consume("billing");
+        await using var shipping = Consume("shipping");
+        await Mesh.PublishAsync("jobs", 1);
+        await WaitForAsync(2);
+
+        Assert.Equal(1, await Channels.DiscardDeadLettersAsync(Letters, new DeadLetterFilter { Reader = "shipping" }));
+
+        Assert.Equal("billing", Assert.Single(await ListAsync()).Reader);
+    }
+
+    [Fact]
+    public async Task A_resent_message_that_fails_again_waits_again()
+    {
+        await using var billing = Consume("billing");
+        await Mesh.PublishAsync("jobs", 1);
+        var first = Assert.Single(await WaitForAsync(1));
+
+        await Channels.ResendDeadLettersAsync(Letters, _all);
+
+        var second = Assert.Single(await WaitForAsync(1));
+        Assert.Equal((first.MessageId, null), (second.MessageId, second.Key));
+        Assert.NotEqual(first.Id, second.Id);
+    }
+
+    [Fact]
+    public async Task A_replay_leaves_out_a_resent_copy_unless_it_is_asked_for()
+    {
+        await using var billing = Consume("billing");
+        await FailAsync(2);
+        await Channels.ResendAsync(Letters);
+        await PublishAsync(2);
+
+        Assert.Equal([0, 1, 2], await ReplayAsync(new ReplayOptions { Limit = 3 }));
+        Assert.Equal([0, 1, 0, 1, 2], await ReplayAsync(new ReplayOptions { IncludeResent = true }));
+
+        async Task<List<int>> ReplayAsync(ReplayOptions options) => await Mesh.ReplayAsync<int>("jobs", options).Select(static message => message.Value).ToListAsync();
+    }
+
+    [Fact]
+    public async Task All_nodes_are_degraded_and_stay_ready_while_dead_letters_wait()
+    {
+        var other = await Hosts.StartHostAsync("c");
+        await using var billing = Consume("billing");
+        await FailAsync(3);
+
+        await MeasureUntilAsync(other, "dead letters", "3 wait in jobs.dead");
+
+        Assert.Contains("chirps_durable_dead_waiting{channel=\"jobs.dead\"} 3\n", NodeOf(_host).Metrics.ToPrometheusText(), StringComparison.Ordinal);
+        await Channels.DiscardDeadLettersAsync(Letters, _all);
+        await MeasureUntilAsync(other, "dead letters", null);
+    }
+
+    [Fact]
+    [Trait("Group", "waits")]
+    public async Task A_paused_group_is_a_problem_at_half_of_the_retention()
+    {
+        _isDown = false;
+        await using var billing = Consume("billing");
+        await PublishAsync(0);
+        await MeshFixture.Eventually("the group works", () => !_handled.IsEmpty);
+        await Channels.PauseGroupAsync("jobs", "billing");
+        await PublishAsync(1);
+        var stored = (await Channels.LagAsync("jobs"))[0].OldestStoredAt!.Value;
+
+        // The retention is far longer than a measurement takes, so the message is still there at half of it.
+        await Channels.RetainAsync("jobs", TimeSpan.FromSeconds(20));
+        await MeasureUntilAsync(_host, "retention", "messages of jobs have waited for billing over half the time that they are kept");
+
+        Assert.True(DateTimeOffset.UtcNow - stored >= TimeSpan.FromSeconds(10));
+        var metrics = NodeOf(_host).Metrics.ToPrometheusText();
+        Assert.Matches("chirps_durable_reader_age_seconds{channel=\"jobs\",reader=\"billing\"} [1-9]", metrics);
+        Assert.Contains("chirps_durable_retention_seconds{channel=\"jobs\"} 20\n", metrics, StringComparison.Ordinal);
+        await Channels.RetainAsync("jobs", TimeSpan.Zero);
+        await Channels.ResumeGroupAsync("jobs", "billing");
+        await MeshFixture.Eventually("no message waits", async () => (await Channels.LagAsync("jobs"))[0].OldestStoredAt is null);
+    }
+
+    private protected static MeshNode NodeOf(IHost host) => host.Services.GetRequiredService<MeshNode>();
+
+    private protected async Task<string> MeasureAsync()
+    {
+        await _host.Services.GetRequiredService<IggyBackendFactory>().Backend!.Owed!.RunOnceAsync(isComplete: true, CancellationToken.None);
+        return NodeOf(_host).Metrics.ToPrometheusText();
+    }
+
+    private Task MeasureUntilAsync(IHost observer, string check, string? text) => MeshFixture.Eventually($"{check} says '{text}'", async () =>
+    {
+        await MeasureAsync();
+        var health = NodeOf(observer).Health();
+        return health.IsReady && health.Checks.FirstOrDefault(one => one.Name == check && one.IsDegraded)?.Text == text;
+    });
+
+    private IAsyncDisposable Consume(string group)
+        => Mesh.Consume<int>("jobs", group, (job, _, _) => Handle(group, job), new ConsumeOptions { Retry = new RetryOptions { AttemptsMax = 1 } });
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private ValueTask Handle(string group, int job)
+    {
+        if (_isDown)
+        {
+            throw new TimeoutException($"no database for {job}");
+        }
+
+        _handled.Enqueue($"{group} {job}");
+        return default;
+    }
+
+    private async Task PublishAsync(int job) => await Mesh.PublishAsync("jobs", job, new SendOptions { OrderingKey = "alice" });
+
+    /// <summary>Makes dead letters of the jobs from 0 on, and then repairs the handler.</summary>
+    private async Task<DeadLetterReport[]> FailAsync(int jobs)
+    {
+        for (var job = 0; job < jobs; job++)
+        {
+            await PublishAsync(job);
+        }
+
+        var letters = await WaitForAsync(jobs);
+        _isDown = false;
+        return letters;
+    }
+
+    private async Task<DeadLetterReport[]> WaitForAsync(int count)
+    {
+        await MeshFixture.Eventually($"{count} letters wait", async () => await Channels.FindAsync(Letters) is not null && (await ListAsync()).Length == count);
+        return await ListAsync();
+    }
+
+    private ValueTask<DeadLetterReport[]> ListAsync() => Channels.ListDeadLettersAsync(Letters).ToArrayAsync();
+}
