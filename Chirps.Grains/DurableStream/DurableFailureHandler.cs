@@ -22,9 +22,9 @@ internal sealed partial class DurableFailureHandler(
 
     public async Task OnDeliveryFailure(GuidId subscriptionId, string streamProviderName, StreamId streamIdentity, StreamSequenceToken? sequenceToken)
     {
-        if (sequenceToken is not DurableToken token || cache() is not { IsStopped: false } present)
+        if (sequenceToken is not DurableToken token || cache() is not { } present)
         {
-            // A gap, or a silo that stops: no message is given up.
+            // A gap: no message is given up.
             return;
         }
 

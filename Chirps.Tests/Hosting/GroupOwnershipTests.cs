@@ -12,15 +12,18 @@ using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Chirps.Tests.Hosting;
 
 /// <summary>Consumers whose nodes do not know each other. Only the server, which each reaches through a proxy, can keep them apart.</summary>
+[Expects(LogEvent.GroupMembersOutside)]
 public sealed class GroupOwnershipTests : IAsyncLifetime
 {
     private readonly MeshHosts _hosts = new();
     private readonly List<FaultyServer> _proxies = [];
     private readonly ConcurrentQueue<(string Node, int Job, int Attempt)> _handled = new();
+    private readonly WarningLog _warnings = new();
     private ServerKit _server = null!;
 
     public async Task InitializeAsync() => _server = await ServerKit.StartAsync();
@@ -239,6 +242,18 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Group", "waits")]
+    public async Task A_member_that_keeps_working_from_outside_the_mesh_is_reported()
+    {
+        var (a, b) = (await StartAsync("a", partitions: 2), await StartAsync("b", partitions: 2));
+
+        await using var first = Work(a.Mesh);
+        await using var second = Work(b.Mesh);
+
+        await MeshFixture.Eventually("it is logged", () => _warnings.Texts.Any(static text => text.Contains("has members on b, which are not in this mesh", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task The_last_of_many_idle_groups_gets_a_message()
     {
         var a = await StartAsync("a");
@@ -414,7 +429,7 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     {
         var proxy = new FaultyServer(_server);
         _proxies.Add(proxy);
-        var host = await _hosts.StartHostAsync(name, services => services.AddSingleton(clock ?? TimeProvider.System), options =>
+        var host = await _hosts.StartHostAsync(name, services => services.AddSingleton(clock ?? TimeProvider.System).AddSingleton<ILoggerProvider>(new SingleLoggerProvider(_warnings)), options =>
         {
             options.Mesh.Seeds.Nodes = [];
             options.Backends.Iggy.Url = proxy.Url;

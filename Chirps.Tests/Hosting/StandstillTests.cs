@@ -205,18 +205,6 @@ public sealed class StandstillTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(LogEvent.GroupMembersOutside, LogEvent.IdleConsumers)]
-    public async Task A_member_that_keeps_working_from_outside_the_mesh_is_reported()
-    {
-        var reading = _host.Services.GetRequiredService<IggyBackendFactory>().Reading;
-        await using var consumer = Mesh.Consume<int>("jobs", "workers", HangAsync);
-
-        await using var outside = GroupMember.StartHolding(reading, new LocalMember("jobs", "workers", "far/5be1c09a77d2/steerable") { Partitions = 1 }, static claim => claim.Revoked);
-
-        await MeshFixture.Eventually("it is logged", () => _warnings.Texts.Any(static text => text.Contains("has members on far, which are not in this mesh", StringComparison.Ordinal)));
-    }
-
-    [Fact]
     public async Task A_subscriber_that_hangs_with_its_first_message_has_a_lag()
     {
         using var subscription = Mesh.Subscribe<int>("jobs", HangAsync);

@@ -12,6 +12,9 @@ public sealed class Inbox<T> : IAsyncObserver<T>
     /// <summary>Runs before an event is recorded. It may throw or wait.</summary>
     public Func<T, Task> Handler { get; set; } = static _ => Task.CompletedTask;
 
+    /// <summary><see cref="OnErrorAsync"/> waits for it.</summary>
+    public Task ErrorHandled { get; set; } = Task.CompletedTask;
+
     public StreamSubscriptionHandle<T> Handle { get; set; } = null!;
 
     public ConcurrentQueue<Exception> Errors { get; } = new();
@@ -50,7 +53,7 @@ public sealed class Inbox<T> : IAsyncObserver<T>
     public Task OnErrorAsync(Exception ex)
     {
         Errors.Enqueue(ex);
-        return Task.CompletedTask;
+        return ErrorHandled;
     }
 }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Chirps.Iggy.Durable;
 using Chirps.Tests.Iggy.Embedded;
+using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Providers.Streams.Common;
@@ -250,8 +251,13 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
     [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp, "Orleans", "Polly")]
     public async Task A_client_without_a_gateway_keeps_its_subscription_while_it_may_return(string client, int dropMilliseconds, bool isKept)
     {
-        _cluster.Options = static options => options.Retry = new RetryOptions { Duration = TimeSpan.FromSeconds(1) };
-        _cluster.Configure = silo => silo.Configure<SiloMessagingOptions>(options => options.ClientDropTimeout = TimeSpan.FromMilliseconds(dropMilliseconds));
+        var calls = 0;
+        _cluster.Options = static options => options.Retry = new RetryOptions { Duration = TimeSpan.FromSeconds(1), LongestPause = TimeSpan.FromMilliseconds(100) };
+        _cluster.Configure = silo => silo.Configure<SiloMessagingOptions>(options => options.ClientDropTimeout = TimeSpan.FromMilliseconds(dropMilliseconds)).AddOutgoingGrainCallFilter(call =>
+        {
+            Interlocked.Add(ref calls, call.TargetId.IsClient() ? 1 : 0);
+            return call.Invoke();
+        });
         await _cluster.InitializeAsync();
         var (id, services) = (StreamId.Create("prices", "tea"), _cluster.Orleans.Client.ServiceProvider);
         var manager = services.GetRequiredService<IStreamSubscriptionManagerAdmin>().GetStreamSubscriptionManager(StreamSubscriptionManagerType.ExplicitSubscribeOnly);
@@ -259,9 +265,10 @@ public sealed class ProviderDurabilityTests : IAsyncLifetime
         await manager.AddSubscription(StreamCluster.Events, id, (GrainReference)observer);
 
         await _cluster.PublishAsync(id, 1);
-        await _cluster.DrainAsync();
+        await (isKept ? MeshFixture.Eventually("the retry duration is over", () => Volatile.Read(ref calls) > 40) : _cluster.DrainAsync());
 
         Assert.Equal(isKept, (await manager.GetSubscriptions(StreamCluster.Events, id)).Any());
+        Assert.Null(await _cluster.Channels.FindAsync($"{_cluster.Channel}.dead"));
     }
 
     [Fact]

@@ -89,7 +89,7 @@ public sealed class StoredSubscriptionTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(LogEvent.DurableHeldUp, LogEvent.EventsOfOtherType, "Orleans")]
+    [Expects(LogEvent.DurableHeldUp, LogEvent.EventsOfOtherType, LogEvent.IdleConsumers, "Orleans")]
     public async Task Large_events_that_wait_for_an_absent_class_hold_up_no_other_subscriber()
     {
         _cluster.Options = static options => options.Partitions = 1;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Serialization;
+using Chirps.Grains;
 using Chirps.Hosting;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
@@ -61,6 +62,23 @@ public sealed class VerdictSuite(SuiteCluster shared) : IClassFixture<SuiteClust
 
         await inbox.AssertGetsAsync(1);
         Assert.Equal(0ul, await DeadLettersAsync(cluster, kind));
+    }
+
+    /// <summary>Orleans calls <c>OnErrorAsync</c> before it lets the provider store the dead letter.</summary>
+    [Fact]
+    public async Task A_stop_between_the_last_attempt_and_its_dead_letter_loses_nothing()
+    {
+        await using var cluster = await SuiteCluster.StartAsync(silos: 1, hasPubSubStore: true);
+        var (inbox, stopped) = (await ReadAsync(cluster, ChirpsStreams.DurableProvider), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<StreamStop>().Add(() => stopped.TrySetResult());
+        inbox.ErrorHandled = stopped.Task;
+        await Task.WhenAll(inbox.FailAt(1), PublishAsync(cluster, ChirpsStreams.DurableProvider, 1));
+        await MeshFixture.Eventually("it is told", () => !inbox.Errors.IsEmpty);
+
+        inbox.Handler = static _ => Task.CompletedTask;
+        await cluster.Orleans.RestartSiloAsync(cluster.Orleans.Silos[0]);
+
+        await inbox.AssertGetsAsync(1);
     }
 
     /// <summary>The providers deserialize within the subscriber, where any error is an ordinary failure.</summary>
