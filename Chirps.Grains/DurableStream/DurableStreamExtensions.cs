@@ -39,7 +39,7 @@ public static class DurableStreamExtensions
                 settings.MaxEventDeliveryTime = durable.DeliveryTimeMax;
             }));
             streams.ConfigureBackoffProvider(static (services, _) => (IMessageDeliveryBackoffProvider)new DurableBackoff(
-                services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>()));
+                services.GetRequiredService<DurableStreamOptions>(), services.GetRequiredService<DurableStreamMetrics>(), services.GetService<HandlerLifeCycle>()));
             streams.ConfigureBackoffProvider(static (_, _) => (IQueueReaderBackoffProvider)new DurableReadBackoff());
         });
         UnfitKeys.AddTo(silo.Services);

@@ -92,9 +92,9 @@ internal sealed partial class Courier(ActiveStream stream, Seat seat, Subscriber
     /// <summary>Stops counting the subscription as failing.</summary>
     public void Rest()
     {
-        if (_isCounted)
+        // The next run of the pump may have begun.
+        if (_isCounted && Interlocked.Exchange(ref _isCounted, false))
         {
-            _isCounted = false;
             Services.Outages.Add(Subscription.Grain.Type, -1);
         }
     }
@@ -158,7 +158,7 @@ internal sealed partial class Courier(ActiveStream stream, Seat seat, Subscriber
     {
         AbsentClassException absent => PauseForClass(absent.Time),
         OrleansMessageRejectionException or SiloUnavailableException when failing.Rejections < QuickAttemptsMax => DurableBackoff.QuickPause(++failing.Rejections),
-        _ when MayReturn => DurableBackoff.Doubled(Services.Retry.FirstPause, Services.Retry.LongestPause, failing.Rejections++),
+        OrleansException when MayReturn => DurableBackoff.Doubled(Services.Retry.FirstPause, Services.Retry.LongestPause, failing.Rejections++),
         _ => null,
     };
 
@@ -172,13 +172,13 @@ internal sealed partial class Courier(ActiveStream stream, Seat seat, Subscriber
         var verdict = rule.Judge(new Failure(failing.Attempts, Services.Time.GetElapsedTime(failing.Since ?? now, now), choice, Random.Shared.NextDouble())
         {
             Extended = failing.Extended,
-            FailingKeys = seat.IsClient || choice.IsFinal ? 0 : Services.Outages.Add(Subscription.Grain.Type, Interlocked.Exchange(ref _isCounted, true) ? 0 : 1),
+            FailingKeys = seat.IsClient || choice.IsFinal || isAbandoned ? 0 : Services.Outages.Add(Subscription.Grain.Type, Interlocked.Exchange(ref _isCounted, true) ? 0 : 1),
             IsStopping = Services.LifeCycle.AreServicesEnding(),
         });
         failing.Extended = verdict.Extended;
 
-        // The client inside a silo ends with that silo.
-        if (!seat.IsClient || failure is not (OrleansMessageRejectionException or SiloUnavailableException))
+        // Clients come and go in every rollout.
+        if (!MayReturn && !(seat.IsClient && failure is OrleansMessageRejectionException or SiloUnavailableException))
         {
             Report(message, failure, failing.Attempts, verdict);
         }

@@ -118,7 +118,7 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
 
         _stopping.Token.ThrowIfCancellationRequested();
 
-        // The calls have their own limit, and each partition limits its open messages.
+        // The calls have their own limit, and each partition limits the messages in its memory.
         _consumer = _services.GetRequiredService<Mesh>().Consume(new ConsumerSettings(_name, DurableChannels.ProviderGroup, int.MaxValue, Delivery.Retry, Handle: null, GivenUp: null)
         {
             HandoverTimeout = _handoverTimeout,

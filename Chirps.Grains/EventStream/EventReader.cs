@@ -50,7 +50,8 @@ internal sealed class EventReader : IPartitionHandler
 
     public bool IsFull => Volatile.Read(ref _heldBytes) >= HeldBytesMax;
 
-    public void Hold(int bytes) => Interlocked.Add(ref _heldBytes, bytes);
+    /// <returns>Whether there is plenty of room.</returns>
+    public bool Hold(int bytes) => Interlocked.Add(ref _heldBytes, bytes) <= HeldBytesMax / 4;
 
     public void Preview(IEnumerable<ConsumedMessage> messages)
     {

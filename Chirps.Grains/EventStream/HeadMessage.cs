@@ -21,8 +21,9 @@ internal sealed class HeadMessage(StreamMessage message, EventReader reader, Can
     /// <summary>The group and the pumps that have the events of the message.</summary>
     private int _holders = 1;
     private int _heldBytes;
+    private bool _keepsEvents;
 
-    /// <summary>Once the group has deferred it, it is without its events, so that any number of streams can wait.</summary>
+    /// <summary>It can be without its events once the group has deferred it, so that any number of streams can wait.</summary>
     public StreamMessage Message { get; private set; } = message;
 
     /// <summary>Canceled before another silo can take the partition over.</summary>
@@ -48,12 +49,15 @@ internal sealed class HeadMessage(StreamMessage message, EventReader reader, Can
         return new PumpWork(this, Message, offset);
     }
 
-    /// <summary>Drops the events. They count against the memory of the partition until the pumps that have them are done.</summary>
+    /// <summary>Counts the events against the memory of the partition, until the pumps that have them are done. If that is short, later pumps read them again.</summary>
     public void Defer()
     {
-        (_heldBytes, Message) = (Message.Source!.Bytes, Message.WithoutEvents());
-        reader.Hold(_heldBytes);
-        Release();
+        _heldBytes = Message.Source!.Bytes;
+        _keepsEvents = reader.Hold(_heldBytes) && IsOpen;
+        if (!_keepsEvents)
+        {
+            DropEvents();
+        }
     }
 
     /// <summary>Reports that one holder is done. It needs no lock.</summary>
@@ -79,6 +83,17 @@ internal sealed class HeadMessage(StreamMessage message, EventReader reader, Can
         {
             _passed?.TrySetResult();
         }
+
+        if (_open == 0 && _keepsEvents)
+        {
+            DropEvents();
+        }
+    }
+
+    private void DropEvents()
+    {
+        (_keepsEvents, Message) = (false, Message.WithoutEvents());
+        Release();
     }
 }
 

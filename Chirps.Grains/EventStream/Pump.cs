@@ -93,7 +93,7 @@ internal sealed class Pump
         using var place = Services.Calls.Rereads.Enter(_seat.Subscription.Grain);
         await place.Granted.WaitAsync(cancellationToken);
         var (read, next) = await _stream.History.ReadAsync(new OffsetRange(head.Offset, head.Offset + 1), cancellationToken);
-        if (read is [var message])
+        if (read is [var message] && message.StoredAt == head.StoredAt)
         {
             return await AdvanceAsync(StreamMessage.Read(Services.Serializer, message), head.Offset, cancellationToken);
         }

@@ -68,16 +68,11 @@ public sealed class DeliveryPromiseTests
         var world = New(members: 2);
         world.DatabaseDownUntil = world.Now + (20 * Minute);
         world.Publish(40, number => new Job($"order-{number}", takes, JobKind.NeedsDatabase));
-        var epochs = new HashSet<ulong>();
 
-        world.Run(20 * Minute, () =>
-        {
-            epochs.UnionWith(world.Members.SelectMany(static member => member.Process.Member.Grants.Values).Select(static grant => grant.Claim.Epoch));
-            return false;
-        });
+        var claims = CountClaims(world, 20 * Minute);
 
         Assert.DoesNotContain(world.Jobs, static job => job.IsDead);
-        Assert.InRange(epochs.Count, 1, takes == 0 ? 6 : 12);
+        Assert.InRange(claims, 4, 4 * 3);
     }
 
     [Fact]
@@ -127,6 +122,50 @@ public sealed class DeliveryPromiseTests
 
         world.Finish(2 * Minute);
         Assert.All(world.Jobs.SkipLast(100), static job => Assert.InRange(job.HandledAt - job.PublishedAt ?? long.MaxValue, 0, Minute));
+    }
+
+    [Theory]
+    [InlineData(false, 3)]
+    [InlineData(true, 1)]
+    public void Ten_bad_messages_move_their_partition_only_there_and_back_and_a_rate_limit_not_at_all(bool isRateLimit, int claims)
+    {
+        var retry = new RetryOptions { Decide = _ => isRateLimit ? RetryDecision.After(TimeSpan.FromMinutes(1)) : default };
+        var world = New(members: 2, new ConsumeOptions { Retry = retry }, partitions: 1);
+        world.Publish(10, static number => new Job($"bad-{number}", 0, JobKind.Poison));
+
+        Assert.Equal(claims, CountClaims(world, 8 * Minute));
+        Assert.Equal(isRateLimit ? 0 : 1, world.Members.Count(static member => member.IsDegraded));
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 2)]
+    public void One_stall_repeats_only_the_jobs_that_it_has_ended_and_none_later(bool ignoresToken, int starts)
+    {
+        var world = New(members: 1, new ConsumeOptions { Concurrency = 4 }, partitions: 1);
+        world.Publish(16, number => new Job($"{number % 4}", (7 * Minute) + (number % 4 * 30_000), ignoresToken ? JobKind.IgnoresToken : JobKind.Plain));
+        world.Run(10_000);
+
+        world.Group.CutAll(world.Now + 4000);
+        world.Finish(40 * Minute);
+
+        Assert.Equal(Enumerable.Range(0, 16).Select(number => number < 4 ? starts : 1), world.Jobs.Select(static job => job.Starts.Count));
+    }
+
+    [Fact]
+    public void A_handover_starts_no_job_that_it_would_cancel()
+    {
+        var world = New(members: 1, new ConsumeOptions { Concurrency = 16 }, partitions: 2);
+        for (var key = 0; key < 8; key++)
+        {
+            world.Publish(3, _ => new Job($"{key}", 3 * Minute));
+            world.Run(5000);
+        }
+
+        world.Start();
+        world.Finish(20 * Minute);
+
+        Assert.All(world.Jobs, static job => Assert.Single(job.Starts));
     }
 
     [Fact]
@@ -265,6 +304,18 @@ public sealed class DeliveryPromiseTests
     }
 
     private static DeliverySimulation New(int members, ConsumeOptions? options = null, int partitions = 4) => new(seed: 1, options ?? new(), members, partitions);
+
+    /// <summary>Runs, and returns how often partitions were claimed, including the present claims.</summary>
+    private static int CountClaims(DeliverySimulation world, long time)
+    {
+        var claims = new HashSet<(int, ulong)>();
+        world.Run(time, () =>
+        {
+            claims.UnionWith(world.Members.SelectMany(static member => member.Process.Member.Grants.Values).Select(static grant => (grant.Claim.Partition, grant.Claim.Epoch)));
+            return false;
+        });
+        return claims.Count;
+    }
 
     private static Job DrawJob(Random random, string key, int bytes) => random.Next(1000) switch
     {

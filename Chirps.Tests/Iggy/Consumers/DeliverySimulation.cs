@@ -72,7 +72,11 @@ internal sealed class DeliverySimulation
 
     public DeliverySimulation(int seed, ConsumeOptions options, int members = 1, int partitions = 4)
     {
-        var retry = new RetryRule(options.Retry.FirstPause, options.Retry.LongestPause, options.Retry.Duration) { OutageExtension = options.OutageExtension ?? options.Retry.OutageExtension };
+        var retry = new RetryRule(options.Retry.FirstPause, options.Retry.LongestPause, options.Retry.Duration)
+        {
+            OutageExtension = options.OutageExtension ?? options.Retry.OutageExtension,
+            Choose = failure => new RetryChoice(IsFinal: false, options.Retry.Decide?.Invoke(failure).Pause),
+        };
         Settings = new ConsumerSettings("jobs", "workers", options.Concurrency, retry, Handle: null, GivenUp: null) { HandoverTimeout = options.HandoverTimeout };
         (Random, Partitions) = (new Random(seed), [.. Enumerable.Range(0, partitions).Select(static _ => new SimulatedPartition())]);
         Group = new GroupSimulation(seed) { Work = (process, now) => Members.Find(member => member.Process == process)!.Step(now) };

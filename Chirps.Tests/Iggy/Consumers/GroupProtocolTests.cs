@@ -110,7 +110,7 @@ public sealed class GroupProtocolTests
     });
 
     [Fact]
-    public void A_member_that_has_read_does_not_yield_to_another_mesh()
+    public void A_member_that_has_read_does_not_yield_to_another_mesh_and_admits_its_own()
     {
         var world = new GroupSimulation(seed: 1);
         var blue = world.Start(mesh: "blue");
@@ -119,8 +119,10 @@ public sealed class GroupProtocolTests
 
         blue.FrozenUntil = world.Now + 10_000;
         world.Run(15_000);
+        var added = world.Start(mesh: "blue");
+        world.Run(2000);
 
-        Assert.Equal([2, 3], new[] { blue, green }.Select(process => process.Active(world.Now).Count()).Order());
+        Assert.Equal([1, 2, 2], new[] { blue, green, added }.Select(process => process.Active(world.Now).Count()).Order());
     }
 
     [Fact]
@@ -254,7 +256,7 @@ public sealed class GroupProtocolTests
     {
         var timeouts = new ClaimTimeouts(4000);
 
-        timeouts.Lapsed(3000, 4000, poolDelay, hadHandlers: true);
+        timeouts.Lapsed(3000, 4000, poolDelay, hasEndedHandler: true);
         timeouts.Observe(60_000, poolDelay: 0);
         timeouts.Observe(63_999, poolDelay: 0);
         Assert.Equal(isBlocked, timeouts.IsBlocked);
@@ -266,12 +268,12 @@ public sealed class GroupProtocolTests
     [Theory]
     [InlineData(true, 16_000)]
     [InlineData(false, 4000)]
-    public void The_timeout_grows_when_a_lapse_cancels_handlers_and_returns_after_a_calm_time(bool hadHandlers, long grown)
+    public void The_timeout_grows_when_a_lapse_cancels_handlers_and_returns_after_a_calm_time(bool hasEndedHandler, long grown)
     {
         var timeouts = new ClaimTimeouts(4000);
 
         // Each partition reports the same lapse.
-        Array.ForEach([false, hadHandlers, hadHandlers], had => timeouts.Lapsed(10_000, 4000, poolDelay: 0, had));
+        Array.ForEach([false, hasEndedHandler, hasEndedHandler], had => timeouts.Lapsed(10_000, 4000, poolDelay: 0, had));
         timeouts.Observe(10_000 + ClaimTimeouts.CalmTime - 1, poolDelay: 0);
         Assert.Equal(grown, timeouts.Current);
 
@@ -286,7 +288,7 @@ public sealed class GroupProtocolTests
     {
         const long Calm = ClaimTimeouts.CalmTime;
         var timeouts = new ClaimTimeouts(4000);
-        timeouts.Lapsed(0, 4000, poolDelay: 0, hadHandlers: true);
+        timeouts.Lapsed(0, 4000, poolDelay: 0, hasEndedHandler: true);
         timeouts.Observe(Calm, poolDelay: 0);
         timeouts.ObserveSession(Calm, 16_000);
 

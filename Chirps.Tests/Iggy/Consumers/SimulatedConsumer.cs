@@ -63,6 +63,10 @@ internal sealed class SimulatedConsumer(DeliverySimulation world, GroupSimulatio
         {
             var findings = _core.Watch(now);
             (_watchAt, IsDegraded) = (now + ConsumerCore.WatchMilliseconds, findings.IsFailing || findings.HasNoPlace);
+            if (findings.HasSlowHandlers)
+            {
+                _timeouts.Keep(now);
+            }
         }
 
         // A message on its last chance takes all places.
@@ -93,7 +97,7 @@ internal sealed class SimulatedConsumer(DeliverySimulation world, GroupSimulatio
             owned.Tokens = null;
             if (!owned.Grant.IsLost)
             {
-                _timeouts.Lapsed(process.Protocol.FreshUntil, process.Protocol.Timeout, poolDelay: 0, Runs.Exists(run => run.Attempt.Partition == owned));
+                _timeouts.Lapsed(process.Protocol.FreshUntil, process.Protocol.Timeout, poolDelay: 0, Runs.Exists(run => run is { IsCanceled: true, Job: not null }));
             }
         }
 
@@ -185,7 +189,7 @@ internal sealed class SimulatedConsumer(DeliverySimulation world, GroupSimulatio
         }
         else
         {
-            _core.Finish(attempt, isHandled: true);
+            _core.Finish(attempt, isHandled: true, _now);
         }
     }
 
@@ -200,7 +204,7 @@ internal sealed class SimulatedConsumer(DeliverySimulation world, GroupSimulatio
         if (verdict.Kind == VerdictKind.GiveUp)
         {
             world.GiveUp(attempt.Message, failure);
-            _core.Finish(attempt, isHandled: false);
+            _core.Finish(attempt, isHandled: false, _now);
         }
         else
         {

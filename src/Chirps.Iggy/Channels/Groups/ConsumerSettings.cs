@@ -28,7 +28,7 @@ internal sealed record ConsumerSettings(
     public Func<bool> IsStopping { get; init; } = static () => false;
 
     /// <summary>
-    /// If set, the member does not join a group whose first member is outside its mesh. Gets the names of the nodes that keep it out, or <see langword="null"/> once it has joined.
+    /// If set, the member does not join a group that only other meshes read. Gets the names of the nodes that keep it out, or <see langword="null"/> once it has joined.
     /// </summary>
     public Action<string?>? OnKeptOut { get; init; }
 

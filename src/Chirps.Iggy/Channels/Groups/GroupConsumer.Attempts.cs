@@ -29,8 +29,12 @@ internal sealed partial class GroupConsumer
         {
             ending = attempt.HasCrashedTooOften ? Ending.Failed(new CrashedHandlerException(attempt.Crashes)) : await TryAsync(attempt, partition, handler).ConfigureAwait(false);
 
-            // A canceled handler has not failed. Its message is handled again, by this member or the next one.
-            if (ending.Failure is { } failure and not StoppedHandlerException && !attempt.Token.IsCancellationRequested)
+            if (ending.Failure is not null && attempt.Token.IsCancellationRequested)
+            {
+                // It has not failed. Its message is handled again, by this member or the next one.
+                partition.Claim.ReportCanceled(attempt.Token);
+            }
+            else if (ending.Failure is { } failure and not StoppedHandlerException)
             {
                 ending = await FailAsync(attempt, failure).ConfigureAwait(false);
             }

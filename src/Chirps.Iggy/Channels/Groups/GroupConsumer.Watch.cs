@@ -11,7 +11,7 @@ internal sealed partial class GroupConsumer
 {
     private readonly Dictionary<Attempt, DurableProblem> _stuck = [];
     private readonly DurableProblem _noPlace;
-    private readonly DurableProblem _noSuccess;
+    private readonly DurableProblem _failing;
     private Type? _lastFailure;
     private long _watchedAt = long.MinValue / 2;
 
@@ -62,8 +62,13 @@ internal sealed partial class GroupConsumer
             LogLong(_log, _settings.Channel, _settings.Group, _node.Self.ToString(), (long)time.TotalSeconds, id, key, attempt.Message.Partition, offset);
         }
 
+        if (findings.HasSlowHandlers)
+        {
+            _member.KeepTimeout();
+        }
+
         _noPlace.Set(findings.HasNoPlace ? $"all its handlers have run for more than {_settings.WarnAfter.TotalSeconds:0.#} s, and messages wait" : null);
-        _noSuccess.Set(findings.IsFailing ? $"at least {RetryRule.OutageKeys} keys keep failing, with {_lastFailure?.ToString() ?? "an error of their former owner"}" : null);
+        _failing.Set(findings.IsFailing ? $"at least {RetryRule.OutageKeys} keys keep failing, with {_lastFailure?.ToString() ?? "an error of their former owner"}" : null);
     }
 
     [LoggerMessage(3280, LogLevel.Warning, "A consumer of channel {Channel}, group {Group}, on node {Node} has run for {Seconds} s with message {MessageId}, key {Key}, at partition {Partition}, "

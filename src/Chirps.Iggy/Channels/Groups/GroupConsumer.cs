@@ -35,7 +35,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         _ending = new Lazy<Task>(LeaveAsync);
         _core = new ConsumerCore(settings);
         _noPlace = _services.Health.Track(ProblemKind.NoPlace, $"group {settings.Group} of channel {settings.Channel}");
-        _noSuccess = _services.Health.Track(ProblemKind.NoSuccess, $"group {settings.Group} of channel {settings.Channel}");
+        _failing = _services.Health.Track(ProblemKind.NoSuccess, $"group {settings.Group} of channel {settings.Channel}");
 
         // The end is that of this moment: the store is asked later, and what is published until then must not be skipped.
         var now = _services.Time.GetUtcNow();
@@ -82,7 +82,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         await _older.DisposeAsync().ConfigureAwait(false);
         await _timer.DisposeAsync().ConfigureAwait(false);
         _noPlace.Dispose();
-        _noSuccess.Dispose();
+        _failing.Dispose();
     }
 
     private async Task ConsumeAsync(PartitionClaim claim)
@@ -155,7 +155,6 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         {
             attempt.Token = partition.Claim.Token;
             Queue(attempt, partition, partition.Handler);
-            partition.OnStarted();
         }
         catch (OutOfMemoryException)
         {
@@ -181,7 +180,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
             }
             else
             {
-                _core.Finish(attempt, ending.IsHandled);
+                _core.Finish(attempt, ending.IsHandled, _services.Now);
             }
 
             if (_stuck.Remove(attempt, out var problem))

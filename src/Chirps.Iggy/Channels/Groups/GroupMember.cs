@@ -94,8 +94,8 @@ internal sealed partial class GroupMember : IAsyncDisposable
     {
         if (OnKeptOut is not null && _services.Backend() is { } backend)
         {
-            // A dead node counts too: it has crashed, or the mesh is split.
-            _session.Change(() => (_member.IsKeptOut, _member.MayJoin) = (true, first => GroupMemberId.NodeIn(backend.Membership, first) is not null));
+            // Unlike the warning, this accepts a dead node: it has crashed, or the mesh is split.
+            _session.Change(() => (_member.IsKeptOut, _member.MayJoin) = (true, other => GroupMemberId.NodeIn(backend.Membership, other) is not null));
         }
 
         _services.Members[this] = true;
@@ -112,6 +112,9 @@ internal sealed partial class GroupMember : IAsyncDisposable
 
     /// <summary>Leaves its partitions to other members for a time.</summary>
     public void Decline() => _session.Change(() => _member.DeclineAll(_services.Now + PartitionClaim.DeclineMilliseconds));
+
+    /// <inheritdoc cref="ClaimTimeouts.Keep"/>
+    public void KeepTimeout() => _session.KeepTimeout();
 
     /// <summary>Checks the channel now.</summary>
     public void Refresh() => _channelChanged.Raise();

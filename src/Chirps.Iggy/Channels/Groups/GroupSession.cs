@@ -106,13 +106,13 @@ internal sealed partial class GroupSession
 
     /// <summary>Reports that the token of a partition was canceled, because the session was not renewed in time. Does not block.</summary>
     /// <param name="until">Until when it was valid.</param>
-    /// <param name="hadHandlers">Whether handlers were running.</param>
-    public void ReportLapse(long until, bool hadHandlers)
+    /// <param name="hasEndedHandler">Whether a handler has given up for that reason.</param>
+    public void ReportLapse(long until, bool hasEndedHandler)
     {
         long timeout;
         lock (_gate)
         {
-            var hasGrown = _services.Connection is not null && _timeouts.Lapsed(until, _participant.Timeout, _services.PoolDelay, hadHandlers);
+            var hasGrown = _services.Connection is not null && _timeouts.Lapsed(until, _participant.Timeout, _services.PoolDelay, hasEndedHandler);
             Announce(_timeouts.IsBlocked ? _participant.Session : null);
             if (!hasGrown)
             {
@@ -123,6 +123,15 @@ internal sealed partial class GroupSession
         }
 
         LogProlonged(_services.Log, timeout / 1000.0);
+    }
+
+    /// <inheritdoc cref="ClaimTimeouts.Keep"/>
+    public void KeepTimeout()
+    {
+        lock (_gate)
+        {
+            _timeouts.Keep(_services.Now);
+        }
     }
 
     /// <summary>Runs a function that reads members or grants.</summary>

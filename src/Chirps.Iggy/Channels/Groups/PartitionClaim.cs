@@ -16,6 +16,7 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
     private readonly Lock _gate = new();
     private CancellationTokenSource? _work; // null until a handler needs a token
     private string? _handedOver = grant.Claim.Progress;
+    private (CancellationToken Token, long At)? _lapsed;
     private bool _isCanceled;
 
     /// <summary>The claim, with the progress of the previous owner.</summary>
@@ -37,9 +38,6 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
 
     /// <summary>Whether the session has ended.</summary>
     public bool IsLost => session.Read(_ => grant.IsLost);
-
-    /// <summary>Returns whether handlers run with its token.</summary>
-    public Func<bool> HasHandlers { get; set; } = static () => false;
 
     /// <summary>Completes when the partition must be released, or is lost.</summary>
     public Task Revoked => _revoked.Task;
@@ -103,6 +101,21 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
         {
             _isCanceled = true;
             _work?.CancelGuarded(services.Log);
+        }
+    }
+
+    /// <summary>Reports that a handler has given up because of its token.</summary>
+    public void ReportCanceled(CancellationToken token)
+    {
+        long? lapsedAt;
+        lock (_gate)
+        {
+            lapsedAt = _lapsed?.Token == token ? _lapsed.Value.At : null;
+        }
+
+        if (lapsedAt is { } at)
+        {
+            session.ReportLapse(at, hasEndedHandler: true);
         }
     }
 
@@ -178,7 +191,7 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
     private TimeSpan CancelIfLapsed(CancellationTokenSource work)
     {
         var (until, isReleased) = session.FreshnessOf(grant);
-        var (now, hadHandlers) = (services.Now, HasHandlers());
+        var now = services.Now;
         lock (_gate)
         {
             if (_work != work || isReleased)
@@ -192,13 +205,14 @@ internal sealed class PartitionClaim(ReadServices services, GroupSession session
             }
 
             // If the session is renewed after all, the log proves that the partition had no other owner, and the work continues with a new token.
+            _lapsed = until == long.MinValue ? null : (work.Token, until);
             GuardedCancellation.Observe(Watchdog.CancelAsync(work), services.Log);
             _work = null;
         }
 
         if (until != long.MinValue)
         {
-            session.ReportLapse(until, hadHandlers);
+            session.ReportLapse(until, hasEndedHandler: false);
         }
 
         return TimeSpan.Zero;

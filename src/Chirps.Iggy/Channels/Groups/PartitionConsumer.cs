@@ -17,7 +17,9 @@ internal sealed class PartitionConsumer : OwnedPartition, IClaimedPartition
 
     /// <summary>None for an <see cref="IPartitionHandler"/>, which may keep its messages.</summary>
     private readonly SparePayloads? _spare;
-    private volatile int _handlers;
+
+    /// <summary>The offsets that were reported as missing when they were read again.</summary>
+    private (ulong From, ulong To) _reported;
 
     /// <param name="services">The services of the readers.</param>
     /// <param name="claim">The partition.</param>
@@ -29,7 +31,6 @@ internal sealed class PartitionConsumer : OwnedPartition, IClaimedPartition
     {
         (_gate, _arrived, _open, _spare) = (gate, arrived, open, open is null ? new() : null);
         Work = new PartitionWork(_refill.Raise);
-        claim.HasHandlers = () => _handlers > 0;
     }
 
     public PartitionWork Work { get; }
@@ -76,13 +77,9 @@ internal sealed class PartitionConsumer : OwnedPartition, IClaimedPartition
         Signal.Passed();
     }
 
-    /// <summary>Follows the start of an attempt. Call it with the lock held.</summary>
-    public void OnStarted() => _handlers++;
-
     /// <summary>Follows the end of an attempt. Call it with the lock held.</summary>
     public void OnEnded(Attempt attempt, bool isHandled)
     {
-        _handlers--;
         Signal.Finished();
         _room.Raise();
 
@@ -204,6 +201,7 @@ internal sealed class PartitionConsumer : OwnedPartition, IClaimedPartition
         var messages = polled is null ? [] : ConsumedMessage.AllOf(Claim.Partition, polled, _spare);
         var to = messages.Count > 0 ? messages[^1].Offset + 1 : answer.Next;
         Handler?.Preview(messages.Where(message => message.Offset >= Work.Next)); // only this loop changes Next
+        var isRefill = from < Work.Next;
         lock (_gate)
         {
             Work.Add(Services.Now, from, messages, to);
@@ -211,18 +209,27 @@ internal sealed class PartitionConsumer : OwnedPartition, IClaimedPartition
 
         foreach (var message in messages)
         {
-            ReportMissing(from, message.Offset);
+            ReportMissing(from, message.Offset, isRefill);
             from = message.Offset + 1;
         }
 
-        ReportMissing(from, to);
+        ReportMissing(from, to, isRefill);
         Signal.Passed();
         _arrived();
         return true;
     }
 
-    private void ReportMissing(ulong expected, ulong found)
+    private void ReportMissing(ulong expected, ulong found, bool isRefill)
     {
+        if (found > expected && isRefill)
+        {
+            // Each waiting key finds the same expired messages.
+            var known = expected <= _reported.To && found >= _reported.From ? _reported : (From: expected, To: expected);
+            _reported = (Math.Min(expected, known.From), Math.Max(found, known.To));
+            ReportMissing(expected, known.From, isRefill: false);
+            expected = known.To;
+        }
+
         if (found > expected)
         {
             Services.Losses?.Count(LossCause.Gap, Losses.Between(expected, found));
@@ -247,6 +254,7 @@ internal sealed class PartitionConsumer : OwnedPartition, IClaimedPartition
         }
 
         former?.Dispose();
+        _reported = default;
         RestartProgress();
         ChannelReader.LogEmptied(Services.Log, Claim.Partition, Claim.State.Channel, offset.Value);
     }

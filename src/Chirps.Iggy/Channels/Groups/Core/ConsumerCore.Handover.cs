@@ -9,7 +9,9 @@ internal sealed partial class ConsumerCore
     private const long DeclineAfterMilliseconds = 30_000;
 
     private readonly Dictionary<IClaimedPartition, Handover> _handovers = [];
-    private long? _onlyFailsSince;
+
+    /// <summary>The keys that have begun to fail since the last success, and when the first one did. Those that failed with another member, or wait for a chosen pause, say nothing about this one.</summary>
+    private (int Keys, long? Since) _streak;
     private long? _declinedAt;
 
     /// <summary>
@@ -18,8 +20,10 @@ internal sealed partial class ConsumerCore
     /// </summary>
     public bool Declines(Attempt failed, long now)
     {
-        var isDue = RetryRule.IsOutage(_failingKeys) && now - _onlyFailsSince >= DeclineAfterMilliseconds && !(now - _declinedAt < WatchMilliseconds);
-        if (!isDue || _running.Any(attempt => attempt.StartedAt < failed.StartedAt && !attempt.IsStuck))
+        var isDue = RetryRule.IsOutage(Math.Min(_failingKeys, _streak.Keys)) && now - _streak.Since >= DeclineAfterMilliseconds && !(now - _declinedAt < WatchMilliseconds);
+
+        // A move would begin the retries of streams again.
+        if (!isDue || settings.OpenPartition is not null || _running.Any(attempt => attempt.StartedAt < failed.StartedAt && !attempt.IsStuck))
         {
             return false;
         }
@@ -37,6 +41,7 @@ internal sealed partial class ConsumerCore
         {
             _handovers.Remove(partition);
             _partitions.Remove(partition);
+            _streak = CountFailingKeys() > 0 ? _streak : default;
 
             // The next owner gets the messages of stuck handlers, so a late failure here must not make them dead letters.
             return (Cancels: running.Any(), IsReleased: true);
@@ -44,7 +49,7 @@ internal sealed partial class ConsumerCore
 
         if (!_handovers.TryGetValue(partition, out var handover))
         {
-            _handovers[partition] = handover = new Handover([.. running.Where(static attempt => !attempt.IsStuck)]) { Since = now };
+            _handovers[partition] = handover = new Handover([.. running.Where(static attempt => !attempt.IsStuck && !attempt.Token.IsCancellationRequested)]) { Since = now };
         }
 
         // A handover that is no longer wanted cancels nothing, as long as other keys are served.
@@ -65,11 +70,24 @@ internal sealed partial class ConsumerCore
 
     private bool IsDraining(IClaimedPartition partition) => _handovers.GetValueOrDefault(partition)?.Awaited.Count == 0;
 
+    /// <summary>Leaves a key to the next owner if another message like this one would be canceled.</summary>
+    private void LeaveIfLate(Attempt attempt, long now)
+    {
+        if (_handovers.GetValueOrDefault(attempt.Partition) is { } handover && now + (now - attempt.StartedAt) - handover.Since >= settings.HandoverTimeout.TotalMilliseconds)
+        {
+            handover.Late.Add(attempt.Key.Hash);
+        }
+    }
+
+    private bool IsLeftToNext(IClaimedPartition partition, KeyQueue key) => _handovers.GetValueOrDefault(partition)?.Late.Contains(key.Hash) == true;
+
     private void StopAwaiting(Attempt attempt) => _handovers.GetValueOrDefault(attempt.Partition)?.Awaited.Remove(attempt);
 
     /// <param name="Awaited">The attempts that ran when it was requested, and still do. Others start only until these have ended.</param>
     private sealed record Handover(HashSet<Attempt> Awaited)
     {
         public long Since { get; set; }
+
+        public HashSet<ulong> Late { get; } = [];
     }
 }

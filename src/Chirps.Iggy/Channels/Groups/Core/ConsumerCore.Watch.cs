@@ -5,9 +5,10 @@ namespace Chirps.Channels.Groups.Core;
 /// <summary>What an operator should know about a consumer.</summary>
 /// <param name="Long">The attempts that have just reached <see cref="ConsumerSettings.WarnAfter"/>.</param>
 /// <param name="Stuck">Those that have just been found to ignore their token.</param>
+/// <param name="HasSlowHandlers">Whether a handler has run since the last check.</param>
 /// <param name="HasNoPlace">Whether long handlers take all places, and messages wait.</param>
 /// <param name="IsFailing">Whether many keys keep failing, or the member has just left its partitions for that reason.</param>
-internal readonly record struct Findings(Attempt[] Long, Attempt[] Stuck, bool HasNoPlace, bool IsFailing);
+internal readonly record struct Findings(Attempt[] Long, Attempt[] Stuck, bool HasSlowHandlers, bool HasNoPlace, bool IsFailing);
 
 /// <content>What depends only on the time.</content>
 internal sealed partial class ConsumerCore
@@ -56,6 +57,6 @@ internal sealed partial class ConsumerCore
         var failing = keys.Where(key => now - key.FailingSince >= ReportAfterMilliseconds && key.PausedUntil is null);
         var isFailing = (RetryRule.IsOutage(CountFailingKeys()) && RetryRule.IsOutage(failing.Count())) || now - _declinedAt < 2 * PartitionClaim.DeclineMilliseconds;
         _hasProblem = hasNoPlace || isFailing;
-        return new Findings(slow, stuck, hasNoPlace, isFailing);
+        return new Findings(slow, stuck, _running.Any(attempt => now - attempt.StartedAt >= WatchMilliseconds), hasNoPlace, isFailing);
     }
 }

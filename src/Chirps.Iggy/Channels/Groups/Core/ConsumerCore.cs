@@ -56,9 +56,14 @@ internal sealed partial class ConsumerCore(ConsumerSettings settings)
 
         if (!choice.IsFinal)
         {
+            _streak = CountFailingKeys() > 0 ? _streak : default;
+            if (choice.Pause is null && key.FailingSince is null)
+            {
+                _streak = (_streak.Keys + 1, _streak.Since ?? now);
+            }
+
             attempt.Partition.Work.CountFailure(key, now);
             key.PausedUntil = now + (long?)choice.Pause?.TotalMilliseconds;
-            _onlyFailsSince ??= now;
         }
 
         var verdict = settings.Retry.Judge(new Failure(key.Attempts, TimeSpan.FromMilliseconds(now - key.FailingSince ?? 0), choice, chance)
@@ -72,13 +77,14 @@ internal sealed partial class ConsumerCore(ConsumerSettings settings)
     }
 
     /// <summary>Ends an attempt whose message is processed: handled, given up, or meant for another group.</summary>
-    public void Finish(Attempt attempt, bool isHandled)
+    public void Finish(Attempt attempt, bool isHandled, long now)
     {
         End(attempt);
+        LeaveIfLate(attempt, now);
         attempt.Partition.Work.Finish(attempt.Key, isHandled);
         if (isHandled)
         {
-            (_onlyFailsSince, _declinedAt) = (null, null);
+            (_streak, _declinedAt) = (default, null);
         }
     }
 
@@ -106,7 +112,7 @@ internal sealed partial class ConsumerCore(ConsumerSettings settings)
         {
             _turn = (_turn + 1) % _partitions.Count;
             var partition = _partitions[_turn];
-            if (!partition.Work.HasWaiting || IsDraining(partition) || !partition.MayServe || partition.Work.TryStart(now, RetryRule.IsOutage(_failingKeys)) is not { } key)
+            if (!partition.Work.HasWaiting || IsDraining(partition) || !partition.MayServe || TryTake(partition, now) is not { } key)
             {
                 continue;
             }
@@ -123,6 +129,17 @@ internal sealed partial class ConsumerCore(ConsumerSettings settings)
         }
 
         return null;
+    }
+
+    private KeyQueue? TryTake(IClaimedPartition partition, long now)
+    {
+        KeyQueue? key;
+        while ((key = partition.Work.TryStart(now, RetryRule.IsOutage(_failingKeys))) is not null && IsLeftToNext(partition, key))
+        {
+            partition.Work.Defer(key);
+        }
+
+        return key;
     }
 
     private Attempt Start(Attempt attempt, long now)

@@ -33,14 +33,14 @@ internal sealed class ClaimTimeouts(long configured)
     /// <param name="at">Until when they were valid.</param>
     /// <param name="timeout">Their timeout.</param>
     /// <param name="poolDelay">How long work waits for the pool.</param>
-    /// <param name="hadHandlers">Whether that has canceled a handler.</param>
+    /// <param name="hasEndedHandler">Whether a handler has given up for that reason.</param>
     /// <returns>Whether the timeout has grown.</returns>
-    public bool Lapsed(long at, long timeout, long poolDelay, bool hadHandlers)
+    public bool Lapsed(long at, long timeout, long poolDelay, bool hasEndedHandler)
     {
         // Half the usual delay is enough, because the probe of the pool may start a second after the block.
         (IsBlocked, _calmSince, _busyAt) = (IsBlocked || IsBusy(2 * poolDelay), null, at);
         var longer = Math.Min(timeout * Growth, Max);
-        if (!hadHandlers || longer <= Current)
+        if ((!hasEndedHandler && !IsBusy(poolDelay)) || longer <= Current)
         {
             return false;
         }
@@ -63,6 +63,9 @@ internal sealed class ClaimTimeouts(long configured)
             Current = _configured;
         }
     }
+
+    /// <summary>Puts off the return to the configured timeout, which moves all partitions. Call it every second while a slow handler runs.</summary>
+    public void Keep(long now) => _busyAt = Math.Max(_busyAt, now + ReturnTime - CalmTime);
 
     /// <summary>Records the timeout of the current session. If a long handler delays the change to a shorter one, that is put off for another calm time.</summary>
     public void ObserveSession(long now, long timeout)

@@ -378,7 +378,9 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
             return;
         }
 
-        member.IsKeptOut = state.MembersOf(member.Channel, member.Group) is [var first, ..] && first.Id != member.Id && !mayJoin(first.Id);
+        var first = state.MembersOf(member.Channel, member.Group) is [var oldest, ..] ? oldest.Id : member.Id;
+        var owners = Enumerable.Range(0, member.Partitions).Select(partition => state.ClaimOf(member.Channel, member.Group, partition)?.Member).OfType<string>();
+        member.IsKeptOut = first != member.Id && !owners.Append(first).Any(mayJoin);
         if (!member.IsKeptOut && JoinedAs(member) is not null)
         {
             member.MayJoin = null;
