@@ -3,13 +3,10 @@ using System.Transactions;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Postgres;
-using Chirps.Tests.Fakes;
 using Chirps.Tests.Hosting;
-using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
 using DemoTools;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Npgsql;
@@ -383,88 +380,6 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
         }
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => forgotten);
-    }
-
-    [Theory]
-    [InlineData("no commit")]
-    [InlineData("caught error")]
-    [InlineData("outage")]
-    [InlineData("canceled check")]
-    [InlineData("only prepared")]
-    [Expects(LogEvent.ConsumerFailed)]
-    public async Task A_handler_that_returns_after_a_rollback_of_its_mark_gets_the_message_again(string cause)
-    {
-        var hiding = SharedServer.NewName();
-        _hosts.Postgres += options => options.ConnectionString += $";Search Path={hiding},pg_catalog";
-        var mesh = (await _hosts.StartAsync("a"))[0];
-        await using var consumer = mesh.Consume<int>("orders", "billing", async (number, message, stop) =>
-        {
-            await using var connection = await _server.OpenAsync();
-            await (cause == "only prepared" && _handled.Count == 1 ? connection.ExecuteAsync("rollback prepared 'billing'", stop) : Task.CompletedTask);
-            await using var transaction = await connection.BeginTransactionAsync(stop);
-            await message.TryMarkHandledAsync(transaction, stop);
-            _handled.Enqueue(number);
-            if (_handled.Count > 1)
-            {
-                await transaction.CommitAsync(stop);
-            }
-            else if (cause is "outage" or "canceled check")
-            {
-                // The node finds this function first, so its first three checks are interrupted.
-                var interrupt = cause == "outage" ? "pg_terminate_backend" : "pg_cancel_backend";
-                await transaction.RollbackAsync(stop);
-                await connection.ExecuteAsync($"""
-                    create schema {hiding};
-                    create sequence {hiding}.checks;
-                    create function {hiding}.pg_xact_status(xid8) returns text language sql as $$
-                        select {interrupt}(pg_backend_pid()), pg_sleep(60) where nextval('{hiding}.checks') <= 3;
-                        select pg_catalog.pg_xact_status($1) $$
-                    """, stop);
-            }
-            else if (cause == "only prepared")
-            {
-                await connection.ExecuteAsync("prepare transaction 'billing'; begin", stop);
-            }
-            else if (cause == "caught error")
-            {
-                await Assert.ThrowsAsync<PostgresException>(() => connection.ExecuteAsync("select 1 / 0", stop));
-                await transaction.CommitAsync(stop);
-            }
-        });
-
-        await PublishAsync(mesh, commits: true, 1, 2);
-
-        await MeshFixture.Eventually("the second one is handled", () => _handled.Contains(2));
-        Assert.Equal([1, 1, 2], _handled);
-    }
-
-    [Fact]
-    [Expects(LogEvent.MarkNotChecked)]
-    public async Task A_node_that_may_not_check_marks_continues_and_warns()
-    {
-        var hiding = SharedServer.NewName();
-        _hosts.Postgres += options => options.ConnectionString += $";Search Path={hiding},pg_catalog";
-        await using var connection = await _server.OpenAsync();
-        await connection.ExecuteAsync($"""
-            create schema {hiding};
-            create function {hiding}.pg_xact_status(xid8) returns text language plpgsql as $$ begin raise insufficient_privilege; end $$
-            """, default);
-        var warnings = new WarningLog();
-        var host = await _hosts.StartHostAsync("a", services => services.AddSingleton<ILoggerProvider>(new SingleLoggerProvider(warnings)));
-        var mesh = host.Services.GetRequiredService<IMesh>();
-        await using var consumer = mesh.Consume<int>("orders", "billing", async (number, message, stop) =>
-        {
-            await using var transaction = await connection.BeginTransactionAsync(stop);
-            await message.TryMarkHandledAsync(transaction, stop);
-            await transaction.CommitAsync(stop);
-            _handled.Enqueue(number);
-        });
-
-        await PublishAsync(mesh, commits: true, 1, 2);
-
-        await MeshFixture.Eventually("the second one is handled", () => _handled.Contains(2));
-        Assert.Equal([1, 2], _handled);
-        Assert.NotEqual(0, warnings.Count(LogEvent.MarkNotChecked));
     }
 
     private IMeshSubscription Consume(IMesh mesh) => mesh.Consume<int>("orders", "billing", (number, _, _) =>

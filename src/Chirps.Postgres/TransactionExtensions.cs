@@ -32,7 +32,7 @@ public static class TransactionExtensions
 
     /// <summary>
     /// Records in the handler's transaction that its group has handled a message. If another transaction is recording the same message, waits for its end.
-    /// The record is kept for <c>Backends:Postgres:KeepHandled</c>. If the transaction is rolled back, the handler counts as failed, even if it returns.
+    /// The record is kept for <c>Backends:Postgres:KeepHandled</c>. A handler that returns before the record is committed counts as failed.
     /// </summary>
     /// <param name="message">The object that the handler of a consumer has got.</param>
     /// <param name="transaction">An open transaction of Npgsql in the database of the channels.</param>
@@ -89,17 +89,20 @@ public static class TransactionExtensions
         using var turn = await ConnectionTurn.TakeAsync(transaction.Connection, cancellationToken).ConfigureAwait(false);
 
         // If a crash lost this commit after it has returned, the group would still count the message as handled.
-        var markedBy = await transaction.RunAsync<long>(
+        var isAdded = await transaction.RunAsync<bool>(
             consumed.Link,
             $"""
             with added as (insert into chirps.handled select $4, $1, $5, $6, now() + $7 * interval '1 second' {UserTransaction.IfOwnStore} on conflict do nothing returning 1)
-            select coalesce((select pg_current_xact_id()::text::bigint from added), 0),
-                case when current_setting('synchronous_commit') = 'off' then set_config('synchronous_commit', 'local', true) end
+            select exists (select from added), case when current_setting('synchronous_commit') = 'off' then set_config('synchronous_commit', 'local', true) end
             {UserTransaction.IfOwnStore}
             """,
             [message.MessageId, Encoding.UTF8.GetBytes(consumed.Channel), Encoding.UTF8.GetBytes(consumed.Group), consumed.Link.KeepHandled.TotalSeconds],
             cancellationToken).ConfigureAwait(false);
-        consumed.MarkedBy = markedBy;
-        return markedBy != 0;
+        if (isAdded)
+        {
+            consumed.Marked = message.MessageId;
+        }
+
+        return isAdded;
     }
 }

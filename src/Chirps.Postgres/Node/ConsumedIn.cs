@@ -7,8 +7,8 @@ internal sealed record ConsumedIn(PostgresLink Link, string Channel, string Grou
 {
     private static readonly ConditionalWeakTable<object, ConsumedIn> _messages = [];
 
-    /// <summary>The transaction of the handler's last attempt to mark the message; 0 if that has added no mark.</summary>
-    public long MarkedBy { get; set; }
+    /// <summary>The id of the message, once the handler has added a mark for it.</summary>
+    public Guid? Marked { get; set; }
 
     public static ConsumedIn? Of(object message) => _messages.TryGetValue(message, out var consumed) ? consumed : null;
 

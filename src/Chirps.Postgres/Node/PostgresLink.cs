@@ -77,9 +77,9 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     /// <remarks>After a failed statement, PostgreSQL turns a commit into a rollback, and Npgsql reports success.</remarks>
     public override async ValueTask VerifyHandledAsync(object message, CancellationToken cancellationToken)
     {
-        if (ConsumedIn.Of(message) is { MarkedBy: not 0 and var transaction } && await IsUncommittedAsync(transaction, cancellationToken).ConfigureAwait(false))
+        if (ConsumedIn.Of(message) is { Marked: { } id } consumed && !await IsMarkedAsync(consumed, id, cancellationToken).ConfigureAwait(false))
         {
-            throw new InvalidOperationException("The handler has returned, but the transaction with its mark was rolled back or only prepared. It did not commit, or caught a database error.");
+            throw new InvalidOperationException("The handler has returned, but its mark is not committed. It left its transaction open, rolled it back, or caught a database error.");
         }
     }
 
@@ -119,18 +119,18 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     }
 
     /// <summary>Waits out an outage, which is a likely cause of a rollback, but no failure of the handler. A long one ends the claim, which cancels this call and repeats the message.</summary>
-    private async Task<bool> IsUncommittedAsync(long transaction, CancellationToken cancellationToken)
+    private async Task<bool> IsMarkedAsync(ConsumedIn consumed, Guid id, CancellationToken cancellationToken)
     {
         while (true)
         {
             try
             {
-                return await _store!.IsUncommittedAsync(transaction, cancellationToken).ConfigureAwait(false);
+                return await _store!.IsMarkedAsync(consumed.Channel, consumed.Group, id, cancellationToken).ConfigureAwait(false);
             }
             catch (StoreException failure) when (PostgresErrors.IsLastingRefusal(failure))
             {
                 LogMarkNotChecked(Log, failure.Message);
-                return false; // if the role may not ask, every message would become a dead letter
+                return true; // if the role may not ask, every message would become a dead letter
             }
             catch (StoreException)
             {

@@ -66,6 +66,13 @@ internal sealed partial record PostgresStore
         return [.. all.Where(record => record.Kind != ReaderKind.Unlisted || !listed.Contains(record.Name)).Distinct()];
     }
 
+    /// <summary>Returns whether a group has a committed mark for a message.</summary>
+    public Task<bool> IsMarkedAsync(string channel, string group, Guid id, CancellationToken cancellationToken)
+    {
+        var find = Read("select exists (select from chirps.handled where cluster = $1 and channel = $2 and consumer_group = $3 and id = $4)", channel, Bytes(group), id);
+        return RunAsync(find, Rows.ValueAsync<bool>, cancellationToken);
+    }
+
     public Task<List<HandledMark>> ReadHandledAsync(Guid after, CancellationToken cancellationToken)
     {
         var page = Read("select id, channel, consumer_group, expires from chirps.handled where cluster = $1 and id > $3 order by id fetch first 5000 rows with ties", "", after);

@@ -146,18 +146,6 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
         Rows.ValueAsync<long[]>,
         cancellationToken);
 
-    /// <summary>Returns whether a transaction has ended without a commit, or is only prepared. After a failover, the server may not know it.</summary>
-    public Task<bool> IsUncommittedAsync(long transaction, CancellationToken cancellationToken) => RunAsync(
-        new Statement(
-            """
-            select case when pg_visible_in_snapshot(id, pg_current_snapshot()) then (pg_xact_status(id) = 'aborted') is true
-                else exists (select from pg_prepared_xacts where transaction = xid(id)) end
-            from cast($1::text as xid8) id
-            """,
-            transaction),
-        Rows.ValueAsync<bool>,
-        cancellationToken);
-
     private static byte[] Bytes(string name) => Encoding.UTF8.GetBytes(name);
 
     private static string Text(NpgsqlDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
