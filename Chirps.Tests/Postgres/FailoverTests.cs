@@ -127,8 +127,9 @@ public sealed class FailoverTests(ITestOutputHelper output)
         await using var lost = await stale.BeginTransactionAsync();
 
         await mesh.PublishAsync(kept, "orders", 1);
-        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => mesh.PublishAsync(lost, "orders", 2));
+        var refusal = await Assert.ThrowsAsync<NpgsqlException>(() => mesh.PublishAsync(lost, "orders", 2));
 
+        Assert.True(refusal.IsTransient);
         Assert.Contains("former primary", refusal.Message, StringComparison.Ordinal);
     }
 

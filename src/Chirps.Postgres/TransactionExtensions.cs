@@ -21,7 +21,7 @@ public static class TransactionExtensions
     /// <returns>The id of the message.</returns>
     /// <exception cref="ArgumentException">A name is not valid, the message is too large, or the transaction is not one of Npgsql.</exception>
     /// <exception cref="InvalidOperationException">The channels of the mesh are not in this database, or the transaction has ended.</exception>
-    /// <exception cref="NpgsqlException">The statement has failed.</exception>
+    /// <exception cref="NpgsqlException">The statement has failed, or the transaction is on a former primary. The latter is transient.</exception>
     public static async Task<Guid> PublishAsync<T>(this IMesh mesh, DbTransaction transaction, string channel, T message, SendOptions? options = null, CancellationToken cancellationToken = default)
         => await PublishAsync(mesh, UserTransaction.Of(transaction), channel, message, options, cancellationToken).ConfigureAwait(false);
 
@@ -39,7 +39,7 @@ public static class TransactionExtensions
     /// <param name="cancellationToken">Cancels the statement, which aborts the transaction.</param>
     /// <returns><see langword="false"/> if the message was already handled. The handler then returns without doing its work.</returns>
     /// <exception cref="InvalidOperationException">The message is not from a consumer of a channel in this database, or the transaction has ended.</exception>
-    /// <exception cref="NpgsqlException">The statement has failed.</exception>
+    /// <exception cref="NpgsqlException">The statement has failed, or the transaction is on a former primary. The latter is transient.</exception>
     public static async Task<bool> TryMarkHandledAsync<T>(this MeshMessage<T> message, DbTransaction transaction, CancellationToken cancellationToken = default)
         => await TryMarkHandledAsync(message, UserTransaction.Of(transaction), cancellationToken).ConfigureAwait(false);
 

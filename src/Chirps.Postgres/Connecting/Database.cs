@@ -209,8 +209,12 @@ internal sealed class Database : IAsyncDisposable
         {
             var found = await PrimarySearch.RunAsync(Settings.Hosts, session.Facts, Settings.Timeout, stopping).ConfigureAwait(false);
             found.Connection.CloseSoon();
-            var hasNameMoved = found.Host == session.Host && found.Facts.System != session.Facts.System;
-            if (hasNameMoved || found.Facts.Succeeds(session.Facts))
+            var hasNameMoved = found.Host == session.Host && !session.Facts.Succeeds(found.Facts);
+            if (found.Facts.IsSameServer(session.Facts))
+            {
+                session.Refresh(found.Facts);
+            }
+            else if (hasNameMoved || found.Facts.Succeeds(session.Facts))
             {
                 session.Host.ClearPool();
                 session.End($"another server has become the primary, at {found.Host.Address}");

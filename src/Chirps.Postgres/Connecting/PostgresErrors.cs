@@ -15,6 +15,9 @@ internal static class PostgresErrors
     public static bool IsLastingRefusal(StoreException failure)
         => failure is { IsRefusal: true, InnerException: not (PostgresException { IsTransient: true } or PostgresException { SqlState: PostgresErrorCodes.QueryCanceled }) };
 
+    /// <summary>Whether the call of a function has failed for another reason than the server's load or end.</summary>
+    public static bool ForbidsFunction(PostgresException error) => !IsFatal(error) && error.SqlState[..2] is not ("40" or "53" or "57");
+
     /// <summary>Converts the failure of a statement.</summary>
     public static StoreException Translate(Exception failure, bool isWrite) => failure switch
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Transactions;
@@ -15,6 +16,7 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
     private const string Multiplexing = "Multiplexing";
 
     private readonly StrongBox<long> _mayClearAt = new();
+    private readonly ConcurrentDictionary<string, bool> _forbidden = new();
 
     /// <summary>Returns each host of a connection string. Npgsql's own choice among them would wait for a frozen one, and return to a former primary.</summary>
     /// <exception cref="FormatException">The text is not valid.</exception>
@@ -48,7 +50,7 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
         {
             using var outsideOfCaller = new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
             await connection.OpenAsync(limited).ConfigureAwait(false);
-            return new ServerConnection(this, connection, await ServerFacts.ReadAsync(connection, limited).ConfigureAwait(false));
+            return new ServerConnection(this, connection, await ServerFacts.ReadAsync(connection, _forbidden, limited).ConfigureAwait(false));
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Npgsql;
 
@@ -48,7 +49,10 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
         _ => null,
     };
 
-    public static async Task<ServerFacts> ReadAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    /// <param name="connection">An open connection.</param>
+    /// <param name="forbidden">The queries that the host has refused, which this call adds to. Each repeat would be an error in the server's log.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    public static async Task<ServerFacts> ReadAsync(NpgsqlConnection connection, ConcurrentDictionary<string, bool> forbidden, CancellationToken cancellationToken)
     {
         var values = await connection.ScalarAsync<string[]>(
             """
@@ -74,11 +78,12 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
         {
             try
             {
-                return await connection.ScalarAsync<long>(sql, cancellationToken).ConfigureAwait(false);
+                return forbidden.ContainsKey(sql) ? 0 : await connection.ScalarAsync<long>(sql, cancellationToken).ConfigureAwait(false);
             }
-            catch (PostgresException refusal) when (!PostgresErrors.EndsSession(refusal) || refusal.SqlState == PostgresErrorCodes.UndefinedFunction)
+            catch (PostgresException refusal) when (PostgresErrors.ForbidsFunction(refusal))
             {
                 // Some hosted databases refuse these functions.
+                forbidden[sql] = true;
                 return 0;
             }
         }
@@ -87,10 +92,12 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
     /// <summary>Whether this server was promoted in place of another one.</summary>
     public bool Succeeds(ServerFacts other) => System == other.System && Timeline > other.Timeline;
 
+    /// <summary>Whether this is the same running server, as far as it tells. A copy that was restored without recovery differs only in its start.</summary>
+    public bool IsSameServer(ServerFacts other) => (System, Timeline, StartedAt) == (other.System, other.Timeline, other.StartedAt);
+
     /// <summary>Whether this server is known to have all that another one has committed.</summary>
-    public bool Continues(ServerFacts other)
-        => !other.CommitsLazily && !CommitsLazily && (System, Timeline) == (other.System, other.Timeline) && (Timeline != 0 || (StartedAt != 0 && StartedAt == other.StartedAt));
+    public bool Continues(ServerFacts other) => !other.CommitsLazily && !CommitsLazily && IsSameServer(other) && (Timeline != 0 || StartedAt != 0);
 
     /// <summary>Whether a connection with these facts can be used beside one with the others.</summary>
-    public bool Matches(ServerFacts other) => (System, Timeline, IsWritable, IsReadCommitted) == (other.System, other.Timeline, other.IsWritable, other.IsReadCommitted);
+    public bool Matches(ServerFacts other) => IsSameServer(other) && (IsWritable, IsReadCommitted) == (other.IsWritable, other.IsReadCommitted);
 }

@@ -26,7 +26,7 @@ internal sealed class Session
 
     public PostgresHost Host { get; }
 
-    public ServerFacts Facts { get; }
+    public ServerFacts Facts { get; private set; }
 
     /// <summary>When the cluster first used this schema, in microseconds. It tells the store from others.</summary>
     public long Created { get; }
@@ -79,6 +79,9 @@ internal sealed class Session
         var pool = statement.IsClaim ? _claims : _others;
         return await pool.RentAsync(statement, cancellationToken).ConfigureAwait(false) is { } connection ? RunAsync(pool, connection, statement, read) : null;
     }
+
+    /// <summary>Takes over the settings that a reload of the server can change.</summary>
+    public void Refresh(ServerFacts current) => Facts = Facts with { HasSynchronousStandby = current.HasSynchronousStandby, SyncsToDisk = current.SyncsToDisk };
 
     public void End(string why)
     {

@@ -17,7 +17,12 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
     /// <summary>Fails outside of a transaction, where the statement would commit by itself. The statement takes this lock anyway.</summary>
     private const string RequireTransaction = "lock table chirps.clusters in access share mode";
 
+    private const string OfDatabase = "current_database()::text = $3";
+    private const string HasCluster = "exists (select from chirps.clusters where name = $1 and created = $2)";
+
     private bool IsRepeated { get; init; }
+
+    private string Place => $"{Connection.Host}:{Connection.Port}/{Connection.Database}";
 
     public static UserTransaction Of(DbTransaction transaction)
     {
@@ -74,7 +79,15 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
             // A retry should not get another connection to a former primary. This cannot reach a data source that Chirps was not given.
             NpgsqlConnection.ClearPool(Connection);
             store.Host.ClearPool();
-            throw OtherDatabase(store, null);
+            var hasCluster = link.Schema.Qualify($"select exists (select where {OfDatabase} and {HasCluster})");
+            if (!await Connection.ScalarAsync<bool>(hasCluster, cancellationToken, all[..3]).ConfigureAwait(false))
+            {
+                throw OtherDatabase(store, null);
+            }
+
+
+            // The inner exception makes it transient, so that EF Core repeats the transaction.
+            throw new NpgsqlException($"The transaction is in {Place}, a former primary of this node's channels, which are in {store.Host.Address}.", new IOException("The server was replaced."));
         }
         catch (PostgresException missing) when (missing.SqlState is PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName)
         {
@@ -95,15 +108,17 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
 
     /// <summary>
     /// The store has the row of the cluster, but a snapshot from before the first start does not see that, so the same server process counts too. A former primary that still runs has the row,
-    /// and is excluded by its timeline.
+    /// and is excluded by its timeline or its earlier start. A later server is accepted, so that transactions need not wait until the node has found it.
     /// </summary>
     private static string ClauseFor(ServerFacts store)
     {
         var orSameProcess = store.StartedAt != 0 ? string.Create(CultureInfo.InvariantCulture, $" or {ServerFacts.StartedAtSql} = {store.StartedAt}") : "";
-        var andCurrent = store.Timeline > 1 ? string.Create(CultureInfo.InvariantCulture, $" and {ServerFacts.TimelineSql} >= {store.Timeline}") : "";
-        return $"where current_database()::text = $3 and (exists (select from chirps.clusters where name = $1 and created = $2){orSameProcess}){andCurrent}";
+        var timeline = store.Timeline != 0 ? ServerFacts.TimelineSql : "0";
+        var startedAt = store.StartedAt != 0 ? ServerFacts.StartedAtSql : "0";
+        var isCurrent = string.Create(CultureInfo.InvariantCulture, $"({timeline}, {startedAt}) >= ({store.Timeline}, {store.StartedAt})");
+        return $"where {OfDatabase} and ({HasCluster}{orSameProcess}) and {isCurrent}";
     }
 
-    private InvalidOperationException OtherDatabase(Session store, Exception? cause) => new(
-        $"The transaction is in {Connection.Host}:{Connection.Port}/{Connection.Database}, which is not the database of this node's channels, {store.Host.Address}, or is its former primary.", cause);
+    private InvalidOperationException OtherDatabase(Session store, Exception? cause)
+        => new($"The transaction is in {Place}, which is not the database of this node's channels, {store.Host.Address}.", cause);
 }

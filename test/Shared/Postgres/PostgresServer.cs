@@ -56,6 +56,13 @@ internal sealed class PostgresServer : IAsyncDisposable
     /// <summary>Starts a copy that follows this server.</summary>
     public Task<PostgresServer> StartStandbyAsync(ServerPlace place) => CreateAsync(place, null, standby => standby.CopyAsync(this));
 
+    /// <summary>Starts a copy that is a primary on the same timeline, like a restored snapshot of the disk.</summary>
+    public Task<PostgresServer> StartCopyAsync() => CreateAsync(ServerPlace.OnLoopback(), null, async copy =>
+    {
+        await copy.CopyAsync(this);
+        File.Delete(Path.Combine(copy.Data, "standby.signal"));
+    });
+
     /// <summary>Replaces the data of this stopped server, so that it starts as a standby.</summary>
     public Task CopyAsync(PostgresServer primary)
     {
