@@ -22,12 +22,23 @@ internal static class ConnectionExtensions
     }
 
     /// <summary>Runs work that the server may never answer, and gives up after a time. If it gives up, the connection is closed in the background.</summary>
+    /// <param name="connection">The connection that the work uses.</param>
+    /// <param name="time">The time.</param>
+    /// <param name="work">The work.</param>
+    /// <param name="waitLonger">Gets the running work after that time, and returns when to give up.</param>
+    /// <param name="cancellationToken">Gives up.</param>
     /// <exception cref="TimeoutException">The time has passed.</exception>
-    public static async Task<T> WithinAsync<T>(this NpgsqlConnection connection, TimeSpan time, Func<CancellationToken, Task<T>> work, CancellationToken cancellationToken)
+    public static async Task<T> WithinAsync<T>(
+        this NpgsqlConnection connection, TimeSpan time, Func<CancellationToken, Task<T>> work, Func<Task, Task>? waitLonger, CancellationToken cancellationToken)
     {
         var cancel = new CancellationTokenSource();
         var running = work(cancel.Token);
         await ((Task)running).WaitAsync(time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!running.IsCompleted && waitLonger is not null)
+        {
+            await waitLonger(running).ConfigureAwait(false);
+        }
+
         if (running.IsCompleted)
         {
             cancel.Dispose();

@@ -89,6 +89,12 @@ internal sealed class Database : IAsyncDisposable
                 running = await session.StartAsync(statement, read, limit.Token).ConfigureAwait(false);
             }
 
+            if (statement.Transfer is { } transfer)
+            {
+                await ((Task)running).WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await transfer.WaitWhileMovingAsync(running, cancellationToken).ConfigureAwait(false);
+            }
+
             return await running.WaitAsync(limit.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)

@@ -38,7 +38,7 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
         var connection = Source.CreateConnection();
         try
         {
-            return await connection.WithinAsync(timeout, OpenAndAskAsync, cancellationToken).ConfigureAwait(false);
+            return await connection.WithinAsync(timeout, OpenAndAskAsync, waitLonger: null, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception failure)
         {

@@ -41,7 +41,7 @@ internal sealed class Session
         long created;
         try
         {
-            created = await connection.WithinAsync(settings.Timeout, EnterAsync, stopping).ConfigureAwait(false);
+            created = await connection.WithinAsync(settings.Timeout, EnterAsync, waitLonger: null, stopping).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
@@ -109,9 +109,10 @@ internal sealed class Session
     private async Task<T> RunAsync<T>(ConnectionPool pool, NpgsqlConnection connection, Statement statement, Func<NpgsqlDataReader, Task<T>> read)
     {
         var sql = _qualified.GetOrAdd(statement.Sql, _settings.Schema.Qualify);
+        statement.Transfer?.Begin();
         try
         {
-            var result = await connection.WithinAsync(_settings.Timeout, limited => statement.RunAsync(connection, sql, !Facts.IsReadCommitted, read, limited), _stopping).ConfigureAwait(false);
+            var result = await connection.WithinAsync(_settings.Timeout, WorkAsync, WaitLongerAsync, _stopping).ConfigureAwait(false);
             pool.Return(connection);
             return result;
         }
@@ -126,5 +127,14 @@ internal sealed class Session
             End(PostgresErrors.Describe(failure));
             throw PostgresErrors.Translate(failure, statement.IsWrite);
         }
+        finally
+        {
+            statement.Transfer?.End();
+        }
+
+        Task<T> WorkAsync(CancellationToken limited) => statement.RunAsync(connection, sql, !Facts.IsReadCommitted, read, limited);
+
+        // If the server is frozen, a poll or a renewal ends the session.
+        Task WaitLongerAsync(Task running) => statement.Transfer?.WaitWhileMovingAsync(Task.WhenAny(running, Ended), _stopping) ?? Task.CompletedTask;
     }
 }

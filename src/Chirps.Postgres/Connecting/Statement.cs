@@ -13,6 +13,9 @@ internal sealed record Statement(string Sql, params object[] Arguments)
 
     public string? Channel { get; init; }
 
+    /// <summary>Set if it carries messages.</summary>
+    public Transfer? Transfer { get; init; }
+
     /// <summary>Whether it concerns the claims of groups, which must not wait behind other statements.</summary>
     public bool IsClaim => Channel == DurableChannels.GroupLog;
 

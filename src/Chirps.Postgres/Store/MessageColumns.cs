@@ -8,17 +8,23 @@ namespace Chirps.Postgres;
 /// <summary>A copy of messages as the arguments of a statement.</summary>
 internal sealed record MessageColumns(Guid[] Ids, long[] Origins, byte[][] Headers, byte[][] Payloads)
 {
-    /// <summary>A statement ends after the message that exceeds this size, so that it is done well before its timeout.</summary>
-    private const int BytesMax = 8 * 1024 * 1024;
+    public long Bytes => Headers.Sum(static bytes => (long)bytes.Length) + Payloads.Sum(static bytes => (long)bytes.Length);
 
-    /// <summary>Returns the first messages, up to one that repeats an id or is too much for one statement.</summary>
+    /// <summary>Returns the first message, and further ones until an id is repeated or a size is exceeded.</summary>
     /// <exception cref="StoreException">A message is too large.</exception>
-    public static MessageColumns OfFirst(ReadOnlySpan<IggyMessage> messages)
+    public static MessageColumns OfFirst(ReadOnlySpan<IggyMessage> messages, int bytesMax)
     {
         var (count, bytes, ids) = (0, 0L, new HashSet<UInt128>(messages.Length));
-        while (count < messages.Length && bytes < BytesMax && (messages[count].Id == 0 || ids.Add(messages[count].Id)))
+        foreach (var message in messages)
         {
-            bytes += messages[count++].Payload.Length;
+            bytes += message.UserHeaders.Length + message.Payload.Length;
+            var isRepeated = message.Id != 0 && !ids.Add(message.Id);
+            if (isRepeated || (count > 0 && bytes > bytesMax))
+            {
+                break;
+            }
+
+            count++;
         }
 
         return Of(messages[..count]);

@@ -18,6 +18,8 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     private readonly SharedReads<ReadRows> _messageReads = new(static rows => rows with { Messages = rows.Messages.Copy() });
     private readonly SharedReads<List<ChannelRow>> _channelReads = new(static rows => rows);
     private readonly SharedReads<long> _progressReads = new(static done => done);
+    private readonly TransferLimit _readLimit = new(4 << 20);
+    private readonly TransferLimit _writeLimit = new(8 << 20);
 
     public PartitionWaits Waits { get; } = new();
 
@@ -40,9 +42,12 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
     public async ValueTask<Appended> AppendAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, AppendWait wait, CancellationToken cancellationToken)
     {
-        var (ids, origins, headers, payloads) = MessageColumns.OfFirst(messages.Span);
-        var append = Write("select chirps.append($1, $2, $3, $4, $5, $6, $7)", channel, (int)partition, ids, origins, headers, payloads);
         var limit = wait.Timeout is null ? new AppendWait(Timeout, AwaitsConnection: true) : wait;
+        var transfer = new Transfer(_writeLimit, limit.Timeout < Database.Settings.Timeout ? limit.Timeout.Value : Database.Settings.Timeout);
+        var columns = MessageColumns.OfFirst(messages.Span, transfer.BytesMax);
+        transfer.Bytes = columns.Bytes;
+        var (ids, origins, headers, payloads) = columns;
+        var append = Write("select chirps.append($1, $2, $3, $4, $5, $6, $7)", channel, (int)partition, ids, origins, headers, payloads) with { Transfer = transfer };
         await LetPendingGoFirstAsync(channel, limit, cancellationToken).ConfigureAwait(false);
         var offsets = await Database.RunAsync(append, Rows.ValueAsync<long[]>, limit, cancellationToken).ConfigureAwait(false);
         Changed(new PartitionName(channel, partition), wait.IsQuiet);
@@ -109,11 +114,9 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
     public async Task<PolledMessages> FindAsync(string channel, uint partition, Seek seek, int count, CancellationToken cancellationToken)
     {
-        var sql = seek.Kind == SeekKind.Time
-            ? "select * from chirps.read($1, $2, $3, chirps.find_time($1, $2, $3, $4), $5, -1, 0, false)"
-            : "select * from chirps.read($1, $2, $3, $4, $5, -1, 0, false)";
-        var find = Read(sql, channel, (int)partition, seek.Kind == SeekKind.Newest ? -1 : Signed(seek.Value), count);
-        return (await ShareAsync(_messageReads, find, rows => ReadRows.ReadAsync(rows, partition), cancellationToken).ConfigureAwait(false)).Messages;
+        var sql = seek.Kind == SeekKind.Time ? ReadRows.AtTime : ReadRows.AtOffset;
+        var find = Read(sql, channel, (int)partition, seek.Kind == SeekKind.Newest ? -1 : Signed(seek.Value), count, -1L, 0L, false);
+        return (await ReadMessagesAsync(find, partition, cancellationToken).ConfigureAwait(false)).Messages;
     }
 
     /// <remarks>A wait for a partition costs the database nothing, so even idle readers get one. Changes of other kinds are not announced.</remarks>
@@ -209,8 +212,20 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
     private Task<ReadRows> ReadAsync(string channel, uint partition, long from, int count, ReadMark? mark, bool withTrail, CancellationToken cancellationToken)
     {
-        var read = Read("select * from chirps.read($1, $2, $3, $4, $5, $6, $7, $8)", channel, (int)partition, from, count, (long?)mark?.Offset ?? -1, (long?)mark?.StoredAt ?? 0, withTrail);
-        return ShareAsync(_messageReads, read, rows => ReadRows.ReadAsync(rows, partition), cancellationToken);
+        var read = Read(ReadRows.AtOffset, channel, (int)partition, from, count, (long?)mark?.Offset ?? -1, (long?)mark?.StoredAt ?? 0, withTrail);
+        return ReadMessagesAsync(read, partition, cancellationToken);
+    }
+
+    private Task<ReadRows> ReadMessagesAsync(Statement read, uint partition, CancellationToken cancellationToken)
+    {
+        return Timeout is null ? _messageReads.ReadAsync(read, () => TransferAsync(CancellationToken.None), cancellationToken) : TransferAsync(cancellationToken);
+
+        Task<ReadRows> TransferAsync(CancellationToken stop)
+        {
+            var transfer = new Transfer(_readLimit, Database.Settings.Timeout);
+            var limited = read with { Arguments = [.. read.Arguments, transfer.BytesMax], Transfer = transfer };
+            return RunAsync(limited, rows => ReadRows.ReadAsync(rows, partition, transfer), stop);
+        }
     }
 
     /// <summary>Finds where a partition stops being the one that was read. Times cannot tell, because the clock of a new primary can be behind.</summary>

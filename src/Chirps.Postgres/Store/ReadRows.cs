@@ -14,33 +14,50 @@ namespace Chirps.Postgres;
 /// <param name="Messages">The messages, which the caller disposes.</param>
 internal sealed record ReadRows(PartitionEnd End, bool HasMark, List<ReadMark> Trail, PolledMessages Messages)
 {
+    /// <summary>Reads from the offset <c>$4</c> on. The rows end with the message that exceeds <c>$9</c> bytes, and each has the size of the next one.</summary>
+    public const string AtOffset = $"{Select} chirps.read($1, $2, $3, $4, $5, $6, $7, $8) {Limit}";
+
+    /// <summary>The same from the time <c>$4</c> on.</summary>
+    public const string AtTime = $"{Select} chirps.read($1, $2, $3, chirps.find_time($1, $2, $3, $4), $5, $6, $7, $8) {Limit}";
+
+    private const string Select = """
+        select pos, stored, origin, id, headers, payload, coalesce(next_bytes, 0) from (
+          select *, sum(length(headers) + length(payload)) over earlier as bytes_before, lead(length(payload)) over earlier as next_bytes from
+        """;
+
+    private const string Limit = "window earlier as (rows between unbounded preceding and 1 preceding)) counted where coalesce(bytes_before, 0) < $9";
+
     private const int Offset = 0;
     private const int StoredAt = 1;
     private const int Origin = 2;
     private const int Id = 3;
     private const int Headers = 4;
     private const int Payload = 5;
+    private const int NextBytes = 6;
 
-    public static async Task<ReadRows> ReadAsync(NpgsqlDataReader rows, uint partition)
+    public static async Task<ReadRows> ReadAsync(NpgsqlDataReader rows, uint partition, Transfer transfer)
     {
         await rows.ReadAsync().ConfigureAwait(false);
         var (end, hasMark, trail) = (new PartitionEnd(rows.GetInt64(Offset), rows.GetInt64(StoredAt)), rows.GetInt64(Origin) == 1, new List<ReadMark>());
+        transfer.Received(0, rows.GetInt32(NextBytes));
         using var messages = new PolledMessagesBuilder(partition, (ulong)end.Next);
         while (await rows.ReadAsync().ConfigureAwait(false))
         {
-            Add(rows, messages, trail);
+            var bytes = Add(rows, messages, trail);
+            transfer.Received(bytes, rows.GetInt32(NextBytes));
         }
 
         return new ReadRows(end, hasMark, trail, messages.Build());
     }
 
-    private static void Add(NpgsqlDataReader row, PolledMessagesBuilder messages, List<ReadMark> trail)
+    /// <returns>The size of the message.</returns>
+    private static int Add(NpgsqlDataReader row, PolledMessagesBuilder messages, List<ReadMark> trail)
     {
         var (offset, storedAt) = ((ulong)row.GetInt64(Offset), (ulong)row.GetInt64(StoredAt));
         if (row.IsDBNull(Id))
         {
             trail.Add(new ReadMark(offset, storedAt, 0));
-            return;
+            return 0;
         }
 
         var (headerBytes, payloadBytes) = ((int)row.GetBytes(Headers, 0, null, 0, 0), (int)row.GetBytes(Payload, 0, null, 0, 0));
@@ -57,5 +74,6 @@ internal sealed record ReadRows(PartitionEnd End, bool HasMark, List<ReadMark> T
             Payload = bytes.AsSpan(headerBytes, payloadBytes),
         });
         ArrayPool<byte>.Shared.Return(bytes);
+        return headerBytes + payloadBytes;
     }
 }
