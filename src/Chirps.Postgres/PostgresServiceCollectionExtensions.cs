@@ -32,7 +32,7 @@ public static class PostgresServiceCollectionExtensions
         return Add(services, provider => HostsOf(key, provider.GetService<IConfiguration>()?[key] is { Length: > 0 } text ? text : throw new MeshConfigurationException(key, "is not set")));
     }
 
-    /// <summary>Uses connections of the application's data source, for example one that renews tokens. Chirps keeps two to seven of them open.</summary>
+    /// <summary>Uses connections of the application's data source, for example one that renews tokens. Chirps holds at most half of its pool, but at least two.</summary>
     /// <param name="services">The services of the host.</param>
     /// <param name="dataSource">The data source, which the application disposes. <c>Chirps:Backends:Postgres:ConnectionString</c> takes precedence.</param>
     public static IServiceCollection AddChirpsPostgres(this IServiceCollection services, NpgsqlDataSource dataSource)

@@ -61,11 +61,14 @@ public static class TransactionExtensions
         var hash = (long)XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(outgoing.OrderingKey));
         using var turn = await ConnectionTurn.TakeAsync(transaction.Connection, cancellationToken).ConfigureAwait(false);
         await own.WaitForOutboxAsync(channel, cancellationToken).ConfigureAwait(false);
+
+        // For PendingCursor, the transaction must have its id before the row gets its number.
         var id = await transaction.RunAsync<long>(
             link,
             $"""
             insert into chirps.pending (cluster, channel, partitions, retention, key_hash, origin, id, headers, payload)
-            select $1, $4, $5, $6, $7, $8, $9, $10, $11 {UserTransaction.IfOwnStore} returning pg_current_xact_id()::text::bigint
+            select $1, $4, $5, $6, $7, $8, $9, $10, $11 {UserTransaction.IfOwnStore} and pg_current_xact_id() is not null
+            returning pg_current_xact_id()::text::bigint
             """,
             [Encoding.UTF8.GetBytes(channel), layout.Partitions, PostgresStore.Microseconds(layout.Retention), hash, columns.Origins[0], outgoing.Id, columns.Headers[0], columns.Payloads[0]],
             cancellationToken).ConfigureAwait(false);

@@ -31,6 +31,7 @@ internal static class ConnectionExtensions
     public static async Task<T> WithinAsync<T>(
         this NpgsqlConnection connection, TimeSpan time, Func<CancellationToken, Task<T>> work, Func<Task, Task>? waitLonger, CancellationToken cancellationToken)
     {
+        using var untraced = BackgroundTracing.Begin();
         var cancel = new CancellationTokenSource();
         var running = work(cancel.Token);
         await ((Task)running).WaitAsync(time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -18,6 +18,9 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
     private readonly StrongBox<long> _mayClearAt = new();
     private readonly ConcurrentDictionary<string, bool> _forbidden = new();
 
+    /// <summary>How many connections Chirps may hold: half of the application's pool, but at least two.</summary>
+    public int HeldMax { get; private init; } = int.MaxValue;
+
     /// <summary>Returns each host of a connection string. Npgsql's own choice among them would wait for a frozen one, and return to a former primary.</summary>
     /// <exception cref="FormatException">The text is not valid.</exception>
     public static PostgresHost[] AllOf(string text)
@@ -29,7 +32,8 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
     public static PostgresHost Of(NpgsqlDataSource source)
     {
         var primary = source is NpgsqlMultiHostDataSource many ? many.WithTargetSession(TargetSessionAttributes.Primary) : source;
-        return new PostgresHost(AddressOf(new NpgsqlConnectionStringBuilder(source.ConnectionString)), primary, IsOwned: false);
+        var settings = new NpgsqlConnectionStringBuilder(source.ConnectionString);
+        return new PostgresHost(AddressOf(settings), primary, IsOwned: false) { HeldMax = settings.Pooling ? Math.Max(2, settings.MaxPoolSize / 2) : int.MaxValue };
     }
 
     /// <summary>Opens a connection, and finds out which server has answered.</summary>
@@ -86,7 +90,8 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
         }
 
         one.Host = (hasPort ? host[..colon] : host).Trim('[', ']');
-        return new PostgresHost(AddressOf(one), new NpgsqlSlimDataSourceBuilder(one.ConnectionString).EnableArrays().EnableTransportSecurity().EnableIntegratedSecurity().Build(), true);
+        var source = new NpgsqlSlimDataSourceBuilder(one.ConnectionString).EnableArrays().EnableTransportSecurity().EnableIntegratedSecurity();
+        return new PostgresHost(AddressOf(one), source.ConfigureTracing(BackgroundTracing.Exclude).Build(), true);
     }
 
     private static string AddressOf(NpgsqlConnectionStringBuilder settings)

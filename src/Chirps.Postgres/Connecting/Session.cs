@@ -21,7 +21,8 @@ internal sealed class Session
         _claims = new ConnectionPool(second, 1, OpenAsync);
 
         // The remaining connection is for the search for a successor.
-        _others = new ConnectionPool(first.Connection, settings.ConnectionsMax - 2, OpenAsync);
+        var heldMax = Math.Min(settings.ConnectionsMax - 1, Host.HeldMax);
+        _others = new ConnectionPool(first.Connection, heldMax - 1, OpenAsync);
     }
 
     public PostgresHost Host { get; }

@@ -7,8 +7,8 @@ using Chirps.Node;
 namespace Chirps.Postgres;
 
 /// <summary>
-/// Tells the other nodes which partitions have new messages. PostgreSQL's <c>NOTIFY</c> would serialize all commits of the server, and fails behind PgBouncer. A lost announcement delays a
-/// reader until its node's next poll. Thread-safe.
+/// Tells the other nodes which partitions have new messages. PostgreSQL's <c>NOTIFY</c> would serialize all commits of the server, and fails behind PgBouncer.
+/// Announcements can be lost, and a silent partition is rarely polled, so each is repeated once. Thread-safe.
 /// </summary>
 internal sealed class MeshWakeUps : IAsyncDisposable
 {
@@ -26,6 +26,7 @@ internal sealed class MeshWakeUps : IAsyncDisposable
     private readonly ChangeSignal _added = new();
     private readonly IDisposable _receiving;
     private readonly GuardedLoop _sending;
+    private readonly HashSet<PartitionName> _unrepeated = [];
     private HashSet<PartitionName> _unsent = [];
 
     public MeshWakeUps(INodeContext node, PartitionWaits waits)
@@ -40,6 +41,19 @@ internal sealed class MeshWakeUps : IAsyncDisposable
         lock (_gate)
         {
             _unsent.Add(partition);
+            _unrepeated.Add(partition);
+        }
+
+        _added.Raise();
+    }
+
+    /// <summary>Repeats the announcements since the last call.</summary>
+    public void Repeat()
+    {
+        lock (_gate)
+        {
+            _unsent.UnionWith(_unrepeated);
+            _unrepeated.Clear();
         }
 
         _added.Raise();

@@ -109,7 +109,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
         _parts =
         [
             new GuardedLoop("Reporting the connection to PostgreSQL", stopping => ReportAsync(database, stopping), Log, TimeProvider.System),
-            new GuardedLoop("Polling PostgreSQL", stopping => PollAsync(store, stopping), Log, TimeProvider.System),
+            new GuardedLoop("Polling PostgreSQL", stopping => PollAsync(store, wakeUps, stopping), Log, TimeProvider.System),
             new GuardedLoop("Removing expired messages", stopping => TrimAsync(store, stopping), Log, TimeProvider.System),
             _mover,
             wakeUps,
@@ -177,10 +177,11 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
         }
     }
 
-    private async Task PollAsync(PostgresStore store, CancellationToken stopping)
+    private async Task PollAsync(PostgresStore store, MeshWakeUps wakeUps, CancellationToken stopping)
     {
         while (true)
         {
+            wakeUps.Repeat();
             try
             {
                 _mover!.Found(await store.PollAsync(stopping).ConfigureAwait(false));

@@ -43,6 +43,7 @@ internal sealed partial class PostgresSchema(string name)
         return $"""
             grant usage on schema {_quoted} to {quoted};
             grant select, insert, update, delete on all tables in schema {_quoted} to {quoted};
+            grant select on all sequences in schema {_quoted} to {quoted};
             grant execute on all functions in schema {_quoted} to {quoted};
 
             """;

@@ -18,6 +18,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     private readonly SharedReads<ReadRows> _messageReads = new(static rows => rows with { Messages = rows.Messages.Copy() });
     private readonly SharedReads<List<ChannelRow>> _channelReads = new(static rows => rows);
     private readonly SharedReads<long> _progressReads = new(static done => done);
+    private readonly PendingTable _pending = new(Database);
     private readonly TransferLimit _readLimit = new(4 << 20);
     private readonly TransferLimit _writeLimit = new(8 << 20);
 
@@ -122,25 +123,30 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     /// <remarks>A wait for a partition costs the database nothing, so even idle readers get one. Changes of other kinds are not announced.</remarks>
     public Task<PolledMessages?>? TryWait(StoreWait wait) => wait.History is { } history ? WaitAsync(history, wait) : null;
 
-    /// <summary>Wakes the readers of all changed partitions, with one statement.</summary>
+    /// <summary>Wakes the readers of the changed partitions among those whose turn it is, and looks for pending messages.</summary>
     public async Task<PendingRange> PollAsync(CancellationToken cancellationToken)
     {
-        var awaited = Waits.ListAwaited();
-        var poll = new Statement(
-            "select changed, pending, case when pending > 0 then (select max(seq) from chirps.pending where cluster = $1) else 0 end from chirps.poll($1, $2, $3, $4, $5)",
-            _cluster,
-            awaited.Select(static one => Bytes(one.Partition.Channel)).ToArray(),
-            awaited.Select(static one => (int)one.Partition.Number).ToArray(),
-            awaited.Select(static one => one.End.Next).ToArray(),
-            awaited.Select(static one => one.End.StoredAt).ToArray());
-        var read = Rows.Each(static row => (row.GetFieldValue<int[]>(0), new PendingRange(row.GetInt64(1), row.GetInt64(2))));
-        var (changed, pending) = (await RunAsync(poll, read, cancellationToken).ConfigureAwait(false))[0];
-        Array.ForEach(changed, place => Waits.Wake(awaited[place - 1].Partition));
-        return pending;
+        if (Waits.ListDue() is { Count: > 0 } due)
+        {
+            var poll = new Statement(
+                """
+                select u.i::int - 1 from unnest($2, $3, $4, $5) with ordinality u (channel, number, next, stored, i) where not exists (
+                  select from chirps.ends e where e.cluster = $1 and e.channel = u.channel and e.number = u.number and e.next = u.next and e.stored = u.stored offset 0)
+                """,
+                _cluster,
+                due.Select(static one => Bytes(one.Partition.Channel)).ToArray(),
+                due.Select(static one => (int)one.Partition.Number).ToArray(),
+                due.Select(static one => one.End.Next).ToArray(),
+                due.Select(static one => one.End.StoredAt).ToArray());
+            var changed = await RunAsync(poll, Rows.Each(static row => row.GetInt32(0)), cancellationToken).ConfigureAwait(false);
+            changed.ForEach(index => Waits.Wake(due[index].Partition));
+        }
+
+        return await _pending.PollAsync(new AppendWait(Timeout, AwaitsConnection: true), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Moves the oldest committed messages of transactions into their channels.</summary>
-    /// <returns>Whether there were any.</returns>
+    /// <returns>Whether there may be more.</returns>
     public Task<bool> MovePendingAsync(CancellationToken cancellationToken) => MovePendingAsync(new AppendWait(Timeout, AwaitsConnection: true), cancellationToken);
 
     /// <summary>Returns those of some transactions that have not ended.</summary>
@@ -169,10 +175,9 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
 
     private async Task<bool> MovePendingAsync(AppendWait limit, CancellationToken cancellationToken)
     {
-        var move = new Statement("select * from chirps.move_pending($1)", _cluster) { IsWrite = true };
-        var partitions = await Database.RunAsync(move, Rows.Each(static row => new PartitionName(Text(row, 0), (uint)row.GetInt32(1))), limit, cancellationToken).ConfigureAwait(false);
-        partitions.ForEach(partition => Changed(partition));
-        return partitions.Count > 0;
+        var (changed, mayHaveMore) = await _pending.MoveAsync(limit, cancellationToken).ConfigureAwait(false);
+        changed.ForEach(partition => Changed(partition));
+        return mayHaveMore;
     }
 
     /// <summary>Keeps a message behind those that this node has just committed. It moves only one batch, so that a large import does not stop other publishers.</summary>
