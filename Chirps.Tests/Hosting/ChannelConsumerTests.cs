@@ -365,7 +365,7 @@ public class ChannelConsumerTests : IAsyncLifetime
     }
 
     [Fact]
-    [Expects(LogEvent.ConsumerGaveUp)]
+    [Expects(LogEvent.ConsumerGaveUp, LogEvent.RetentionDiffers)]
     public async Task Dead_letters_are_kept_as_long_as_the_messages_of_their_channel()
     {
         var host = await _hosts.StartHostAsync("a", configure: static options => options.Backends.Iggy.Retention = TimeSpan.FromDays(1));

@@ -102,12 +102,13 @@ public sealed class PostgresNodeTests(SharedServer shared) : IAsyncLifetime
     [Expects(LogEvent.PostgresUnavailable)]
     public async Task The_publish_of_a_stream_outlasts_an_ended_session()
     {
-        await _server.ExecuteAsync($"create role {_schema} login superuser password 'first'");
-        var silo = _hosts.Build("a", HostKind.Silo, configure: options => options.Backends.Postgres.ConnectionString = $"postgres://{_schema}:first@{_server.Host}/postgres");
+        var role = SharedServer.NewName();
+        await _server.ExecuteAsync($"create role {role} login superuser password 'first'");
+        var silo = _hosts.Build("a", HostKind.Silo, configure: options => options.Backends.Postgres.ConnectionString = $"postgres://{role}:first@{_server.Host}/postgres");
         await silo.StartAsync();
         var stream = silo.Services.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
         await stream.OnNextAsync(new DurableEntry("1"u8.ToArray()));
-        await _server.ExecuteAsync($"select pg_terminate_backend(pid, 10000) from pg_stat_activity where usename = '{_schema}'");
+        await _server.ExecuteAsync($"select pg_terminate_backend(pid, 10000) from pg_stat_activity where usename = '{role}'");
 
         await stream.OnNextAsync(new DurableEntry("2"u8.ToArray()));
 

@@ -1,4 +1,5 @@
 using Chirps.Channels.Stores;
+using Chirps.Hosting;
 using Chirps.Node;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -56,7 +57,7 @@ public static class PostgresServiceCollectionExtensions
         return services.AddSingleton<StoreLinkFactory>(provider => (node, time, loggers) =>
         {
             var hosts = node.Options.Backends.Postgres.ConnectionString is { Length: > 0 } text ? HostsOf(Key, text) : withoutKey(provider);
-            return new PostgresLink(node, hosts, time, loggers.CreateLogger<PostgresLink>());
+            return new PostgresLink(node, hosts, time, loggers.CreateLogger<PostgresLink>()) { IsOfTest = provider.GetService<INodeIsolation>() is not null };
         });
     }
 

@@ -1,7 +1,11 @@
 using System.Data.Common;
+using System.Diagnostics;
 using System.IO.Hashing;
 using System.Text;
+using Chirps.Channels.Publishing;
 using Chirps.Hosting;
+using Chirps.Node;
+using Chirps.Node.Tracing;
 using Npgsql;
 
 namespace Chirps.Postgres;
@@ -56,11 +60,27 @@ public static class TransactionExtensions
             throw new InvalidOperationException("Publishing in a transaction needs channels in PostgreSQL. Call AddChirpsPostgres(), and use the IMesh of that host.");
         }
 
-        var outgoing = own.Prepare(channel, message, options);
+        using var span = MeshTracing.StartSend(own.Node.Membership.Self.Id.ToString(), target: null, Profile.Durable, channel);
+        try
+        {
+            var outgoing = own.Prepare(channel, message, options);
+            span.Activity?.SetTag("messaging.message.id", outgoing.Id.ToString());
+            await InsertAsync(own, link, transaction, channel, outgoing, cancellationToken).ConfigureAwait(false);
+            return outgoing.Id;
+        }
+        catch (Exception failure)
+        {
+            span.Activity?.SetTag("error.type", failure.GetType().FullName).SetStatus(ActivityStatusCode.Error);
+            throw;
+        }
+    }
+
+    private static async Task InsertAsync(Mesh mesh, PostgresLink link, UserTransaction transaction, string channel, OutgoingMessage outgoing, CancellationToken cancellationToken)
+    {
         var (layout, columns) = (link.LayoutOf(channel), MessageColumns.Of([outgoing.Encoded]));
         var hash = (long)XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(outgoing.OrderingKey));
         using var turn = await ConnectionTurn.TakeAsync(transaction.Connection, cancellationToken).ConfigureAwait(false);
-        await own.WaitForOutboxAsync(channel, cancellationToken).ConfigureAwait(false);
+        await mesh.WaitForOutboxAsync(channel, cancellationToken).ConfigureAwait(false);
 
         // For PendingCursor, the transaction must have its id before the row gets its number.
         var id = await transaction.RunAsync<long>(
@@ -73,7 +93,6 @@ public static class TransactionExtensions
             [Encoding.UTF8.GetBytes(channel), layout.Partitions, PostgresStore.Microseconds(layout.Retention), hash, columns.Origins[0], outgoing.Id, columns.Headers[0], columns.Payloads[0]],
             cancellationToken).ConfigureAwait(false);
         link.Watch(id, channel);
-        return outgoing.Id;
     }
 
     private static async Task<bool> TryMarkHandledAsync<T>(MeshMessage<T> message, UserTransaction transaction, CancellationToken cancellationToken)

@@ -51,6 +51,7 @@ internal static class PostgresCheck
     private static async Task<CheckResult> CheckSchemaAsync(NpgsqlConnection connection, PostgresSchema schema, CancellationToken cancellationToken)
     {
         var problem = await schema.FindProblemAsync(connection, cancellationToken).ConfigureAwait(false);
+        var comesFirst = await schema.ComesFirstAsync(connection, cancellationToken).ConfigureAwait(false);
         if (problem is { IsMissing: true })
         {
             var mayCreate = await connection.ScalarAsync<bool>(
@@ -58,7 +59,7 @@ internal static class PostgresCheck
                 cancellationToken,
                 schema.Name).ConfigureAwait(false);
             return mayCreate
-                ? new CheckResult("schema", CheckOutcome.Ok, $"the first node creates the tables in {schema.Name}")
+                ? Usable($"the first node creates the tables in {schema.Name}")
                 : new CheckResult("schema", CheckOutcome.Failed, $"{problem.Text}, and the role may not create them", Create);
         }
 
@@ -78,8 +79,11 @@ internal static class PostgresCheck
             cancellationToken,
             schema.Name).ConfigureAwait(false);
         return missing is null
-            ? new CheckResult("schema", CheckOutcome.Ok, $"{schema.Name} is complete, and the role has all rights that nodes need")
+            ? Usable($"{schema.Name} is complete, and the role has all rights that nodes need")
             : new CheckResult("schema", CheckOutcome.Failed, $"the role lacks rights on {missing}", "Run the grants at the end of: chirps postgres schema --role ROLE");
+
+        CheckResult Usable(string text)
+            => comesFirst ? new CheckResult("schema", CheckOutcome.Warning, schema.FirstInPath, PostgresSchema.Rename) : new CheckResult("schema", CheckOutcome.Ok, text);
     }
 
     private static async Task<CheckResult> CheckStandbysAsync(NpgsqlConnection connection, ServerFacts facts, CancellationToken cancellationToken)

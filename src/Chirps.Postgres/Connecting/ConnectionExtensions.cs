@@ -18,7 +18,12 @@ internal static class ConnectionExtensions
     public static async Task<T> ScalarAsync<T>(this NpgsqlConnection connection, string sql, CancellationToken cancellationToken, params object[] arguments)
     {
         using var command = Create(connection, sql, arguments);
-        return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is T value ? value : default!;
+        var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        await using (row.ConfigureAwait(false))
+        {
+            // With ExecuteScalar, the type of an array would depend on the setting Array Nullability Mode.
+            return await row.ReadAsync(cancellationToken).ConfigureAwait(false) && !row.IsDBNull(0) ? row.GetFieldValue<T>(0) : default!;
+        }
     }
 
     /// <summary>Runs work that the server may never answer, and gives up after a time. If it gives up, the connection is closed in the background.</summary>

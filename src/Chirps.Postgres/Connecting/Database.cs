@@ -145,7 +145,8 @@ internal sealed class Database : IAsyncDisposable
                 var primary = await PrimarySearch.RunAsync(Settings.Hosts, _last?.Facts, Settings.Timeout, stopping).ConfigureAwait(false);
 
                 // A schema that disappears later is probably being restored, and new tables would make that fail.
-                var session = await Session.BeginAsync(Settings, primary, Settings.CreatesSchema && _last is null, stopping).ConfigureAwait(false);
+                var createsSchema = _last is null ? Settings.CreatesSchema : Settings.RecreatesSchema;
+                var session = await Session.BeginAsync(Settings, primary, createsSchema, stopping).ConfigureAwait(false);
                 if (_last is { Facts: var former } && !session.Facts.Continues(former))
                 {
                     Interlocked.Increment(ref _failovers);

@@ -17,6 +17,9 @@ internal sealed record DatabaseSettings(IReadOnlyList<PostgresHost> Hosts, Postg
     /// <summary>Whether a schema that is missing at the start is created.</summary>
     public bool CreatesSchema { get; init; } = true;
 
+    /// <summary>Whether a schema that disappears later is created again, as a test needs it.</summary>
+    public bool RecreatesSchema { get; init; }
+
     /// <summary>Called when a session begins or ends, and after each failed attempt to begin one.</summary>
     public Action? Changed { get; init; }
 }

@@ -30,6 +30,7 @@ internal static class PostgresErrors
     {
         PostgresException error => $"{error.MessageText} ({error.SqlState})",
         NpgsqlException { InnerException: { } cause } => $"{failure.Message.TrimEnd('.')}: {cause.GetBaseException().Message}",
+        InvalidCastException => $"the data source cannot read arrays. Call EnableArrays() on its NpgsqlSlimDataSourceBuilder ({failure.Message})",
         _ => failure.Message,
     };
 

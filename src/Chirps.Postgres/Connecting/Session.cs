@@ -32,6 +32,9 @@ internal sealed class Session
     /// <summary>When the cluster first used this schema, in microseconds. It tells the store from others.</summary>
     public long Created { get; }
 
+    /// <summary>The result of <see cref="PostgresSchema.ComesFirstAsync"/>.</summary>
+    public bool SchemaComesFirst { get; private init; }
+
     /// <summary>Completes with the reason of the end.</summary>
     public Task<string> Ended => _ended.Task;
 
@@ -39,6 +42,7 @@ internal sealed class Session
     public static async Task<Session> BeginAsync(DatabaseSettings settings, ServerConnection primary, bool createsSchema, CancellationToken stopping)
     {
         var connection = primary.Connection;
+        var comesFirst = false;
         long created;
         try
         {
@@ -57,7 +61,8 @@ internal sealed class Session
 
         try
         {
-            return new Session(settings, primary, await OpenSameAsync(primary.Host, primary.Facts, settings.Timeout, stopping).ConfigureAwait(false), created, stopping);
+            var second = await OpenSameAsync(primary.Host, primary.Facts, settings.Timeout, stopping).ConfigureAwait(false);
+            return new Session(settings, primary, second, created, stopping) { SchemaComesFirst = comesFirst };
         }
         catch
         {
@@ -68,6 +73,7 @@ internal sealed class Session
         async Task<long> EnterAsync(CancellationToken limited)
         {
             await settings.Schema.PrepareAsync(connection, createsSchema, limited).ConfigureAwait(false);
+            comesFirst = await settings.Schema.ComesFirstAsync(connection, limited).ConfigureAwait(false);
             var enter = new Statement("select chirps.enter($1)", Encoding.UTF8.GetBytes(settings.Cluster)) { IsWrite = true };
             return await enter.RunAsync(connection, settings.Schema.Qualify(enter.Sql), !primary.Facts.IsReadCommitted, Rows.ValueAsync<long>, limited).ConfigureAwait(false);
         }

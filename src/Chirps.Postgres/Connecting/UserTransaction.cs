@@ -91,7 +91,9 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
         }
         catch (PostgresException missing) when (missing.SqlState is PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName)
         {
-            throw OtherDatabase(store, missing);
+            throw Connection.Database == store.Facts.Database
+                ? new InvalidOperationException($"The transaction is in {Place}, where {link.Schema.Missing}. This node uses {store.Host.Address}.", missing)
+                : OtherDatabase(store, missing);
         }
         catch (PostgresException none) when (none.SqlState == PostgresErrorCodes.NoActiveSqlTransaction)
         {

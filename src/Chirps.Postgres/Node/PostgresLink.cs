@@ -33,6 +33,9 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
 
     public PostgresSchema Schema { get; } = new(node.Options.Backends.Postgres.Schema);
 
+    /// <summary>Whether the node runs in a test, which may drop and create its database at any time.</summary>
+    public bool IsOfTest { get; init; }
+
     /// <summary>How long a record of a handled message is kept.</summary>
     public TimeSpan KeepHandled => Node.Options.Backends.Postgres.KeepHandled;
 
@@ -61,6 +64,13 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
 
             await changed.WaitAsync(left, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
+        }
+
+        // The node may not have noticed yet that the database was replaced.
+        var isSettled = !IsOfTest;
+        while (!isSettled && TimeProvider.System.GetElapsedTime(start) < Options.SendTimeout)
+        {
+            isSettled = await _store.ProbeAsync(cancellationToken).ConfigureAwait(false);
         }
 
         return _store.Database.Last;
@@ -100,7 +110,14 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     protected override void Start()
     {
         var options = Node.Options.Backends.Postgres;
-        var database = new Database(new DatabaseSettings(hosts, Schema, Stream) { ConnectionsMax = options.ConnectionsMax, Timeout = options.ServerTimeout, Changed = OnConnectionChanged }, Log);
+        var settings = new DatabaseSettings(hosts, Schema, Stream)
+        {
+            ConnectionsMax = options.ConnectionsMax,
+            Timeout = options.ServerTimeout,
+            RecreatesSchema = IsOfTest,
+            Changed = OnConnectionChanged,
+        };
+        var database = new Database(settings, Log);
         var store = new PostgresStore(database);
         var wakeUps = new MeshWakeUps(Node, store.Waits);
         _store = store = store with { MayHavePending = channel => _mover?.MayHave(channel) == true, Announce = wakeUps.Announce };
@@ -111,6 +128,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
             new GuardedLoop("Reporting the connection to PostgreSQL", stopping => ReportAsync(database, stopping), Log, TimeProvider.System),
             new GuardedLoop("Polling PostgreSQL", stopping => PollAsync(store, wakeUps, stopping), Log, TimeProvider.System),
             new GuardedLoop("Removing expired messages", stopping => TrimAsync(store, stopping), Log, TimeProvider.System),
+            new GuardedLoop("Checking the setup of PostgreSQL", stopping => WarnAsync(store, stopping), Log, TimeProvider.System),
             _mover,
             wakeUps,
             database,
@@ -177,6 +195,29 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
         }
     }
 
+    /// <summary>Warns once about settings that work, but probably not as intended.</summary>
+    private async Task WarnAsync(PostgresStore store, CancellationToken stopping)
+    {
+        for (var changed = _connectionChanged.Next; store.Database.Last is null; changed = _connectionChanged.Next)
+        {
+            await changed.WaitAsync(stopping).ConfigureAwait(false);
+        }
+
+        if (store.Database.Last.SchemaComesFirst)
+        {
+            LogSchemaComesFirst(Log, Schema.FirstInPath);
+        }
+
+        try
+        {
+            await RetentionWarning.LogAsync(store, Options.Retention, Log, stopping).ConfigureAwait(false);
+        }
+        catch (StoreException)
+        {
+            // It is reported with the connection.
+        }
+    }
+
     private async Task PollAsync(PostgresStore store, MeshWakeUps wakeUps, CancellationToken stopping)
     {
         while (true)
@@ -234,4 +275,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
 
     [LoggerMessage(3305, LogLevel.Warning, "A message counts as handled without a check that its mark was committed: {Why}")]
     private static partial void LogMarkNotChecked(ILogger logger, string why);
+
+    [LoggerMessage(3310, LogLevel.Warning, "A migration of the application can put its tables into the schema of Chirps: {Why}")]
+    private static partial void LogSchemaComesFirst(ILogger logger, string why);
 }

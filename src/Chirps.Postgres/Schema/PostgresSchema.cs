@@ -11,8 +11,12 @@ internal sealed partial class PostgresSchema(string name)
     /// <summary>The version that this release creates and needs.</summary>
     public const int Version = 1;
 
+    public const string Rename = "Choose another name in Backends:Postgres:Schema, or remove \"$user\" from the search_path of the role";
+
     /// <summary>The number of primary and unique keys. <c>pg_restore</c> adds those of a table after it has loaded its rows.</summary>
     private const int Keys = 11;
+
+    private const string Tables = "'version', 'clusters', 'channels', 'partitions', 'messages', 'progress', 'readers', 'pending', 'handled'";
 
     private const string PlannerSettings = "set enable_seqscan = off set enable_bitmapscan = off set jit = off set plan_cache_mode = force_generic_plan";
 
@@ -22,6 +26,12 @@ internal sealed partial class PostgresSchema(string name)
     private readonly string _quoted = $"\"{name}\"";
 
     public string Name => name;
+
+    /// <summary>Describes a schema that a running node has lost.</summary>
+    public string Missing => $"the schema {name} has no tables of Chirps. Restore them, or create them with the SQL of 'chirps postgres schema'";
+
+    /// <summary>Describes the risk of a schema for which <see cref="ComesFirstAsync"/> holds.</summary>
+    public string FirstInPath => $"the schema {name} has the name of the role, so it comes first in the search_path, and gets the tables that the application creates without a schema";
 
     /// <summary>The statements that create the schema. Run them in one transaction.</summary>
     public string Script
@@ -56,6 +66,11 @@ internal sealed partial class PostgresSchema(string name)
     public async Task<SchemaProblem?> FindProblemAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         var (exists, keys) = await DescribeAsync(connection, cancellationToken).ConfigureAwait(false);
+        if (!exists && await FindHiddenAsync(connection, cancellationToken).ConfigureAwait(false) is { } hidden)
+        {
+            return new SchemaProblem(false, $"the schema {name} has the name of the role, so it would come first in the search_path, and hide {hidden}. {Rename}");
+        }
+
         if (!exists || keys < Keys)
         {
             return new SchemaProblem(!exists, exists ? $"the schema {name} is incomplete, as during pg_restore" : $"the schema {name} has no tables of Chirps");
@@ -64,6 +79,10 @@ internal sealed partial class PostgresSchema(string name)
         var oldest = await connection.ScalarAsync<int>(Qualify("select coalesce(max(oldest), 1) from chirps.version"), cancellationToken).ConfigureAwait(false);
         return oldest > Version ? new SchemaProblem(false, $"the schema {name} needs a release of Chirps that knows its version {oldest}, and this one knows {Version}") : null;
     }
+
+    /// <summary>Returns whether the schema has the name of the role, which puts it first in the default <c>search_path</c>.</summary>
+    public Task<bool> ComesFirstAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+        => connection.ScalarAsync<bool>("select current_user::text = $1 and starts_with(current_setting('search_path'), $2)", cancellationToken, name, "\"$user\"");
 
     /// <summary>Checks the schema, and creates it if it is missing. Many nodes can do that at once.</summary>
     /// <param name="connection">A connection to the primary. Close it after a failure.</param>
@@ -79,7 +98,7 @@ internal sealed partial class PostgresSchema(string name)
         }
         else if (problem is not null)
         {
-            throw new StoreException(StoreFault.NotConnected, problem.IsMissing ? $"{problem.Text}. Restore them, or create them with the SQL of 'chirps postgres schema'" : problem.Text);
+            throw new StoreException(StoreFault.NotConnected, problem.IsMissing ? Missing : problem.Text);
         }
     }
 
@@ -94,10 +113,23 @@ internal sealed partial class PostgresSchema(string name)
             select array[
               (select count(*) from pg_class c join pg_namespace n on n.oid = c.relnamespace where n.nspname = '{name}' and c.relname in ('version', 'partitions', 'handled')),
               (select count(*) from pg_constraint k join pg_class c on c.oid = k.conrelid join pg_namespace n on n.oid = c.relnamespace where n.nspname = '{name}' and k.contype in ('p', 'u')
-                and c.relname in ('version', 'clusters', 'channels', 'partitions', 'messages', 'progress', 'readers', 'pending', 'handled'))]
+                and c.relname in ({Tables}))]
             """,
             cancellationToken).ConfigureAwait(false);
         return (counts[0] > 0, counts[1]);
+    }
+
+    /// <summary>A new schema can hide any table, because the next migration creates it there again. In an existing one, only the tables of Chirps are new.</summary>
+    private async Task<string?> FindHiddenAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    {
+        var find = $"""
+            select min(n.nspname || '.' || c.relname) from pg_class c join pg_namespace n on n.oid = c.relnamespace
+            where c.relkind in ('r', 'p') and n.nspname = any (current_schemas(false)) and n.nspname not in ('{name}', 'pg_catalog')
+              and (c.relname in ({Tables}) or current_schema() <> '{name}')
+              and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')
+            """;
+        var comesFirst = await ComesFirstAsync(connection, cancellationToken).ConfigureAwait(false);
+        return comesFirst ? await connection.ScalarAsync<string?>(find, cancellationToken).ConfigureAwait(false) : null;
     }
 
     private async Task CreateAsync(NpgsqlConnection connection, CancellationToken cancellationToken)

@@ -155,6 +155,20 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
         Rows.ValueAsync<long[]>,
         cancellationToken);
 
+    /// <summary>Ends a session whose connection or schema is gone.</summary>
+    /// <returns><see langword="false"/> if the next session may help.</returns>
+    public async Task<bool> ProbeAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await RunAsync(new Statement("select count(*) from chirps.version"), Rows.NoneAsync, cancellationToken).ConfigureAwait(false);
+        }
+        catch (StoreException failure)
+        {
+            return failure.IsRefusal || failure.Fault == StoreFault.Replaced;
+        }
+    }
+
     private static byte[] Bytes(string name) => Encoding.UTF8.GetBytes(name);
 
     private static string Text(NpgsqlDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));

@@ -136,6 +136,8 @@ internal static class LogEvent
     public const int MarkNotChecked = 3305;
     public const int GroupStartNotStored = 3306;
     public const int GroupMembersOutside = 3308;
+    public const int SchemaComesFirst = 3310;
+    public const int RetentionDiffers = 3311;
     public const int StreamSubscriberTooSlow = 4010;
     public const int StreamMessageGivenUp = 4011;
     public const int StreamsNotDrained = 4012;
