@@ -126,7 +126,11 @@ internal sealed partial class Courier(ActiveStream stream, Seat seat, Subscriber
             return null;
         }
 
-        var failing = _failing = _failing is null || message.Offset >= _failing.Until ? new Failing() : _failing;
+        if (_failing is not { } failing || message.Offset >= failing.Until)
+        {
+            _failing = failing = new Failing();
+        }
+
         failing.SiloCrashes.Add(failure, Services.Silos.CurrentSnapshot);
         if (failing.SiloCrashes.AreTooMany && !seat.IsClient)
         {
@@ -172,7 +176,7 @@ internal sealed partial class Courier(ActiveStream stream, Seat seat, Subscriber
         var verdict = rule.Judge(new Failure(failing.Attempts, Services.Time.GetElapsedTime(failing.Since ?? now, now), choice, Random.Shared.NextDouble())
         {
             Extended = failing.Extended,
-            FailingKeys = seat.IsClient || choice.IsFinal || isAbandoned ? 0 : Services.Outages.Add(Subscription.Grain.Type, Interlocked.Exchange(ref _isCounted, true) ? 0 : 1),
+            FailingKeys = seat.IsClient || choice.IsFinal || isAbandoned ? 0 : CountAsFailing(),
             IsStopping = Services.LifeCycle.AreServicesEnding(),
         });
         failing.Extended = verdict.Extended;
@@ -185,6 +189,9 @@ internal sealed partial class Courier(ActiveStream stream, Seat seat, Subscriber
 
         return verdict;
     }
+
+    /// <returns>The number of failing subscriptions of its class.</returns>
+    private int CountAsFailing() => Services.Outages.Add(Subscription.Grain.Type, Interlocked.Exchange(ref _isCounted, true) ? 0 : 1);
 
     private void Report(StreamMessage message, Exception failure, int attempts, Verdict verdict)
     {

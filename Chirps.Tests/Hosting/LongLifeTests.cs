@@ -30,7 +30,8 @@ public sealed class LongLifeTests : IAsyncLifetime
             handled[job] = true;
             return default;
         });
-        PrivateField.Set(PrivateField.Get<ConcurrentDictionary<GroupConsumer, bool>>(mesh, "_consumers").Keys.Single(), "_turn", int.MaxValue - 1);
+        var consumer = PrivateField.Get<ConcurrentDictionary<GroupConsumer, bool>>(mesh, "_consumers").Keys.Single();
+        PrivateField.Set(PrivateField.Get<object>(consumer, "_core"), "_turn", int.MaxValue - 1);
 
         await Task.WhenAll(Enumerable.Range(0, 20).Select(job => mesh.PublishAsync("jobs", job).AsTask()));
 

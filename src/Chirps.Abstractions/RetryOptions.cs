@@ -28,5 +28,5 @@ public sealed record RetryOptions
     public Func<Exception, RetryDecision>? Decide { get; init; }
 
     /// <summary>The default of <see cref="ConsumeOptions.OutageExtension"/>: none if the application wants to give up sooner than usual.</summary>
-    internal TimeSpan OutageExtension => (_duration is null ? AttemptsMax is null : _duration >= new RetryOptions().Duration) ? TimeSpan.FromHours(1) : TimeSpan.Zero;
+    internal TimeSpan OutageExtension => _duration >= new RetryOptions().Duration || (_duration is null && AttemptsMax is null) ? TimeSpan.FromHours(1) : TimeSpan.Zero;
 }

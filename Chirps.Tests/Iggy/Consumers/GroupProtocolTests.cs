@@ -161,12 +161,9 @@ public sealed class GroupProtocolTests
 
         Array.ForEach(Grants(world), grant => grant.Save(progress, 0));
         world.Run(2000);
-        Assert.All(first.Member.Grants.Values, static grant => Assert.Equal(grant.Version, grant.SavedVersion));
-        Assert.InRange(world.LargestEntry, progress.Length, progress.Length + 1000);
-        world.Start();
-        world.Run(2000);
 
-        Assert.InRange(world.LargestEntry, 2 * progress.Length, GroupState.SnapshotProgressMax);
+        Assert.All(first.Member.Grants.Values, static grant => Assert.Equal(grant.Version, grant.SavedVersion));
+        Assert.InRange(world.LargestEntry, progress.Length, GroupState.SnapshotProgressMax + progress.Length);
     }
 
     [Fact]

@@ -71,7 +71,11 @@ internal sealed class SimulatedConsumer(DeliverySimulation world, GroupSimulatio
 
         // A message on its last chance takes all places.
         var isBusy = Runs.Count >= world.Settings.Concurrency || Runs.Exists(static run => run.Attempt.IsLastChance) || _owned.Values.Any(static owned => owned.HasLastChance);
-        _busyAt = isBusy ? world.Now : _busyAt;
+        if (isBusy)
+        {
+            _busyAt = world.Now;
+        }
+
         foreach (var owned in _owned.Values.Where(_ => !HasCrashed).ToArray())
         {
             Store(owned);
@@ -87,7 +91,8 @@ internal sealed class SimulatedConsumer(DeliverySimulation world, GroupSimulatio
             var last = partition.Jobs.ElementAtOrDefault((int?)progress?.Next - 1 ?? -1);
             var isValid = last is not null && IggyTime.ToMicroseconds(last.Message.StoredAt) == progress!.StoredAt && grant.Claim.Progress != partition.Replaced;
             var owned = _owned[grant] = new Owned(this, grant) { Losses = partition.Losses.Count, UnservedAt = world.Now };
-            owned.Work.Begin(_now, partition.Stored, isValid ? progress : null, grant.Claim.Unclean ? (ulong)partition.Jobs.Count : 0);
+            var recordBefore = grant.Claim.Unclean ? (ulong)partition.Jobs.Count : 0;
+            owned.Work.Begin(_now, partition.Stored, isValid ? progress : null, recordBefore);
             _core.Add(owned);
         }
 
@@ -216,7 +221,11 @@ internal sealed class SimulatedConsumer(DeliverySimulation world, GroupSimulatio
     {
         var partition = world.Partitions[owned.Grant.Claim.Partition];
         owned.Work.IsLeaving = process.Member.IsLeaving;
-        owned.UnservedAt = owned.IsRevoked || !owned.MayServe || !HasStore ? world.Now : owned.UnservedAt;
+        if (owned.IsRevoked || !owned.MayServe || !HasStore)
+        {
+            owned.UnservedAt = world.Now;
+        }
+
         var (cancels, isReleased) = owned.IsRevoked ? _core.HandOver(owned, _now) : default;
         if (cancels)
         {
@@ -239,8 +248,12 @@ internal sealed class SimulatedConsumer(DeliverySimulation world, GroupSimulatio
             _owned.Remove(owned.Grant);
         }
 
+        if (!owned.IsRevoked || owned.IsStillAssigned)
+        {
+            owned.WantedAt = _now;
+        }
+
         // A handler that ignores its token is left behind after 5 s, which the check of each second notices up to 2 s later.
-        owned.WantedAt = owned.IsRevoked && !owned.IsStillAssigned ? owned.WantedAt : _now;
         Assert.True(_now - owned.WantedAt <= world.Settings.HandoverTimeout.TotalMilliseconds + 7000, $"at {world.Now}, a handover does not end");
     }
 

@@ -10,7 +10,9 @@ internal sealed partial class ConsumerCore
 
     private readonly Dictionary<IClaimedPartition, Handover> _handovers = [];
 
-    /// <summary>The keys that have begun to fail since the last success, and when the first one did. Those that failed with another member, or wait for a chosen pause, say nothing about this one.</summary>
+    /// <summary>
+    /// The keys that have begun to fail since the last success, and when the first one did. Those that failed with another member, or wait for a chosen pause, say nothing about this one.
+    /// </summary>
     private (int Keys, long? Since) _streak;
     private long? _declinedAt;
 
@@ -41,7 +43,7 @@ internal sealed partial class ConsumerCore
         {
             _handovers.Remove(partition);
             _partitions.Remove(partition);
-            _streak = CountFailingKeys() > 0 ? _streak : default;
+            CountFailingKeys();
 
             // The next owner gets the messages of stuck handlers, so a late failure here must not make them dead letters.
             return (Cancels: running.Any(), IsReleased: true);

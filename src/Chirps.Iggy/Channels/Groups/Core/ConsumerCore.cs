@@ -56,7 +56,7 @@ internal sealed partial class ConsumerCore(ConsumerSettings settings)
 
         if (!choice.IsFinal)
         {
-            _streak = CountFailingKeys() > 0 ? _streak : default;
+            CountFailingKeys();
             if (choice.Pause is null && key.FailingSince is null)
             {
                 _streak = (_streak.Keys + 1, _streak.Since ?? now);
@@ -103,7 +103,17 @@ internal sealed partial class ConsumerCore(ConsumerSettings settings)
         attempt.Partition.Work.Defer(attempt.Key);
     }
 
-    private int CountFailingKeys() => _failingKeys = _partitions.Sum(static partition => partition.Work.FailingKeys);
+    /// <summary>Also ends the streak if none is left.</summary>
+    private int CountFailingKeys()
+    {
+        _failingKeys = _partitions.Sum(static partition => partition.Work.FailingKeys);
+        if (_failingKeys == 0)
+        {
+            _streak = default;
+        }
+
+        return _failingKeys;
+    }
 
     /// <summary>Takes the next message that can be handled, from each partition in turn.</summary>
     private Attempt? TryTake(long now)
@@ -133,13 +143,17 @@ internal sealed partial class ConsumerCore(ConsumerSettings settings)
 
     private KeyQueue? TryTake(IClaimedPartition partition, long now)
     {
-        KeyQueue? key;
-        while ((key = partition.Work.TryStart(now, RetryRule.IsOutage(_failingKeys))) is not null && IsLeftToNext(partition, key))
+        while (partition.Work.TryStart(now, RetryRule.IsOutage(_failingKeys)) is { } key)
         {
+            if (!IsLeftToNext(partition, key))
+            {
+                return key;
+            }
+
             partition.Work.Defer(key);
         }
 
-        return key;
+        return null;
     }
 
     private Attempt Start(Attempt attempt, long now)
@@ -153,6 +167,9 @@ internal sealed partial class ConsumerCore(ConsumerSettings settings)
     {
         _running.Remove(attempt);
         StopAwaiting(attempt);
-        _alone = _alone == attempt ? null : _alone;
+        if (_alone == attempt)
+        {
+            _alone = null;
+        }
     }
 }

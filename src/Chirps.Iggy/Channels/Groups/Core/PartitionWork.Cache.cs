@@ -176,7 +176,11 @@ internal sealed partial class PartitionWork
     private void Evict(KeyQueue key, bool keepsFirst)
     {
         (ConsumedMessage, long)? kept = keepsFirst ? key.Cached.Dequeue() : null;
-        key.Unread = key.Cached.TryPeek(out var oldest) ? oldest.Message.Offset : key.Unread;
+        if (key.Cached.TryPeek(out var oldest))
+        {
+            key.Unread = oldest.Message.Offset;
+        }
+
         while (key.Cached.TryDequeue(out var dropped))
         {
             Count(key, dropped.Message, -1);
@@ -188,7 +192,11 @@ internal sealed partial class PartitionWork
             key.Cached.Enqueue(first);
         }
 
-        _ = keepsFirst && key.Unread is not null ? _behind.Add(key) : _behind.Remove(key);
+        _behind.Remove(key);
+        if (keepsFirst && key.Unread is not null)
+        {
+            _behind.Add(key);
+        }
     }
 
     /// <summary>Passes the first message of a key, whether or not it is still in memory.</summary>

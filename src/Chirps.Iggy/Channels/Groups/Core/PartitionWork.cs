@@ -186,7 +186,11 @@ internal sealed partial class PartitionWork(Action wantsRead)
     public void Defer(KeyQueue key)
     {
         (key.State, key.IsRecorded) = (KeyState.Waiting, false);
-        _ = key.IsGone ? _runningBefore.Remove(key.Hash) : _behind.Remove(key);
+        _behind.Remove(key);
+        if (key.IsGone)
+        {
+            _runningBefore.Remove(key.Hash);
+        }
     }
 
     /// <summary>Gives a key its next turn, or forgets it if it has no messages left.</summary>
@@ -209,7 +213,11 @@ internal sealed partial class PartitionWork(Action wantsRead)
         }
         else if (key.Unread is not null)
         {
-            (key.State, key.Ticket) = (KeyState.Reading, key.State == KeyState.Reading ? key.Ticket : ++_tickets);
+            if (key.State != KeyState.Reading)
+            {
+                (key.State, key.Ticket) = (KeyState.Reading, ++_tickets);
+            }
+
             wantsRead();
         }
         else
@@ -227,9 +235,10 @@ internal sealed partial class PartitionWork(Action wantsRead)
     private KeyProgress ProgressOf(KeyQueue key, long now)
     {
         var progress = new KeyProgress(key.Hash, key.First, key.Attempts, key.Crashes, now - key.FailingSince - key.Extended) { Extended = key.Extended };
+        var pause = key.PausedUntil > now ? key.PausedUntil - now : null;
         return key.IsRecorded && !IsLeaving
             ? progress with { Attempts = RetryRule.Next(key.Attempts), Crashes = RetryRule.Next(key.Crashes) }
-            : progress with { Pause = key.PausedUntil > now ? key.PausedUntil - now : null };
+            : progress with { Pause = pause };
     }
 
     private void BeginRound(long now)

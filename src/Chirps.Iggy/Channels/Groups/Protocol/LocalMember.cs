@@ -30,7 +30,10 @@ internal sealed class LocalMember(string channel, string group, string id)
     /// <summary>The members of the group that get no partition because there are too few.</summary>
     public string[] Idle { get; set; } = [];
 
-    /// <summary>Until it is admitted, returns whether it may join a member. One must agree that is first in the group, or owns a partition. It is <see langword="null"/> afterwards, or if it may join any.</summary>
+    /// <summary>
+    /// Returns whether it may work beside another member. That must hold for the first member of the group, or for an owner of a partition.
+    /// It is <see langword="null"/> once this one is admitted, or if it may join any.
+    /// </summary>
     public Func<string, bool>? MayJoin { get; set; }
 
     /// <summary>Whether <see cref="MayJoin"/> has refused, or has not been asked yet.</summary>
