@@ -46,6 +46,7 @@ internal sealed class CrashFilter(IServiceProvider services) : IOutgoingGrainCal
         var guard = call.Cursor?.Backlog is { } backlog && backlog.Contains(call.Item.Partition, call.Item.Offset) && (call.Item.Share is null || backlog.FollowsCrash) ? backlog : null;
         var attempt = guard is null ? default : await BeginAsync(guard, call, context.TargetId);
         var end = AttemptEnd.NotRun;
+        using var open = call.Item.Share?.Calls.Begin();
         try
         {
             await context.Invoke();

@@ -2,6 +2,7 @@ using Chirps.Channels.DeadLetters;
 using Chirps.Channels.Publishing;
 using Chirps.Channels.Retries;
 using Chirps.Channels.Stores;
+using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
@@ -81,7 +82,7 @@ internal sealed partial class DurableFailureHandler(
 
         async Task<string?> TryStoreAsync()
         {
-            var copy = await CopyAsync(options.Source.Required(), dead, call.Item.StoredAt);
+            var copy = await CopyAsync(options.Source.Required(), dead, call.Item);
             exists = copy is not null;
             return copy is { } message ? await TryWriteAsync(channel + ChirpsStreams.DeadLetterSuffix, message) : null;
         }
@@ -99,12 +100,19 @@ internal sealed partial class DurableFailureHandler(
 
     /// <summary>Reads the message again, because its dead letter keeps all headers, also those of other programs.</summary>
     /// <returns>The dead letter; <see langword="null"/> if the message no longer exists.</returns>
-    private static async Task<IggyMessage?> CopyAsync(IChannelStore store, DeadLetterHeaders headers, DateTimeOffset storedAt)
+    private static async Task<IggyMessage?> CopyAsync(IChannelStore store, DeadLetterHeaders headers, ChannelItem item)
     {
         try
         {
             using var polled = await store.FindAsync(headers.Channel, (uint)headers.Partition, Seek.Offset(headers.Offset), 1, CancellationToken.None);
-            return polled.TryGetFirst(out var message) && message.Offset == headers.Offset && IggyTime.ToInstant(message.BrokerMicroseconds) == storedAt ? headers.ToIggy(message) : null;
+            if (!polled.TryGetFirst(out var message) || message.Offset != headers.Offset || IggyTime.ToInstant(message.BrokerMicroseconds) != item.StoredAt)
+            {
+                return null;
+            }
+
+            return item.Share?.Origin is { } position && DurableCodec.TryRead(message.UserHeaders, out var header, out _)
+                ? DurableCodec.ToIggy(position.ForDeadLetter(header) with { Dead = headers }, message.Payload.ToArray())
+                : headers.ToIggy(message);
         }
         catch (StoreException exception) when (exception.IsMissing || exception.Fault == StoreFault.Damaged)
         {

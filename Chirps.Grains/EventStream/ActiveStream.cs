@@ -38,6 +38,11 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
             return Task.CompletedTask;
         }
 
+        if (message.Recipients is not null && !HasRecipient(message) && !await TryReturnAsync(message, cancellationToken))
+        {
+            return Task.CompletedTask;
+        }
+
         var head = Begin(new HeadMessage(message, reader, cancellationToken));
         await (_seats is [{ IsClient: false }] ? head.Settled : SettleAsync(head));
         if (TryEnd(head) is not { } passed)
@@ -56,6 +61,14 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
 
             return resumed;
         }
+    }
+
+    /// <summary>Makes a new dead letter of a resent one whose subscriber has gone.</summary>
+    /// <returns><see langword="false"/> if it was canceled first.</returns>
+    public Task<bool> TryReturnAsync(StreamMessage message, CancellationToken cancellationToken)
+    {
+        var cause = new Orleans.Streams.StreamEventDeliveryFailureException($"The subscriber for which the event was resent has no subscription to stream {id}.");
+        return Services.Failures.GiveUpAsync(message.Source!, attempts: 0, cause, () => cancellationToken.IsCancellationRequested);
     }
 
     /// <summary>Starts the pumps that have work, without running them on this thread.</summary>
@@ -116,6 +129,9 @@ internal sealed partial class ActiveStream(EventReader reader, StreamId id)
             seat.IsRemoved = true;
         }
     }
+
+    private bool HasRecipient(StreamMessage message) => _seats.Where(static seat => !seat.IsRemoved).Select(static seat => seat.Subscription)
+        .Any(one => message.IsFor(one.Grain) && one.Lineage.Start.FirstIndexIn(message) != EventPosition.End && !one.HasEndedAt(message));
 
     private HeadMessage Begin(HeadMessage head)
     {

@@ -120,6 +120,11 @@ internal sealed partial class Courier(ActiveStream stream, Seat seat, Subscriber
 
         if (seat.IsClient && failure is ClientNotAvailableException && !MayReturn)
         {
+            if (message.Recipients is not null && !await stream.TryReturnAsync(message, cancellationToken))
+            {
+                throw new OperationCanceledException();
+            }
+
             await Services.Calls.UnsubscribeAsync(Subscription, cancellationToken);
             LogClientGone(Services.Log, Subscription.Grain, Subscription.State.Stream);
             stream.Remove(seat);

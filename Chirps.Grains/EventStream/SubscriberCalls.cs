@@ -1,6 +1,8 @@
 using Chirps.Channels.Groups;
+using Chirps.Channels.Steering;
 using Chirps.Channels.Stores;
 using Chirps.Grains.OrleansInternals;
+using Chirps.Iggy.Backend;
 using Orleans.Streams;
 
 namespace Chirps.Grains.EventStream;
@@ -10,6 +12,7 @@ internal sealed class SubscriberCalls(DeliveryServices services)
 {
     private readonly CallLimit _grains = new(services.Options.ConcurrentCallsMax, TimeProvider.System);
     private readonly CallLimit _clients = new(services.Options.ConcurrentCallsMax, TimeProvider.System);
+    private readonly OpenCalls _open = services.Reading.CallsOf(services.Channel, DurableChannels.ProviderGroup);
 
     /// <summary>Limits the pumps that have read their message again, and so their memory.</summary>
     public CallLimit Rereads { get; } = new(services.Options.ConcurrentCallsMax, TimeProvider.System);
@@ -23,7 +26,8 @@ internal sealed class SubscriberCalls(DeliveryServices services)
         cancellationToken.ThrowIfCancellationRequested();
         if (cluster == services.Cluster)
         {
-            return services.Orleans.DeliverAsync(subscription.Reference ??= services.Orleans.ConsumerOf(subscription.Grain), subscription.State, batch, handshake).WaitAsync(cancellationToken);
+            var consumer = subscription.Reference ??= services.Orleans.ConsumerOf(subscription.Grain);
+            return _open.CountAsync(services.Orleans.DeliverAsync(consumer, subscription.State, batch, handshake)).WaitAsync(cancellationToken);
         }
 
         var delivery = new ForwardedDelivery(message.Source!.Partition, message.Offset, (DeliveryMark)batch.SequenceToken, ((EventBatch)batch).First, handshake);
@@ -47,7 +51,7 @@ internal sealed class SubscriberCalls(DeliveryServices services)
             case (ForwardedKind.Ask, _):
                 return await orleans.AskAsync(consumer, state.SubscriptionId);
             case (ForwardedKind.Deliver, ForwardedDelivery delivery):
-                return await orleans.DeliverAsync(consumer, state, await ReadAsync(delivery, cancellationToken), delivery.Handshake);
+                return await _open.CountAsync(orleans.DeliverAsync(consumer, state, await ReadAsync(delivery, cancellationToken), delivery.Handshake));
             case (ForwardedKind.Report, Exception error):
                 // Orleans calls OnSubscribed of a new activation only for a delivery, and drops an error that comes first.
                 var attaching = state.Consumer.IsClient() ? Task.CompletedTask : orleans.DeliverAsync(consumer, state, EventBatch.Empty(state.Stream, services.Serializer), null);

@@ -139,6 +139,51 @@ public class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_message_that_fails_again_after_a_move_is_a_new_letter()
+    {
+        await using var billing = Consume("billing");
+        await PublishAsync(1);
+        await WaitForAsync(1);
+        await Channels.DiscardDeadLettersAsync(Letters, _all);
+
+        await MoveAsync(ReplayStart.Beginning);
+
+        await WaitForAsync(1);
+    }
+
+    [Theory]
+    [InlineData(0, new[] { 0, 1, 2, 9 })]
+    [InlineData(1, new[] { 1, 0, 2, 9 })]
+    public async Task A_moved_group_skips_a_resent_copy_only_if_it_gets_the_original_again(int first, int[] expected)
+    {
+        await using var billing = Consume("billing");
+        await FailAsync(2);
+        await Channels.ResendAsync(Letters);
+        await PublishAsync(2);
+        await MeshFixture.Eventually("all are handled", () => _handled.Count == 3);
+        _handled.Clear();
+
+        await MoveAsync(ReplayStart.Instant((await Mesh.ReplayAsync<int>("jobs").ElementAtAsync(first)).StoredAt!.Value));
+        await PublishAsync(9);
+
+        await MeshFixture.Eventually("the last one is handled", () => _handled.Contains("billing 9"));
+        Assert.Equal(expected.Select(static job => $"billing {job}"), _handled);
+    }
+
+    [Fact]
+    public async Task A_copy_that_is_resent_after_a_move_is_handled()
+    {
+        await using var billing = Consume("billing");
+        await FailAsync(1);
+        await MoveAsync(ReplayStart.Beginning);
+
+        await Channels.ResendAsync(Letters);
+
+        await MeshFixture.Eventually("the original and the copy are handled", () => _handled.Count == 2);
+        await MeshFixture.Eventually("both count as received", () => NodeOf(_host).Metrics.ToPrometheusText().Contains("_messages_received_total{profile=\"durable\"} 2\n", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task All_nodes_are_degraded_and_stay_ready_while_dead_letters_wait()
     {
         var other = await Hosts.StartHostAsync("c");
@@ -208,6 +253,13 @@ public class DeadLetterTests : IAsyncLifetime
     }
 
     private async Task PublishAsync(int job) => await Mesh.PublishAsync("jobs", job, new SendOptions { OrderingKey = "alice" });
+
+    private async Task MoveAsync(ReplayStart position)
+    {
+        await Channels.PauseGroupAsync("jobs", "billing");
+        await Channels.MoveGroupAsync("jobs", "billing", position);
+        await Channels.ResumeGroupAsync("jobs", "billing");
+    }
 
     /// <summary>Makes dead letters of the jobs from 0 on, and then repairs the handler.</summary>
     private async Task<DeadLetterReport[]> FailAsync(int jobs)

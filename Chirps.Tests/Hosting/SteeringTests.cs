@@ -78,6 +78,38 @@ public abstract class SteeringTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_group_that_begins_in_the_future_skips_what_is_stored_until_then_unless_it_is_moved()
+    {
+        await RunAsync(0, 0, new ConsumeOptions { Start = ConsumeStart.At(DateTimeOffset.UtcNow.AddDays(1)) });
+        await PublishAsync(0, 10);
+
+        await RunAsync(0, 0);
+
+        await Channels.MoveGroupAsync("jobs", "workers", ReplayStart.Beginning);
+        await RunAsync(0, 10);
+    }
+
+    [Fact]
+    public async Task A_receipt_says_when_the_store_has_kept_an_earlier_message_with_its_id()
+    {
+        var ids = Enumerable.Range(0, 20).Select(static _ => Guid.NewGuid()).ToArray();
+        var first = await SendAllAsync(ids.Where(static (_, index) => index % 3 == 0));
+
+        var second = await SendAllAsync(ids);
+        var single = await SendAllAsync(ids[..1]);
+
+        // A real Iggy server does not tell.
+        var tells = Hosts.Postgres is not null || Hosts.Server is null;
+        Assert.All(second, static receipt => Assert.Equal(SendOutcome.Persisted, receipt.Outcome));
+        Assert.DoesNotContain(first, static receipt => receipt.IsDuplicate);
+        Assert.Equal(ids.Select((_, index) => tells && index % 3 == 0), second.Select(static receipt => receipt.IsDuplicate));
+        Assert.Equal(tells, single[0].IsDuplicate);
+
+        Task<SendReceipt[]> SendAllAsync(IEnumerable<Guid> chosen)
+            => Task.WhenAll(chosen.Select(async id => await _mesh.PublishAsync("jobs", 1, new SendOptions(MessageId: id, OrderingKey: "k"))));
+    }
+
+    [Fact]
     public async Task An_existing_group_ignores_its_start_until_it_is_removed()
     {
         await RunAsync(0, 0);

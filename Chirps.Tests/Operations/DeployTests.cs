@@ -1,10 +1,9 @@
 using Chirps.Tests.Architecture;
-using Chirps.Tests.Iggy.Backend;
 
 namespace Chirps.Tests.Operations;
 
 /// <summary>Alert rules and dashboard are valid for Prometheus and only use existing metrics.</summary>
-public sealed class DeployTests
+public sealed class DeployTests(ExportedMetrics metrics) : IClassFixture<ExportedMetrics>
 {
     [PrometheusFact]
     [Trait("Group", "processes")]
@@ -28,11 +27,9 @@ public sealed class DeployTests
     }
 
     [Fact]
-    public async Task Every_panel_and_every_alert_uses_exported_metrics()
+    public void Every_panel_and_every_alert_uses_exported_metrics()
     {
-        await using var mesh = new DurableMesh();
-        var node = await mesh.StartAsync(mesh.Options("a"));
-        var exported = MetricPage.Names(node.Metrics.ToPrometheusText());
+        var exported = MetricPage.Names(metrics.Text);
 
         Assert.True(DeployFiles.Dashboard().Count > 40);
         Assert.All(DeployFiles.Dashboard(), panel => Assert.All(DeployFiles.Metrics(panel.Expression), name => Assert.Contains(name, exported)));

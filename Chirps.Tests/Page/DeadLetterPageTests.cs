@@ -73,7 +73,7 @@ public sealed class DeadLetterPageTests(BrowserFixture browser) : IAsyncLifetime
 
     private async Task<IPage> OpenAsync(int width, params string[] orders)
     {
-        _silo = await SiloUnderTest.StartAsync("solo", _directory, $"--Chirps:Http:Token={Token}");
+        _silo = await SiloUnderTest.StartAsync("solo", _directory, $"--Chirps:Http:Token={Token}", "--Chirps:Mesh:Disk=Lasting");
         _orders = new FailedOrders(_silo);
         await _orders.FailAsync(orders);
         var page = await browser.OpenAsync(_silo.Address, width);

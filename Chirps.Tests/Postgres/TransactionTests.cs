@@ -294,6 +294,28 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_move_counts_the_repeated_messages_whose_marks_may_have_expired()
+    {
+        var usual = (await _hosts.StartHostAsync("a")).Services;
+        var (mesh, channels) = (usual.GetRequiredService<IMesh>(), usual.GetRequiredService<IDurableChannels>());
+        await Task.WhenAll(Enumerable.Range(0, 5).Select(async order => await mesh.PublishAsync("orders", order)));
+        await using var billing = mesh.Consume<int>("orders", "billing", static (_, _, _) => default);
+        await MeshFixture.Eventually("all are handled", async () => await channels.LagAsync("orders") is [{ Lag: 0 }]);
+        var preview = new GroupMoveSettings { IsPreview = true };
+
+        Assert.Equal((5ul, 0ul), await CountAsync(preview));
+        Assert.Equal((5ul, 5ul), await CountAsync(preview with { ClearHandled = true }));
+        usual.GetRequiredService<Chirps.Node.INodeContext>().Options.Backends.Postgres.KeepHandled = TimeSpan.FromSeconds(1);
+        await MeshFixture.Eventually("the marks have expired", async () => await CountAsync(preview) == (5, 5));
+
+        async Task<(ulong, ulong)> CountAsync(GroupMoveSettings settings)
+        {
+            var move = await channels.MoveGroupAsync("orders", "billing", ReplayStart.Beginning, settings);
+            return (move.Repeated, move.Unmarked);
+        }
+    }
+
+    [Fact]
     public async Task A_move_clears_the_marks_of_its_own_group_only_on_request()
     {
         var services = (await _hosts.StartHostAsync("a")).Services;

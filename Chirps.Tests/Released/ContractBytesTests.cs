@@ -77,7 +77,7 @@ public sealed class ContractBytesTests : IDisposable
         var state = new Dictionary<string, object>
         {
             ["change"] = ContractSamples.All("0.1").OfType<MemberStatusChanged>().First(),
-            ["receipts"] = new List<SendReceipt> { ContractSamples.All().OfType<SendReceipt>().First() },
+            ["receipts"] = new List<SendReceipt> { ContractSamples.All("0.1").OfType<SendReceipt>().First() },
         };
         var released = ReleasedVersion.Of("0.1").Lines("contract-bytes.txt")[^1];
 

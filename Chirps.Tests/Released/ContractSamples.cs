@@ -26,7 +26,7 @@ internal static class ContractSamples
         AccusationHelper helper = new(b, true);
         AccusationConfirmation confirmation = new(b, _at, true);
         MemberAccusation accusation = new(9, 10, a, _at, [helper], new List<AccusationConfirmation> { confirmation, confirmation }, AccusationResult.Left, _at, b);
-        SendReceipt receipt = new(SendOutcome.Queued, _id, SendFailure.Refused, 11, 12);
+        SendReceipt receipt = new(SendOutcome.Queued, _id, SendFailure.Refused, 11, 12) { IsDuplicate = version is not ("0.1" or "0.2" or "0.3" or "0.4" or "0.5" or "0.6") };
         MemberReceipt one = new(a, receipt);
         SubscriptionStatus subscription = new("topic", 1, 2, 3, 4);
         object[] later = isFirst ? [] : [MeshRequestFailure.HandlerFailed];

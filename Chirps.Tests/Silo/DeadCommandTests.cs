@@ -13,7 +13,7 @@ public sealed class DeadCommandTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        await _silo.StartAsync("--Logging:LogLevel:Default=Warning");
+        await _silo.StartAsync("--Logging:LogLevel:Default=Warning", "--Chirps:Mesh:Disk=Lasting");
         _orders = new FailedOrders(_silo.Silo);
         await _orders.FailAsync("tea", "milk\u001b[2J", "jam");
     }

@@ -2,6 +2,7 @@ using Chirps.Channels.StreamSubscriptions;
 using Chirps.Grains.EventStream;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 
 namespace Chirps.Tests.StreamProvider;
 
@@ -58,6 +59,51 @@ public sealed class PumpTests : IAsyncLifetime
         stuck.Handler = static _ => Task.CompletedTask;
         await _cluster.DrainAsync();
         await Task.WhenAll([stuck.AssertGetsAsync(1, 2, 3, 4), .. others.Select(static inbox => inbox.AssertGetsAsync(1, 2, 4, 3))]);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerGaveUp)]
+    public async Task An_event_that_is_resent_after_its_subscription_has_ended_waits_again()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 1 };
+        await _cluster.InitializeAsync();
+        var (ann, letters) = (_cluster.Auditor("ann"), $"{_cluster.Channel}.dead");
+        await ann.Subscribe(_prices);
+        await Task.WhenAll(_cluster.Ledger.Of("ann").FailAt(1), _cluster.PublishAsync(_prices, 1));
+        await _cluster.DrainAsync();
+        await ann.Unsubscribe(_prices);
+        await _cluster.DrainAsync();
+
+        Assert.Equal(1, await _cluster.Channels.ResendAsync(letters));
+        await _cluster.DrainAsync();
+
+        Assert.Contains("has no subscription", Assert.Single(await _cluster.Channels.ListDeadLettersAsync(letters).ToListAsync()).Error, StringComparison.Ordinal);
+        _cluster.Ledger.Of("ann").Handler = static _ => Task.CompletedTask;
+        await ann.Subscribe(_prices);
+        await _cluster.Channels.ResendAsync(letters);
+        await _cluster.Ledger.Of("ann").AssertGetsAsync(1);
+    }
+
+    [Fact]
+    public async Task A_pause_waits_for_the_handler_of_a_grain_that_outlasts_the_handover()
+    {
+        _cluster.Configure = static silo => silo.Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = TimeSpan.FromMinutes(5));
+        await _cluster.InitializeAsync();
+        await _cluster.Auditor("ann").Subscribe(_prices);
+        var (begun, release) = (new TaskCompletionSource(), new TaskCompletionSource());
+        _cluster.Ledger.Of("ann").Handler = _ =>
+        {
+            begun.TrySetResult();
+            return release.Task;
+        };
+        await Task.WhenAll(_cluster.PublishAsync(_prices, 1), begun.Task.WaitAsync(MeshFixture.WaitTimeout));
+
+        var isPaused = await _cluster.Channels.PauseGroupAsync(_cluster.Channel, "orleans");
+        release.SetResult();
+
+        Assert.False(isPaused);
+        Assert.True(await _cluster.Channels.PauseGroupAsync(_cluster.Channel, "orleans"));
+        Assert.Equal([1], _cluster.Ledger.Of("ann").Items);
     }
 
     [Fact]

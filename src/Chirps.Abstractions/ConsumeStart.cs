@@ -12,6 +12,6 @@ public readonly record struct ConsumeStart
     /// <summary>The time; <see langword="null"/> for <see cref="Oldest"/>, and the maximum for <see cref="End"/>.</summary>
     public DateTimeOffset? Time { get; private init; }
 
-    /// <summary>Begins with the first message that was stored at or after a time, by the store's clock. A future time means <see cref="End"/>.</summary>
+    /// <summary>Begins with the first message that was stored at or after a time, by the store's clock. The time may be in the future.</summary>
     public static ConsumeStart At(DateTimeOffset time) => new() { Time = time };
 }

@@ -102,6 +102,10 @@ public sealed record SendReceipt(
     [property: Id(3)] ulong? Offset = null,
     [property: Id(4)] int? Partition = null)
 {
+    /// <summary>Whether the store already had a message with the id that the sender has set, and kept that one instead. An Iggy server does not tell.</summary>
+    [Id(5), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsDuplicate { get; init; }
+
     /// <summary>Whether the message has reached all that its profile promises: it was delivered, sent, persisted or queued.</summary>
     [JsonIgnore]
     public bool IsAccepted => Outcome is SendOutcome.Delivered or SendOutcome.Sent or SendOutcome.Persisted or SendOutcome.Queued;

@@ -103,6 +103,9 @@ public enum FailureReason : byte
 /// <param name="Partition">The partition in which the message is stored.</param>
 public readonly record struct SendResult(Outcome Outcome, Guid MessageId, FailureReason Reason = FailureReason.None, ulong? Offset = null, int? Partition = null)
 {
+    /// <summary>Whether the store already had a message with the id that the sender has set, and kept that one instead. An Iggy server does not tell.</summary>
+    public bool IsDuplicate { get; init; }
+
     internal static SendResult Rejected(FailureReason reason, Guid id = default) => new(Outcome.Rejected, id, reason);
 
     internal static SendResult Dropped(FailureReason reason, Guid id = default) => new(Outcome.Dropped, id, reason);

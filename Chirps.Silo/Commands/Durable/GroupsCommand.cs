@@ -62,7 +62,10 @@ internal sealed class GroupsCommand
             var plan = $"Moving {Name(call)} to {place} {Effect(preview)}.";
             if (preview is { HasHandledMarks: true, Repeated: > 0 } && !call.Get(clear))
             {
-                call.Error.Warn("handlers that call TryMarkHandledAsync skip the repeated messages, unless you add --clear-handled");
+                call.Error.Warn(preview.Unmarked == 0
+                    ? "handlers that call TryMarkHandledAsync skip the repeated messages, unless you add --clear-handled"
+                    : $"the marks of up to {DisplayFormat.Count(preview.Unmarked, "repeated message")} have expired, so handlers that call TryMarkHandledAsync do their work again. "
+                        + "They skip any others, unless you add --clear-handled");
             }
 
             if (call.Get(dryRun))

@@ -26,6 +26,7 @@ internal static class Outcomes
     {
         (SendOutcome.Delivered, _) => "queued for a subscriber on the member",
         (SendOutcome.Sent, _) => "handed to the transport; its arrival is not confirmed",
+        (SendOutcome.Persisted, _) when receipt.IsDuplicate => "the server already had a message with this id, and kept that one",
         (SendOutcome.Persisted, _) => "stored by the server",
         (SendOutcome.Queued, _) => "saved on the node's disk until the server accepts it",
         (_, SendFailure.UnknownNode) => "no member has this name; see: chirps members",

@@ -141,7 +141,7 @@ public sealed class IggyBackendTests : IAsyncLifetime
         var again = await nodes[0].BroadcastAsync("x"u8.ToArray(), Profile.Durable, "t", settings);
         await nodes[0].BroadcastAsync("last"u8.ToArray(), Profile.Durable, "t");
 
-        Assert.Equal(first.Stored, again.Stored);
+        Assert.Equal(first.Stored!.Value with { IsDuplicate = true }, again.Stored);
         Assert.Equal(["x", "last"], await DurableMesh.TakeAsync(subscription, 2));
     }
 

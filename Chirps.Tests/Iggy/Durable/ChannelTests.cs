@@ -243,6 +243,7 @@ public sealed class ChannelTests : IAsyncLifetime
 
         Assert.Equal(0ul, (await first).Offset);
         Assert.Equal([1ul, 2, 1, 3, 4], receipts.Select(receipt => receipt.Offset!.Value));
+        Assert.Equal([false, false, true, false, false], receipts.Select(receipt => receipt.IsDuplicate));
     }
 
     [EmbeddedFact]

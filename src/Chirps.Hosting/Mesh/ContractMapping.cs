@@ -56,7 +56,10 @@ internal static class ContractMapping
         result.MessageId,
         result.Reason.ToFailure(),
         result.Offset,
-        result.Partition);
+        result.Partition)
+    {
+        IsDuplicate = result.IsDuplicate,
+    };
 
     public static SendFailure ToFailure(this FailureReason reason) => (SendFailure)reason;
 
@@ -182,7 +185,8 @@ internal static class ContractMapping
         Headers = message.Headers.ToHeaders(),
     };
 
-    public static SendReceipt ToReceipt(this ChannelReceipt receipt) => new((SendOutcome)receipt.Outcome, receipt.MessageId, receipt.Reason.ToFailure(), receipt.Offset, receipt.Partition);
+    public static SendReceipt ToReceipt(this ChannelReceipt receipt)
+        => new((SendOutcome)receipt.Outcome, receipt.MessageId, receipt.Reason.ToFailure(), receipt.Offset, receipt.Partition) { IsDuplicate = receipt.IsDuplicate };
 
     public static OutboxEvent ToEvent(this OutboxChange change) => new(
         (OutboxEventKind)change.Kind,

@@ -93,7 +93,7 @@ internal sealed class MeshMetrics : IDisposable
         Table = new MetricTable(_meter);
         Table.Gauge("chirps.node.info", "1", "Always 1; the labels identify the node.", MetricLabels.Of("cluster", cluster).By(MetricLabels.Of("node", node)), _ => 1);
         _sent = Table.Counter("chirps.messages.sent", "{message}", "Messages handed to a backend, by profile.", _profiles);
-        _received = Table.Counter("chirps.messages.received", "{message}", "Messages put into a subscriber's queue, by profile.", _profiles);
+        _received = Table.Counter("chirps.messages.received", "{message}", "Messages put into a subscriber's queue or handled by a group, by profile.", _profiles);
         _bytesSent = Table.Counter("chirps.payload.sent", "By", "Payload bytes handed to a backend, by profile.", _profiles);
         _bytesReceived = Table.Counter("chirps.payload.received", "By", "Payload bytes put into a subscriber's queue, by profile.", _profiles);
         _drops = Table.Counter("chirps.message.drops", "{message}", "Messages and datagrams lost on this node, by reason.", MetricLabels.Of<LossReason>("reason"));

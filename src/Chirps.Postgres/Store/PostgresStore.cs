@@ -2,7 +2,6 @@ using System.Text;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol.Messages;
-using Chirps.Iggy.Protocol.Records;
 using Npgsql;
 
 namespace Chirps.Postgres;
@@ -48,11 +47,11 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
         var columns = MessageColumns.OfFirst(messages.Span, transfer.BytesMax);
         transfer.Bytes = columns.Bytes;
         var (ids, origins, headers, payloads) = columns;
-        var append = Write("select chirps.append($1, $2, $3, $4, $5, $6, $7)", channel, (int)partition, ids, origins, headers, payloads) with { Transfer = transfer };
+        var append = Write(AppendRow.SqlFor(wait), channel, (int)partition, ids, origins, headers, payloads) with { Transfer = transfer };
         await LetPendingGoFirstAsync(channel, limit, cancellationToken).ConfigureAwait(false);
         var offsets = await Database.RunAsync(append, Rows.ValueAsync<long[]>, limit, cancellationToken).ConfigureAwait(false);
         Changed(new PartitionName(channel, partition), wait.IsQuiet);
-        return new Appended(ids.Length, new SendPlace(partition, (ulong)offsets[0]) { Offsets = offsets.Length > 1 ? Array.ConvertAll(offsets, static offset => (ulong)offset) : null });
+        return new Appended(ids.Length, AppendRow.PlaceOf(partition, offsets, wait));
     }
 
     public Task ImportAsync(string channel, uint partition, ulong start, IReadOnlyList<StoredMessage> messages, CancellationToken cancellationToken)

@@ -245,10 +245,10 @@ internal sealed partial class PartitionLog
             }
         }
 
-        // For duplicates, the result contains the offsets at which they were stored before. The sender sees no difference.
+        // For duplicates, the result contains the offsets at which they were stored before.
         request.Messages = request.Messages[..kept];
         request.Count = (int)(next - _next.NextOffset);
-        request.Result = new AppendResult(first ?? offset, offset, request.Count, offsets);
+        request.Result = new AppendResult(first ?? offset, offset, request.Count, offsets) { FormerEnd = request.Count < index ? _next.NextOffset : null };
     }
 
     /// <summary>Generates an id for a message without one.</summary>

@@ -33,7 +33,9 @@ internal sealed partial class CommandHandler
 
         if (request.Client.WantsPlaces)
         {
-            SendPlace.Write(request.Reply, send.Stream, send.Topic.Id, new SendPlace(send.Partition.Id, result.FirstOffset) { Offsets = request.Client.WantsEachPlace ? result.Offsets : null });
+            var place = new SendPlace(send.Partition.Id, result.FirstOffset);
+            var forChirps = place with { Offsets = result.Offsets, FormerEnd = result.FormerEnd };
+            SendPlace.Write(request.Reply, send.Stream, send.Topic.Id, request.Client.WantsEachPlace ? forChirps : place);
         }
 
         return IggyStatus.Ok;

@@ -10,6 +10,9 @@ public readonly record struct SendPlace(uint Partition, ulong Offset)
     /// <summary>The offset of each message if they are not consecutive because some were already stored; otherwise <see langword="null"/>.</summary>
     public IReadOnlyList<ulong>? Offsets { get; init; }
 
+    /// <summary>The end of the partition before the send, which tells new messages from duplicates; <see langword="null"/> if the store has not reported it.</summary>
+    internal ulong? FormerEnd { get; init; }
+
     /// <summary>Returns the offset of a message by its index in the send.</summary>
     public ulong OffsetOf(int index) => Offsets is { } each ? each[index] : Offset + (ulong)index;
 
@@ -27,6 +30,12 @@ public readonly record struct SendPlace(uint Partition, ulong Offset)
             buffer.WriteUInt32(topic);
             buffer.WriteUInt32(place.Partition);
             buffer.WriteUInt64(place.OffsetOf(index));
+        }
+
+        // An addition of the embedded server, which older clients of Chirps ignore.
+        if (place.FormerEnd is { } end)
+        {
+            buffer.WriteUInt64(end);
         }
     }
 
@@ -55,7 +64,7 @@ public readonly record struct SendPlace(uint Partition, ulong Offset)
 
         if (count == 1)
         {
-            place = first;
+            place = first with { FormerEnd = ReadFormerEnd(reader) };
             return true;
         }
 
@@ -66,9 +75,11 @@ public readonly record struct SendPlace(uint Partition, ulong Offset)
             offsets[index] = next.Offset;
         }
 
-        place = first with { Offsets = offsets };
+        place = first with { Offsets = offsets, FormerEnd = ReadFormerEnd(reader) };
         return true;
     }
+
+    private static ulong? ReadFormerEnd(WireReader reader) => reader.TryReadUInt64(out var end) && reader.IsEmpty ? end : null;
 
     private static bool TryReadEntry(ref WireReader reader, out SendPlace place)
     {

@@ -88,6 +88,8 @@ internal sealed class ChannelBackend(
 
     internal IggyOptions Options => node.Options.Backends.Iggy;
 
+    internal TimeSpan KeepHandled => node.Options.Backends.Postgres.KeepHandled;
+
     internal int PayloadBytesMax => node.Options.Limits.PayloadBytesMax(Profile.Durable);
 
     internal MemberId Self => node.Self;

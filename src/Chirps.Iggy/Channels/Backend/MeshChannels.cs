@@ -55,7 +55,7 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
     public async ValueTask<ChannelReceipt> PublishAsync(string channel, ReadOnlyMemory<byte> payload, PublishSettings settings, CancellationToken cancellationToken)
     {
         var result = await SendAsync(channel, payload, settings, cancellationToken).ConfigureAwait(false);
-        return new ChannelReceipt(result.Outcome, result.MessageId, result.Reason, result.Partition, result.Offset);
+        return new ChannelReceipt(result.Outcome, result.MessageId, result.Reason, result.Partition, result.Offset) { IsDuplicate = result.IsDuplicate };
     }
 
     /// <summary>Publishes like <see cref="PublishAsync"/>, without allocating the state of an async method.</summary>

@@ -1,6 +1,7 @@
 using Chirps.Channels.Groups;
 using Chirps.Channels.Groups.Core;
 using Chirps.Channels.Reading;
+using Chirps.Channels.Steering;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
 
@@ -28,6 +29,8 @@ internal sealed class SharedPartition(ReadServices services, PartitionClaim clai
 
     /// <summary>The offset to start reading at.</summary>
     public ulong Start { get; private set; }
+
+    public OpenCalls Calls => field ??= Services.CallsOf(Claim.State.Channel, Claim.State.Group);
 
     /// <summary>Whether a delivery that was started may continue.</summary>
     public bool IsOwned => !_isReleased && Claim.IsFresh;

@@ -36,7 +36,7 @@ internal sealed partial class GroupConsumer
             }
             else if (ending.Failure is { } failure and not StoppedHandlerException)
             {
-                ending = await FailAsync(attempt, failure).ConfigureAwait(false);
+                ending = await FailAsync(attempt, partition, failure).ConfigureAwait(false);
             }
         }
         catch (Exception exception)
@@ -44,6 +44,11 @@ internal sealed partial class GroupConsumer
             // An attempt that never ends would hold up its key and the handover.
             ChannelReader.LogBroken(_services.Log, exception);
             ending = new Ending { RetryAfter = TimeSpan.FromMilliseconds(ConsumerCore.WatchMilliseconds) };
+        }
+
+        if (ending.IsHandled)
+        {
+            _node.Subscribers.CountStored(attempt.Message.Payload.Length);
         }
 
         End(attempt, partition, ending);
@@ -61,7 +66,7 @@ internal sealed partial class GroupConsumer
             }
 
             attempt.TimesOutAt = _settings.Timeout is { Ticks: >= 0 } timeout ? _services.Now + (long)timeout.TotalMilliseconds : long.MaxValue;
-            var ending = await HandleAsync(attempt, handler).ConfigureAwait(false);
+            var ending = await HandleAsync(attempt, partition, handler).ConfigureAwait(false);
             (attempt.TimesOutAt, attempt.HasReturned) = (long.MaxValue, true);
             if (attempt.IsLastChance)
             {
@@ -92,12 +97,14 @@ internal sealed partial class GroupConsumer
         }
     }
 
-    private async ValueTask<Ending> HandleAsync(Attempt attempt, IPartitionHandler? handler)
+    private async ValueTask<Ending> HandleAsync(Attempt attempt, PartitionConsumer partition, IPartitionHandler? handler)
     {
-        var header = attempt.Message.Header;
-        if (header?.Group is { } only && only != _settings.Group)
+        var message = attempt.Message;
+        var header = message.Header;
+        var isForOtherGroup = header?.Group is { } only && only != _settings.Group;
+        if (isForOtherGroup || partition.Origin?.Skips(header, message.Partition, message.Offset, message.StoredAt) == true)
         {
-            return default; // a dead letter that was resent to another group
+            return default;
         }
 
         using var span = MeshTracing.StartHandling(_node.Self.ToString(), _settings.Channel, header?.Trace ?? default);
@@ -122,7 +129,7 @@ internal sealed partial class GroupConsumer
         }
     }
 
-    private async Task<Ending> FailAsync(Attempt attempt, Exception failure)
+    private async Task<Ending> FailAsync(Attempt attempt, PartitionConsumer partition, Exception failure)
     {
         _node.CountHandlerFailure(failure is UnreadableMessageException ? HandlerFailure.Unreadable : HandlerFailure.Threw);
         var (choice, isStopping) = (_settings.Retry.ChoiceFor(failure), _settings.IsStopping());
@@ -139,7 +146,7 @@ internal sealed partial class GroupConsumer
 
         if (verdict.Kind == VerdictKind.GiveUp)
         {
-            return await GiveUpAsync(attempt, failure).ConfigureAwait(false) ? default : Ending.Repeated;
+            return await GiveUpAsync(attempt, partition, failure).ConfigureAwait(false) ? default : Ending.Repeated;
         }
 
         _failures.Retry(attempt.Message, attempt.Key.Attempts, verdict.Pause, FailureReports.CauseOf(failure));
@@ -148,9 +155,9 @@ internal sealed partial class GroupConsumer
 
     /// <summary>Stores a message as a dead letter.</summary>
     /// <returns>Whether the message is processed.</returns>
-    private async Task<bool> GiveUpAsync(Attempt attempt, Exception failure)
+    private async Task<bool> GiveUpAsync(Attempt attempt, PartitionConsumer partition, Exception failure)
     {
-        if (!await _failures.GiveUpAsync(attempt.Message, attempt.Key.Attempts, failure, () => attempt.Partition.IsRevoked).ConfigureAwait(false))
+        if (!await _failures.GiveUpAsync(attempt.Message, attempt.Key.Attempts, failure, () => attempt.Partition.IsRevoked, partition.Origin).ConfigureAwait(false))
         {
             return false;
         }

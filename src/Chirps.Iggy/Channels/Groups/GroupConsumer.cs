@@ -39,13 +39,14 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
 
         // The end is that of this moment: the store is asked later, and what is published until then must not be skipped.
         var now = _services.Time.GetUtcNow();
+        var beginsNow = settings.Start == DateTimeOffset.MaxValue;
         _older.Member = _member = new GroupMember(_services, settings.Channel, settings.Group, _older.ExistAsync, ConsumeAsync)
         {
             OnIdle = (idle, partitions) => LogIdle(log, idle, settings.Group, settings.Channel, partitions),
             OnKeptOut = settings.OnKeptOut,
             OldestRunning = OldestRunning,
-            BeginsAt = settings.Start > now ? now : settings.Start,
-            BeginsNow = settings.Start > now,
+            BeginsAt = beginsNow ? now : settings.Start,
+            BeginsNow = beginsNow,
         };
         _member.Start();
     }

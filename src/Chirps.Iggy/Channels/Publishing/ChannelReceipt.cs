@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Chirps.Node;
 
 namespace Chirps.Iggy.Durable;
@@ -8,4 +9,9 @@ namespace Chirps.Iggy.Durable;
 /// <param name="Reason">The reason if the message was not stored.</param>
 /// <param name="Partition">The partition that stores the message.</param>
 /// <param name="Offset">The offset in that partition, if the server reports it.</param>
-public readonly record struct ChannelReceipt(Outcome Outcome, Guid MessageId, FailureReason Reason = FailureReason.None, int? Partition = null, ulong? Offset = null);
+public readonly record struct ChannelReceipt(Outcome Outcome, Guid MessageId, FailureReason Reason = FailureReason.None, int? Partition = null, ulong? Offset = null)
+{
+    /// <inheritdoc cref="SendResult.IsDuplicate"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsDuplicate { get; init; }
+}

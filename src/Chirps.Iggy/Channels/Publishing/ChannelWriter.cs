@@ -10,6 +10,9 @@ namespace Chirps.Channels.Publishing;
 /// </summary>
 internal sealed class ChannelWriter(IStoreSource source, AppendWait wait = default)
 {
+    /// <summary>This writer with <see cref="AppendWait.FindsDuplicates"/>.</summary>
+    public ChannelWriter FindingDuplicates => field ??= new ChannelWriter(source, wait with { FindsDuplicates = true });
+
     /// <summary>Appends messages in order to a fixed partition. Does not throw.</summary>
     public ValueTask<WriteResult> WriteAsync(string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, CancellationToken cancellationToken = default)
         => WriteAsync(channel, partition, messages, chosenAmong: 0, cancellationToken);

@@ -41,6 +41,6 @@ internal sealed class OutgoingMessage(string channel, in DurableHeader header, R
     public Outcome Outcome => _result.Task.Result.Outcome;
 
     /// <summary>Sets the result. Later calls have no effect.</summary>
-    public void Complete(Outcome outcome, FailureReason reason = FailureReason.None, uint? partition = null, ulong? offset = null)
-        => _result.TrySetResult(new SendResult(outcome, Id, reason, offset, (int?)partition));
+    public void Complete(Outcome outcome, FailureReason reason = FailureReason.None, uint? partition = null, ulong? offset = null, bool isDuplicate = false)
+        => _result.TrySetResult(new SendResult(outcome, Id, reason, offset, (int?)partition) { IsDuplicate = isDuplicate });
 }

@@ -290,7 +290,8 @@ internal sealed class PublishBatcher(IStoreSource source, ChannelWriter writer, 
                 encoded[index] = batch[index].Encoded;
             }
 
-            var result = await writer.WriteAsync(channel, partition, encoded.AsMemory(0, batch.Count), queue.ChosenAmong).ConfigureAwait(false);
+            var chosen = batch.Exists(static message => message.HasChosenId) ? writer.FindingDuplicates : writer;
+            var result = await chosen.WriteAsync(channel, partition, encoded.AsMemory(0, batch.Count), queue.ChosenAmong).ConfigureAwait(false);
             foreach (var part in result.Parts)
             {
                 var messages = part.Count == batch.Count ? batch : batch[part.Start..(part.Start + part.Count)];
@@ -334,9 +335,16 @@ internal sealed class PublishBatcher(IStoreSource source, ChannelWriter writer, 
             // Some stores report the offset of the first message only. If one of the messages may have been stored before, the offsets of the others cannot be derived from it.
             _ => part.IsExact || messages.Count == 1 || !messages.Exists(static message => message.HasChosenId),
         };
+        var nextNew = hasOffsets ? part.Place!.Value.FormerEnd : null;
         for (var index = 0; index < messages.Count; index++)
         {
-            messages[index].Complete(Outcome.Persisted, partition: partition, offset: hasOffsets ? part.Place!.Value.OffsetOf(index) : null);
+            var message = messages[index];
+            ulong? offset = hasOffsets ? part.Place!.Value.OffsetOf(index) : null;
+            var wasStored = nextNew is not null && offset != nextNew;
+            nextNew += wasStored ? 0ul : 1ul;
+
+            // After an uncertain send, the store may have recognized this node's own repetition.
+            message.Complete(Outcome.Persisted, partition: partition, offset: offset, isDuplicate: wasStored && message.UncertainSends == 1);
         }
     }
 

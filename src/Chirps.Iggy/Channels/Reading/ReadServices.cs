@@ -48,6 +48,9 @@ internal sealed class ReadServices
     /// <summary>The set of running members of groups.</summary>
     public ConcurrentDictionary<GroupMember, bool> Members { get; } = new();
 
+    /// <summary>The calls of the groups that deliver to grains.</summary>
+    public ConcurrentDictionary<(string Channel, string Group), OpenCalls> Calls { get; } = new();
+
     /// <summary>Returns the backend of the node, if there is one.</summary>
     public Func<ChannelBackend?> Backend { get; init; } = static () => null;
 
@@ -84,6 +87,8 @@ internal sealed class ReadServices
     public Task GuardAsync(string name, Func<Task> loop, CancellationToken stopping) => LoopGuard.RunAsync(name, _ => loop(), Log, TimeProvider.System, stopping);
 
     public IEnumerable<GroupMember> MembersOf(string channel) => Members.Keys.Where(member => member.Channel == channel);
+
+    public OpenCalls CallsOf(string channel, string group) => Calls.GetOrAdd((channel, group), static _ => new OpenCalls());
 
     /// <summary>Adds a member to the session of this process.</summary>
     public GroupSession Join(LocalMember member)

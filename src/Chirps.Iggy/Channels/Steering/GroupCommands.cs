@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Chirps.Channels.Backend;
 using Chirps.Channels.Groups;
 using Chirps.Channels.Groups.Protocol;
@@ -11,6 +12,8 @@ namespace Chirps.Channels.Steering;
 /// <summary>An operator's commands for one group, as <see cref="IDurableChannels"/> describes them. They throw <see cref="StoreException"/> if the store fails.</summary>
 internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStore store, string channel, string group)
 {
+    private static readonly TimeSpan _handlersTimeout = TimeSpan.FromSeconds(20);
+
     private SteeringLog Steering => backend.Reading.Steering;
 
     public async Task<bool> PauseAsync(CancellationToken cancellationToken)
@@ -62,7 +65,7 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
         if (settings.IsPreview)
         {
             var position = await GroupPosition.ResolveAsync(store, channel, time, cancellationToken).ConfigureAwait(false);
-            return await CountAsync(position, cancellationToken).ConfigureAwait(false);
+            return await CountAsync(position, settings, cancellationToken).ConfigureAwait(false);
         }
 
         if (!(await FindAsync(cancellationToken).ConfigureAwait(false)).Paused && await FindRunningAsync(cancellationToken).ConfigureAwait(false) is { } node)
@@ -105,13 +108,17 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
     }
 
     private async Task<bool> HandlersEndAsync(GroupHold hold, CancellationToken cancellationToken)
-        => await hold.WaitAsync(cancellationToken).ConfigureAwait(false) && !await backend.Inquiry.HasRunningAsync(channel, group, cancellationToken).ConfigureAwait(false);
+    {
+        var start = Stopwatch.GetTimestamp();
+        return await hold.WaitAsync(cancellationToken).ConfigureAwait(false)
+            && await backend.Inquiry.EndsAsync(channel, group, _handlersTimeout - Stopwatch.GetElapsedTime(start), cancellationToken).ConfigureAwait(false);
+    }
 
     private async Task<GroupMove> MoveHeldAsync(GroupHold hold, DateTimeOffset? time, GroupMoveSettings settings, CancellationToken cancellationToken)
     {
         var before = await FindAsync(cancellationToken).ConfigureAwait(false);
         var position = await GroupPosition.ResolveAsync(store, channel, time, cancellationToken).ConfigureAwait(false);
-        var move = await CountAsync(position, cancellationToken).ConfigureAwait(false);
+        var move = await CountAsync(position, settings, cancellationToken).ConfigureAwait(false);
 
         // The progress in the group log would win over an earlier position. From here on, a caller that gives up must not leave the move half done.
         if (position.Partitions.Length != hold.Claims.Count || (await Task.WhenAll(hold.Claims.Select(static claim => claim.ClearAsync())).ConfigureAwait(false)).Contains(false))
@@ -138,12 +145,13 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
         return hold.Claims.All(static claim => claim.IsFresh) ? move : throw Interrupted(null);
     }
 
-    private async Task<GroupMove> CountAsync(GroupPosition target, CancellationToken cancellationToken)
+    private async Task<GroupMove> CountAsync(GroupPosition target, GroupMoveSettings settings, CancellationToken cancellationToken)
     {
         var current = (await FindAsync(cancellationToken).ConfigureAwait(false)).Position;
         var oldest = await GroupPosition.ResolveAsync(store, channel, time: null, cancellationToken).ConfigureAwait(false);
         var log = await GroupProbe.ReadAsync(store, cancellationToken).ConfigureAwait(false);
-        var (repeated, skipped, isExact) = (0ul, 0ul, true);
+        var marked = await FindMarkedAsync(settings, cancellationToken).ConfigureAwait(false);
+        var (repeated, skipped, unmarked, isExact) = (0ul, 0ul, 0ul, true);
         foreach (var (partition, (from, end, _)) in target.Partitions.Index())
         {
             var progress = await GroupProgress.LoadAsync(store, channel, group, (uint)partition, log.ClaimOf(channel, group, partition)?.Progress, current, cancellationToken).ConfigureAwait(false);
@@ -151,10 +159,19 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
             var started = Math.Max(done, progress.Further?.Next ?? 0);
             repeated += started - Math.Min(started, from);
             skipped += from - Math.Min(from, done);
+            var unmarkedEnd = Math.Min(started, marked?.Partitions.ElementAtOrDefault(partition).From ?? 0);
+            unmarked += unmarkedEnd - Math.Min(unmarkedEnd, from);
             isExact &= started == done;
         }
 
-        return new GroupMove(repeated, skipped, isExact, HasHandledMarks: store is IMarkingStore);
+        return new GroupMove(repeated, skipped, isExact, HasHandledMarks: store is IMarkingStore) { Unmarked = unmarked };
+    }
+
+    /// <summary>Returns the first messages whose marks cannot have expired, because a mark is younger than its message; <see langword="null"/> if the store has no marks.</summary>
+    private async Task<GroupPosition?> FindMarkedAsync(GroupMoveSettings settings, CancellationToken cancellationToken)
+    {
+        var since = settings.ClearHandled ? DateTimeOffset.MaxValue : backend.Reading.Time.GetUtcNow() - backend.KeepHandled;
+        return store is IMarkingStore ? await GroupPosition.ResolveAsync(store, channel, since, cancellationToken).ConfigureAwait(false) : null;
     }
 
     /// <returns>The number of partitions.</returns>

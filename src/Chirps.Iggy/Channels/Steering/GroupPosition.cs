@@ -1,7 +1,10 @@
+using System.IO.Hashing;
+using System.Text;
 using System.Text.Json.Serialization;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
+using Chirps.Iggy.Protocol;
 
 namespace Chirps.Channels.Steering;
 
@@ -15,6 +18,9 @@ namespace Chirps.Channels.Steering;
 /// <param name="Partitions">The position in each partition.</param>
 internal sealed record GroupPosition(string Id, ulong Created, PartitionPosition[] Partitions)
 {
+    /// <summary>The start of a new group, if it was in the future. Earlier messages are skipped.</summary>
+    public DateTimeOffset? NotBefore { get; init; }
+
     [JsonIgnore]
     public string Reader => DurableChannels.MovedPrefix + Id;
 
@@ -49,6 +55,29 @@ internal sealed record GroupPosition(string Id, ulong Created, PartitionPosition
             && (await store.MarkAtAsync(channel, partition, end - 1, cancellationToken).ConfigureAwait(false))?.StoredAt == storedAt;
         return applies ? await store.LoadProgressAsync(channel, partition, Reader, cancellationToken).ConfigureAwait(false) ?? from : null;
     }
+
+    /// <summary>Whether the group skips a message: one before its start, or a resent copy that is older than the move and whose original it gets again.</summary>
+    public bool Skips(DurableHeader? header, int partition, ulong offset, DateTimeOffset storedAt)
+    {
+        if (storedAt < NotBefore)
+        {
+            return true;
+        }
+
+        if (header?.Original is not { } original)
+        {
+            return false;
+        }
+
+        // The time tells a message from one with the same offset after the channel was emptied.
+        var own = Partitions.ElementAtOrDefault(partition);
+        var isOlder = offset < own.End && IggyTime.ToMicroseconds(storedAt) <= own.StoredAt;
+        var (from, end, _) = Partitions.ElementAtOrDefault(original.Partition);
+        return isOlder && original.Offset >= from && original.Offset < end;
+    }
+
+    /// <summary>Returns the header for a dead letter. Its message may have failed before the move too, and the store would drop a second letter with that id.</summary>
+    public DurableHeader ForDeadLetter(DurableHeader header) => header.StoredAs(new Guid(XxHash128.Hash(Encoding.UTF8.GetBytes($"{header.StoredId} {Id}"))));
 
     /// <summary>Stores the position as the offsets of the group, which the lag, copies and older versions use.</summary>
     public async Task StoreOffsetsAsync(IChannelStore store, string channel, string group, CancellationToken cancellationToken)

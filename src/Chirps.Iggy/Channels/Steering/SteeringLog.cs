@@ -99,6 +99,11 @@ internal sealed class SteeringLog(ReadServices services)
         }
 
         var position = await GroupPosition.ResolveAsync(store, channel, time, cancellationToken).ConfigureAwait(false);
+        if (time > services.Time.GetUtcNow())
+        {
+            position = position with { NotBefore = time };
+        }
+
         await ChangeAsync(store, channel, group, record => record with { Position = record.Position ?? position }, cancellationToken).ConfigureAwait(false);
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Chirps.Channels.Groups;
@@ -20,6 +21,7 @@ internal sealed class WorkInquiry(INodeContext node, ReadServices reading)
     private const long LogMilliseconds = 500;
 
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _callsPause = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
     private (Task<GroupState>? State, long At) _log;
@@ -35,10 +37,20 @@ internal sealed class WorkInquiry(INodeContext node, ReadServices reading)
         bool MayPublish(MemberId member) => node.ClusterState.Of(member) is not { } state || MemberVersion.IsAtMost05(state) || state.Find(SharedSettings.Durable) is not null;
     }
 
-    /// <summary>Returns whether a member reports a running handler of a group. One that ignores its token keeps running after its partition was released.</summary>
-    public async Task<bool> HasRunningAsync(string channel, string group, CancellationToken cancellationToken)
-        => (await AskAllAsync(channel, _timeout, cancellationToken).ConfigureAwait(false)).SelectMany(static one => one.Work?.Owned ?? [])
-            .Any(one => one.Group == group && one.Running is not null);
+    /// <summary>Waits for the open calls of a group's members. A handler that ignores its token keeps running after its partition was released, and is not waited for.</summary>
+    /// <returns>Whether no member that answers has such a call or handler.</returns>
+    public async Task<bool> EndsAsync(string channel, string group, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        for (var start = Stopwatch.GetTimestamp(); ; await Task.Delay(_callsPause, cancellationToken).ConfigureAwait(false))
+        {
+            var answers = (await AskAllAsync(channel, _timeout, cancellationToken).ConfigureAwait(false)).Select(static one => one.Work).OfType<NodeWork>().ToArray();
+            var isCalling = answers.Any(work => work.Calling?.Contains(group) == true);
+            if (!isCalling || Stopwatch.GetElapsedTime(start) >= timeout)
+            {
+                return !isCalling && !answers.SelectMany(static work => work.Owned).Any(one => one.Group == group && one.Running is not null);
+            }
+        }
+    }
 
     /// <summary>Adds the pause, the owners and their running messages to the lag of a group.</summary>
     /// <exception cref="StoreException">The store failed.</exception>
@@ -129,12 +141,19 @@ internal sealed class WorkInquiry(INodeContext node, ReadServices reading)
         return true;
     }
 
-    private NodeWork WorkOn(string channel) => new(reading.Backend()?.Status.Outbox.Messages ?? 0, [.. reading.MembersOf(channel).SelectMany(static member => member.Describe())]);
+    private NodeWork WorkOn(string channel) => new(reading.Backend()?.Status.Outbox.Messages ?? 0, [.. reading.MembersOf(channel).SelectMany(static member => member.Describe())])
+    {
+        Calling = [.. reading.Calls.Where(one => one.Key.Channel == channel && one.Value.Any).Select(static one => one.Key.Group)],
+    };
 }
 
 /// <param name="Outbox">The number of messages in the node's outbox, for all channels.</param>
 /// <param name="Owned">The partitions of the channel that it owns.</param>
-internal sealed record NodeWork(int Outbox, OwnedWork[] Owned);
+internal sealed record NodeWork(int Outbox, OwnedWork[] Owned)
+{
+    /// <summary>The groups with <see cref="OpenCalls"/>; <see langword="null"/> from 0.6.0.</summary>
+    public string[]? Calling { get; init; }
+}
 
 /// <summary>A partition that a node owns for a group, with the message that has run for the longest time.</summary>
 internal sealed record OwnedWork(string Group, int Partition, RunningMessage? Running);

@@ -15,4 +15,7 @@ internal readonly record struct AppendWait(TimeSpan? Timeout = null, bool Awaits
 {
     /// <summary>Whether the readers of other processes may get the messages a second later. That saves each of them a request in some stores.</summary>
     public bool IsQuiet { get; init; }
+
+    /// <summary>Whether the caller wants to know which messages the store already had. That costs time in some stores.</summary>
+    public bool FindsDuplicates { get; init; }
 }
