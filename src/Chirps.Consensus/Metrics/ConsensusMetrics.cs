@@ -1,3 +1,4 @@
+using Chirps.Consensus.Schedules;
 using Chirps.Node.Metrics;
 
 namespace Chirps.Consensus;
@@ -29,6 +30,11 @@ internal sealed class ConsensusMetrics
         _runs = table.Counter("chirps.schedules.runs", "{run}", "Runs of scheduled work that this node has started.");
         _failedRuns = table.Counter("chirps.schedules.failures", "{run}", "Runs of scheduled work on this node that ended with an exception.");
         _givenUpRuns = table.Counter("chirps.schedules.given_up", "{occurrence}", "Occurrences of schedules that this node gave up, because four runs had crashed.");
+        table.Gauge(
+            "chirps.schedules.failing.age",
+            "s",
+            "For how long a schedule of this node has failed in every run, on whichever node. /readyz names it.",
+            () => (long)FailingSchedules.Age.TotalSeconds);
         table.Gauge("chirps.leases.held", "{lease}", "Leases that this node holds.", () => Volatile.Read(ref _held));
         table.Gauge("chirps.consensus.voting", "1", "1 while this node is a voter and can reach a majority of the voters; otherwise 0.", () => isVoting() ? 1 : 0);
         _refused = table.Counter("chirps.consensus.refused", "{call}", "Calls for leases and values on this node that were refused because of a limit.", MetricLabels.Of<Limit>("limit"));
@@ -43,6 +49,8 @@ internal sealed class ConsensusMetrics
             var limit => stored()[limit],
         });
     }
+
+    public FailingSchedules FailingSchedules { get; } = new();
 
     /// <summary>Counts a refusal. A limit that only a later version knows counts as a size.</summary>
     public void Refused(Limit limit) => _refused.Add(Math.Min((int)limit, (int)Limit.Size));

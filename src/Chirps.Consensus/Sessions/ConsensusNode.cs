@@ -15,7 +15,7 @@ internal sealed record ConsensusNode(
     /// <summary>The leaders, shards and schedules of this node that keep failing.</summary>
     public Setbacks Setbacks { get; } = new(TimeProvider.System);
 
-    public FailingSchedules FailingSchedules { get; } = new();
+    public FailingSchedules FailingSchedules => Metrics.FailingSchedules;
 
     /// <summary>Whether the thread pool has run no new work for so long that other nodes should do the work of this one.</summary>
     public bool IsHung => Mesh.Pool.Waiting >= Options.HangTimeout;

@@ -56,11 +56,6 @@ internal sealed class VoterNode : IAsyncDisposable
         mesh.AddCheck(Health.Check);
         mesh.AddCheck(node.Setbacks.Check);
         mesh.AddCheck(node.FailingSchedules.Check);
-        mesh.Metrics.Gauge(
-            "chirps.schedules.failing.age",
-            "s",
-            "For how long a schedule of this node has failed in every run, on whichever node. /readyz names it.",
-            () => (long)node.FailingSchedules.Age.TotalSeconds);
         mesh.WatchDisk(node.Options.DataDirectory);
         mesh.OnLeaving(HandOverAsync);
         _steering = LoopGuard.RunAsync("Managing the voters", _ => SteerAsync(), node.Log.Logger, TimeProvider.System, _stopping.Token);
