@@ -254,6 +254,51 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.ConsumerFailed, LogEvent.DurableHeldUp)]
+    [Trait("Group", "waits")]
+    public async Task A_member_that_only_fails_leaves_its_partitions_to_one_that_works()
+    {
+        var clock = new FastClock();
+        var (a, b) = (await StartAsync("a", claimSeconds: 3600, clock, partitions: 2), await StartAsync("b", claimSeconds: 3600, partitions: 2));
+        var failed = new ConcurrentDictionary<int, bool>();
+        await using var broken = a.Mesh.Consume<int>("jobs", "workers", (job, _, _) => throw new IOException($"wrong password {failed.TryAdd(job, true)}"));
+        await using var working = Work(b.Mesh);
+        await MeshFixture.Eventually("each has a partition", async () => await b.Channels.FindAsync("jobs") is not null
+            && await b.Channels.LagAsync("jobs") is [var lag] && lag.Partitions.Select(static one => one.Owner).Order().SequenceEqual(["a", "b"]));
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(job => b.Mesh.PublishAsync("jobs", job, new SendOptions(OrderingKey: $"{job}")).AsTask()));
+        await MeshFixture.Eventually("all were tried", () => failed.Count + _handled.Count == 100);
+
+        clock.Skip(TimeSpan.FromSeconds(30));
+
+        await MeshFixture.Eventually("the other one has handled all", () => _handled.Count == 100);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ClaimTimeoutProlonged, LogEvent.DurableHeldUp)]
+    [Trait("Group", "waits")]
+    public async Task A_stall_of_the_store_that_ends_a_handler_is_logged_and_prolongs_the_claim()
+    {
+        var a = await StartAsync("a", claimSeconds: 4);
+        var (started, canceled) = (new TaskCompletionSource(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        await using var consumer = a.Mesh.Consume<int>("jobs", "workers", async (job, message, stop) =>
+        {
+            await Task.Delay(started.TrySetResult() ? Timeout.Infinite : 0, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _ = stop.IsCancellationRequested && canceled.TrySetResult();
+            stop.ThrowIfCancellationRequested();
+            await Record(a.Mesh, job, message);
+        });
+        await a.Mesh.PublishAsync("jobs", 1);
+        await started.Task.WaitAsync(MeshFixture.WaitTimeout);
+
+        a.Proxy.Rule = (_, _) => canceled.Task.Wait(MeshFixture.WaitTimeout) ? IggyStatus.Ok : IggyStatus.Unauthorized;
+
+        await MeshFixture.Eventually("it is handled", () => !_handled.IsEmpty);
+        var session = PrivateField.Get<GroupSession>(a.Host.Services.GetRequiredService<IggyBackendFactory>().Reading, "_session");
+        await MeshFixture.Eventually("the claim is longer", () => session.Read(static protocol => protocol.Timeout) == 16_000);
+        Assert.Equal(1, _warnings.Count(LogEvent.ClaimTimeoutProlonged));
+    }
+
+    [Fact]
     public async Task The_last_of_many_idle_groups_gets_a_message()
     {
         var a = await StartAsync("a");

@@ -75,6 +75,24 @@ public sealed class StandstillTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task One_key_that_keeps_failing_degrades_health_without_raising_an_alert()
+    {
+        var node = _host.Services.GetRequiredService<MeshNode>();
+        var options = new ConsumeOptions { WarnAfter = TimeSpan.FromMilliseconds(100) };
+        using var consumer = Mesh.Consume<int>("jobs", "workers", (_, _, _) => _released.Task.IsCompleted ? default : throw new TimeoutException(), options);
+
+        await Mesh.PublishAsync("jobs", 1);
+
+        await MeshFixture.Eventually("health is degraded", IsLate);
+        Assert.Contains("\nchirps_durable_problems 0\n", node.Metrics.ToPrometheusText(), StringComparison.Ordinal);
+        _released.SetResult();
+        await MeshFixture.Eventually("health is good", () => !IsLate());
+
+        bool IsLate() => node.Health().Checks.Any(static check => check.IsDegraded && check.Text.Contains("is late", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Another_key_overtakes_the_backlog_of_a_hot_one()
     {
         await PublishAsync(3001, static job => job < 3000 ? "hot" : "other");

@@ -13,7 +13,7 @@ public sealed record ConsumeOptions
     /// </summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>After how long a running handler is logged. While such handlers use all of <see cref="Concurrency"/> and messages wait, health is degraded.</summary>
+    /// <summary>After how long a running handler is logged. Health is degraded while such handlers use all of <see cref="Concurrency"/> and messages wait, or a key has failed for so long.</summary>
     /// <value>1 minute.</value>
     public TimeSpan WarnAfter { get; init; } = TimeSpan.FromMinutes(1);
 

@@ -91,6 +91,16 @@ public sealed class DeliveryPromiseTests
     }
 
     [Fact]
+    public void One_bad_message_degrades_health_from_a_minute_after_its_first_failure_until_it_is_given_up()
+    {
+        var world = New(members: 1);
+        world.Publish(new Job("bad", 0, JobKind.Poison));
+
+        Assert.InRange(world.Run(2 * Minute, () => world.Members[0].IsDegraded), Minute, Minute + 2000);
+        Assert.InRange(world.Run(20 * Minute, () => !world.Members[0].IsDegraded), (9 * Minute) - 2000, (9 * Minute) + 2000);
+    }
+
+    [Fact]
     public void Bad_messages_are_given_up_when_the_extension_is_over_also_after_restarts()
     {
         var world = New(members: 1, new ConsumeOptions { Retry = new RetryOptions { Duration = TimeSpan.FromMinutes(1) }, OutageExtension = TimeSpan.FromMinutes(2) });

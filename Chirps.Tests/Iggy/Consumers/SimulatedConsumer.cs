@@ -62,7 +62,7 @@ internal sealed class SimulatedConsumer(DeliverySimulation world, GroupSimulatio
         if (now >= _watchAt)
         {
             var findings = _core.Watch(now);
-            (_watchAt, IsDegraded) = (now + ConsumerCore.WatchMilliseconds, findings.IsFailing || findings.HasNoPlace);
+            (_watchAt, IsDegraded) = (now + ConsumerCore.WatchMilliseconds, findings.IsFailing || findings.HasNoPlace || findings.IsLate);
             if (findings.HasSlowHandlers)
             {
                 _timeouts.Keep(now);

@@ -12,6 +12,7 @@ internal sealed partial class GroupConsumer
     private readonly Dictionary<Attempt, DurableProblem> _stuck = [];
     private readonly DurableProblem _noPlace;
     private readonly DurableProblem _failing;
+    private readonly DurableProblem _late;
     private Type? _lastFailure;
     private long _watchedAt = long.MinValue / 2;
 
@@ -68,6 +69,7 @@ internal sealed partial class GroupConsumer
         }
 
         _noPlace.Set(findings.HasNoPlace ? $"all its handlers have run for more than {_settings.WarnAfter.TotalSeconds:0.#} s, and messages wait" : null);
+        _late.Set(findings.IsLate ? $"a key has been failing for more than {_settings.WarnAfter.TotalSeconds:0.#} s; event 3270 names it" : null);
         _failing.Set(findings.IsFailing ? $"at least {RetryRule.OutageKeys} keys keep failing, with {_lastFailure?.ToString() ?? "an error of their former owner"}" : null);
     }
 

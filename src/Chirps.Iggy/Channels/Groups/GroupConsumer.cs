@@ -35,7 +35,8 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         _ending = new Lazy<Task>(LeaveAsync);
         _core = new ConsumerCore(settings);
         _noPlace = _services.Health.Track(ProblemKind.NoPlace, $"group {settings.Group} of channel {settings.Channel}");
-        _failing = _services.Health.Track(ProblemKind.NoSuccess, $"group {settings.Group} of channel {settings.Channel}");
+        _failing = _services.Health.Track(ProblemKind.ManyFail, $"group {settings.Group} of channel {settings.Channel}");
+        _late = _services.Health.Track(ProblemKind.Late, $"group {settings.Group} of channel {settings.Channel}");
 
         // The end is that of this moment: the store is asked later, and what is published until then must not be skipped.
         var now = _services.Time.GetUtcNow();
@@ -84,6 +85,7 @@ internal sealed partial class GroupConsumer : IAsyncDisposable
         await _timer.DisposeAsync().ConfigureAwait(false);
         _noPlace.Dispose();
         _failing.Dispose();
+        _late.Dispose();
     }
 
     private async Task ConsumeAsync(PartitionClaim claim)

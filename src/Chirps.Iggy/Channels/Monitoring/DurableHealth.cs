@@ -15,10 +15,13 @@ internal enum ProblemKind
     Handler,
     Outbox,
     NoPlace,
-    NoSuccess,
+    ManyFail,
     Subscriptions,
     AbsentClass,
     KeptOut,
+
+    /// <summary>One key keeps failing. Its retries are logged already, and it should wake nobody, so it is only shown.</summary>
+    Late,
 }
 
 /// <summary>The current problems of all readers. The status, the health check and a metric show them. Each is logged once, however many readers have it. Thread-safe.</summary>
@@ -43,7 +46,7 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
         {
             lock (_gate)
             {
-                return _problems.Count;
+                return _problems.Keys.Count(static key => key.Kind != ProblemKind.Late);
             }
         }
     }
@@ -83,8 +86,9 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
             ProblemKind.Subscriptions => $"the subscriptions of channel {channel} cannot be read or stored, and its events wait for them",
             ProblemKind.AbsentClass => $"no silo has {channel}",
             ProblemKind.KeptOut => $"this node does not read channel {channel}",
+            ProblemKind.Late => $"{channel} is late",
             ProblemKind.Outbox => "the outbox does not move",
-            ProblemKind.NoPlace or ProblemKind.NoSuccess => $"{channel} stands still",
+            ProblemKind.NoPlace or ProblemKind.ManyFail => $"{channel} stands still",
             _ => $"a handler of partition {partition} of channel {channel} does not end although its token is canceled",
         };
         var text = $"{what}: {why.TrimEnd('.')}";
@@ -103,7 +107,7 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
             LogNotRead(log, partition, channel, why);
             PartitionChanged?.Invoke(channel, partition, why);
         }
-        else if (kind != ProblemKind.DeadLetter) // its writer logs it, with the position of the message
+        else if (kind is not (ProblemKind.Late or ProblemKind.DeadLetter)) // the writer of a dead letter logs it, with the position of the message
         {
             LogProblem(log, text);
         }
@@ -133,7 +137,7 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
         {
             LogReadAgain(log, key.Partition, key.Channel);
         }
-        else if (isSolved)
+        else if (isSolved && key.Kind != ProblemKind.Late)
         {
             LogSolved(log, text);
         }

@@ -8,7 +8,11 @@ namespace Chirps.Channels.Groups.Core;
 /// <param name="HasSlowHandlers">Whether a handler has run since the last check.</param>
 /// <param name="HasNoPlace">Whether long handlers take all places, and messages wait.</param>
 /// <param name="IsFailing">Whether many keys keep failing, or the member has just left its partitions for that reason.</param>
-internal readonly record struct Findings(Attempt[] Long, Attempt[] Stuck, bool HasSlowHandlers, bool HasNoPlace, bool IsFailing);
+internal readonly record struct Findings(Attempt[] Long, Attempt[] Stuck, bool HasSlowHandlers, bool HasNoPlace, bool IsFailing)
+{
+    /// <summary>Whether a key has been failing for <see cref="ConsumerSettings.WarnAfter"/>, and that is all.</summary>
+    public bool IsLate { get; init; }
+}
 
 /// <content>What depends only on the time.</content>
 internal sealed partial class ConsumerCore
@@ -56,7 +60,8 @@ internal sealed partial class ConsumerCore
         // A pause that the application has chosen is no trouble. A member that has declined gets its partitions back, and should not look healthy in between.
         var failing = keys.Where(key => now - key.FailingSince >= ReportAfterMilliseconds && key.PausedUntil is null);
         var isFailing = (RetryRule.IsOutage(CountFailingKeys()) && RetryRule.IsOutage(failing.Count())) || now - _declinedAt < 2 * PartitionClaim.DeclineMilliseconds;
-        _hasProblem = hasNoPlace || isFailing;
-        return new Findings(slow, stuck, _running.Any(attempt => now - attempt.StartedAt >= WatchMilliseconds), hasNoPlace, isFailing);
+        var isLate = !isFailing && _failingKeys > 0 && keys.Any(key => now - key.FailingSince >= settings.WarnAfter.TotalMilliseconds && key.PausedUntil is null);
+        _hasProblem = hasNoPlace || isFailing || isLate;
+        return new Findings(slow, stuck, _running.Any(attempt => now - attempt.StartedAt >= WatchMilliseconds), hasNoPlace, isFailing) { IsLate = isLate };
     }
 }
