@@ -250,6 +250,16 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_node_that_has_missed_the_start_of_a_restore_creates_no_channel_in_its_empty_tables()
+    {
+        await _server.ExecuteAsync($"truncate {_schema}.channels; alter table {_schema}.channels drop constraint channels_cluster_name_key");
+
+        await Assert.ThrowsAsync<StoreException>(() => Store.EnsureAsync(Channel, new ChannelLayout(1, TimeSpan.Zero), _none));
+
+        Assert.Equal(0, await _server.ScalarAsync<long>($"select count(*) from {_schema}.channels"));
+    }
+
+    [Fact]
     public async Task Ended_sessions_are_replaced_and_open_ones_outlast_a_changed_password()
     {
         var role = SharedServer.NewName();

@@ -11,6 +11,12 @@ internal sealed partial class PostgresSchema(string name)
     /// <summary>The version that this release creates and needs.</summary>
     public const int Version = 1;
 
+    /// <summary>
+    /// An expression that fails, and so ends the session, until <c>pg_restore</c> has loaded the channels and added their key.
+    /// A node can miss the instant without tables, and a channel that it created then would make the restore fail.
+    /// </summary>
+    public const string RequireRestored = "'chirps.channels_cluster_name_key'::regclass::oid";
+
     public const string Rename = "Choose another name in Backends:Postgres:Schema, or remove \"$user\" from the search_path of the role";
 
     /// <summary>The number of primary and unique keys. <c>pg_restore</c> adds those of a table after it has loaded its rows.</summary>

@@ -16,7 +16,7 @@ internal sealed record PendingScan(long[] Numbers, bool IsBacklog, long Newest, 
     /// Its arguments are the cluster and a <see cref="PendingCursor"/>. It starts lower if one of the open transactions has ended, or the sequence was set back.
     /// <c>age</c> counts the ids up to the next one, and must run after the sequence is read. On a standby, <c>end_of</c> fails.
     /// </summary>
-    public const string Sql = """
+    public const string Sql = $"""
         with seen as materialized (
           select pg_current_snapshot() as snapshot,
             case when has_sequence_privilege('chirps.pending_seq_seq', 'select, usage') then coalesce(pg_sequence_last_value('chirps.pending_seq_seq'), 0) end as issued),
@@ -32,7 +32,8 @@ internal sealed record PendingScan(long[] Numbers, bool IsBacklog, long Newest, 
           array(select pg_snapshot_xip(snapshot)::text::bigint),
           pg_snapshot_xmax(snapshot)::text::bigint,
           age(xid(pg_snapshot_xmax(snapshot))),
-          case when pg_is_in_recovery() then (chirps.end_of($1, '', 0)).next end
+          case when pg_is_in_recovery() then (chirps.end_of($1, '', 0)).next end,
+          {PostgresSchema.RequireRestored}
         from seen
         """;
 

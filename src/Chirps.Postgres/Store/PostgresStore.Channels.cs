@@ -13,7 +13,10 @@ internal sealed partial record PostgresStore
     public static long Microseconds(TimeSpan retention) => retention == TimeSpan.MaxValue ? -1 : retention.Ticks / TimeSpan.TicksPerMicrosecond;
 
     public Task<int> EnsureAsync(string channel, ChannelLayout layout, CancellationToken cancellationToken)
-        => RunAsync(Write("select chirps.ensure($1, $2, $3, $4)", channel, layout.Partitions, Microseconds(layout.Retention)), Rows.ValueAsync<int>, cancellationToken);
+    {
+        const string sql = $"select chirps.ensure($1, $2, $3, $4), {PostgresSchema.RequireRestored}";
+        return RunAsync(Write(sql, channel, layout.Partitions, Microseconds(layout.Retention)), Rows.ValueAsync<int>, cancellationToken);
+    }
 
     public async Task<ChannelState?> DescribeAsync(string channel, ExactEnds exact, CancellationToken cancellationToken)
     {
