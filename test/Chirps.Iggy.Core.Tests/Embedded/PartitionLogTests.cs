@@ -100,7 +100,7 @@ public sealed class PartitionLogTests : IDisposable
         byte[] mixed = [.. LogTestKit.Message(8, 80), .. LogTestKit.Message(9, 90), .. LogTestKit.Message(9, 90)];
         var partly = await again.AppendAsync(mixed, 3);
 
-        Assert.Equal(new AppendResult(0, 0, 0), repeated);
+        Assert.Equal(new AppendResult(0, 0, 0) { FormerEnd = 2 }, repeated);
         Assert.Equal((1ul, 2ul, 1), (partly.FirstOffset, partly.LastOffset, partly.Stored));
         Assert.Equal([1ul, 2, 2], partly.Offsets!);
         Assert.Equal([70UL, 80UL, 90UL], LogTestKit.Read(again, 0).Select(message => message.Content));

@@ -16,6 +16,12 @@ public readonly record struct SendPlace(uint Partition, ulong Offset)
     /// <summary>Returns the offset of a message by its index in the send.</summary>
     public ulong OffsetOf(int index) => Offsets is { } each ? each[index] : Offset + (ulong)index;
 
+    /// <summary>Compares the positions only, so that a repeated send has the same place as the first one.</summary>
+    public bool Equals(SendPlace other) => Partition == other.Partition && Offset == other.Offset && Equals(Offsets, other.Offsets);
+
+    /// <inheritdoc />
+    public override int GetHashCode() => HashCode.Combine(Partition, Offset);
+
     /// <summary>
     /// Appends the VSR response to a send, with one entry for each message if the offsets are not consecutive. Classic servers
     /// respond with an empty body, but the embedded server sends this response to Chirps clients in the classic dialect too.
