@@ -24,14 +24,14 @@ internal sealed class Contenders(string directory, string natsServer) : IDisposa
         File.WriteAllText(Path.Combine(directory, "tls.key"), key.ExportPkcs8PrivateKeyPem());
     }
 
-    /// <summary>Starts a system without servers.</summary>
-    public Task<Contender> StartAsync(string name, string system, string variant, int workers) => StartAsync(name, system, variant, workers, TakePorts(workers), []);
+    /// <summary>Starts a system without servers, from this build or from another one.</summary>
+    public Task<Contender> StartAsync(string name, string system, string variant, int workers, string? build = null) => StartAsync(name, system, variant, workers, TakePorts(workers), [], build);
 
     /// <summary>Starts Chirps, and then its rivals or the <see cref="Baseline"/>.</summary>
     public async Task<Contender[]> StartChirpsAndAsync(string system, string variant, int workers, Func<Task<Contender[]>> rivals) =>
     [
         await StartAsync("Chirps", system, variant, workers),
-        .. Baseline is null ? await rivals() : [await StartAsync("baseline", system, variant, workers, TakePorts(workers), [], Baseline)],
+        .. Baseline is null ? await rivals() : [await StartAsync("baseline", system, variant, workers, Baseline)],
     ];
 
     public Task<Contender> StartNatsAsync(string name, bool usesTls, int workers)

@@ -24,7 +24,12 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
         await using var cluster = await PostgresCluster.StartAsync(standbys: 1);
         await File.WriteAllTextAsync(Path.Combine(directory, WorkerSettings.DatabaseFile), cluster.Primary.ConnectionString);
         Console.WriteLine($"\nPostgreSQL {await cluster.Primary.ScalarAsync<string>("show server_version")}. Its processor time is not included.");
-        Func<PostgresComparison, Task>[] parts = isLarge ? [static one => one.LargeAsync()] : [static one => one.ChannelsAsync(), static one => one.StreamsAsync(), static one => one.IdleAsync()];
+        Func<PostgresComparison, Task>[] parts = (isLarge, Contenders.Baseline) switch
+        {
+            (true, _) => [static one => one.LargeAsync()],
+            (_, null) => [static one => one.ChannelsAsync(), static one => one.StreamsAsync(), static one => one.IdleAsync()],
+            _ => [static one => one.ChannelsAsync()],
+        };
         foreach (var part in parts)
         {
             using var contenders = new Contenders(directory, natsServer: "");
@@ -47,9 +52,9 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
     private static async Task<Measurement> ToHandlerAsync(Contender system, string command, double time)
         => await system.Receiver.MeasureAsync($"await-handled {await system.Sender.AskAsync($"{command} live {time}")}");
 
-    private async Task<Contender> StartAsync(string name, string system, string variant)
+    private async Task<Contender> StartAsync(string name, string system, string variant, string? build = null)
     {
-        var contender = await contenders.StartAsync(name, system, variant, workers: 2);
+        var contender = await contenders.StartAsync(name, system, variant, workers: 2, build);
         await contender.Receiver.AskAsync("create backlog");
         await contender.Receiver.AskAsync("create live");
         await contender.Receiver.AskAsync("follow live");
@@ -59,12 +64,13 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
     private async Task ChannelsAsync()
     {
         var (chirps, sql) = (await StartAsync("Chirps", "chirps", "postgres-chirps"), await contenders.StartAsync("bare SQL", "sql", "", workers: 1));
-        Contender[] queues = [chirps, await StartAsync("Wolverine", "wolverine", "default"), await StartAsync("Wolverine, tuned", "wolverine", "tuned")];
-        await runner.RunAsync(new Row(Name, "publish, 256 at a time", [chirps, sql], (system, time) => system == sql ? BatchesAsync(time) : PublishAsync(system, "work", time)));
+        Contender[] builds = Contenders.Baseline is { } folder ? [chirps, await StartAsync("baseline", "chirps", "postgres-baseline", folder)] : [chirps];
+        Contender[] queues = builds.Length > 1 ? builds : [chirps, await StartAsync("Wolverine", "wolverine", "default"), await StartAsync("Wolverine, tuned", "wolverine", "tuned")];
+        await runner.RunAsync(new Row(Name, "publish, 256 at a time", [.. builds, sql], (system, time) => system == sql ? BatchesAsync(time) : PublishAsync(system, "work", time)));
         await runner.RunAsync(
-            new Row(Name, "from publish to a handler on another node, beside one commit", [chirps, sql], OneAtATimeAsync) { ComparesTimes = true });
+            new Row(Name, "from publish to a handler on another node, beside one commit", [.. builds, sql], OneAtATimeAsync) { ComparesTimes = true });
         await runner.RunAsync(
-            new Row(Name, "from the start of a user's transaction to that handler", [chirps], static (system, time) => ToHandlerAsync(system, "commit-slowly", time)) { ComparesTimes = true });
+            new Row(Name, "from the start of a user's transaction to that handler", builds, static (system, time) => ToHandlerAsync(system, "commit-slowly", time)) { ComparesTimes = true });
         await runner.RunAsync(new Row(Name, "published and handled", queues, PublishAndHandleAsync) { WarmUps = 1 });
         await runner.RunAsync(new Row(Name, "a backlog, from its first message to its last", queues, BacklogAsync) { WarmUps = 1 });
 
