@@ -62,6 +62,26 @@ public sealed class MarkTests(SharedServer shared) : IAsyncLifetime
         await _first.ExecuteAsync("rollback", _none);
     });
 
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task A_retry_that_finds_the_mark_in_the_same_open_transaction_does_not_count()
+    {
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        await _first.ExecuteAsync("begin", _none);
+        await using var consumer = mesh.Consume<int>("orders", "billing", async (number, message, stop) =>
+        {
+            await message.TryMarkHandledAsync(_first, stop);
+            await _first.ExecuteAsync(_handled.Count < 2 ? "select" : "commit; begin", stop);
+            _handled.Enqueue(number);
+        });
+
+        await mesh.PublishAsync("orders", 1, new SendOptions(OrderingKey: "k"));
+        await mesh.PublishAsync("orders", 2, new SendOptions(OrderingKey: "k"));
+
+        await MeshFixture.Eventually("the second one is handled", () => _handled.Contains(2));
+        Assert.Equal([1, 1, 1, 2], _handled);
+    }
+
     [Theory]
     [InlineData("pg_terminate_backend")]
     [InlineData("pg_cancel_backend")]

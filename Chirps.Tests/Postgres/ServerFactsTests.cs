@@ -37,14 +37,29 @@ public sealed class ServerFactsTests : IAsyncLifetime
     {
         await (await StoreKit.OpenAsync(StoreKit.SettingsOf(_server.ConnectionString) with { Cluster = "chirps" })).DisposeAsync();
         await using var copy = await _server.StartCopyAsync();
-        await using var hosts = new MeshHosts { Postgres = options => options.ConnectionString = copy.ConnectionString };
-        var mesh = (await hosts.StartAsync("a"))[0];
-        await using var stale = await _server.OpenAsync();
-        await using var transaction = await stale.BeginTransactionAsync();
 
-        var refusal = await Assert.ThrowsAsync<NpgsqlException>(() => mesh.PublishAsync(transaction, "orders", 1));
+        await AssertTransientAsync(store: copy, stale: _server);
+    }
 
-        Assert.True(refusal.IsTransient);
+    [Fact]
+    public async Task A_transaction_on_the_server_whose_dump_has_become_the_store_gets_a_transient_error()
+    {
+        await using var former = await PostgresServer.StartAsync();
+        await (await StoreKit.OpenAsync(StoreKit.SettingsOf(former.ConnectionString) with { Cluster = "chirps" })).DisposeAsync();
+        var dump = former.PathOf("dump");
+        await former.RunProgramAsync("pg_dump", "--format=custom", "--file", dump, former.Source);
+        await former.RunProgramAsync("pg_restore", "--dbname", _server.Source, dump);
+
+        await AssertTransientAsync(store: _server, stale: former);
+    }
+
+    [Fact]
+    public async Task A_transaction_on_a_standby_gets_a_transient_error()
+    {
+        await (await StoreKit.OpenAsync(StoreKit.SettingsOf(_server.ConnectionString) with { Cluster = "chirps" })).DisposeAsync();
+        await using var standby = await _server.StartStandbyAsync(ServerPlace.OnLoopback());
+
+        await AssertTransientAsync(store: _server, stale: standby);
     }
 
     [Fact]
@@ -69,6 +84,18 @@ public sealed class ServerFactsTests : IAsyncLifetime
         await MeshFixture.Eventually("it has looked for a successor several times", () => name.Accepted >= 6);
 
         Assert.Single(File.ReadLines(_server.LogFile), static line => line.Contains("permission denied for function pg_walfile_name", StringComparison.Ordinal));
+    }
+
+    private static async Task AssertTransientAsync(PostgresServer store, PostgresServer stale)
+    {
+        await using var hosts = new MeshHosts { Postgres = options => options.ConnectionString = store.ConnectionString };
+        var mesh = (await hosts.StartAsync("a"))[0];
+        await using var connection = await stale.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+
+        var refusal = await Assert.ThrowsAsync<NpgsqlException>(() => mesh.PublishAsync(transaction, "orders", 1));
+
+        Assert.True(refusal.IsTransient);
     }
 
     private static Task<StoreKit> OpenAsync(string connectionString)

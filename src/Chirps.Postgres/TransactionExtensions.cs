@@ -120,11 +120,9 @@ public static class TransactionExtensions
             """,
             [message.MessageId, Encoding.UTF8.GetBytes(consumed.Channel), Encoding.UTF8.GetBytes(consumed.Group), consumed.Link.KeepHandled.TotalSeconds],
             cancellationToken).ConfigureAwait(false);
-        if (isAdded)
-        {
-            consumed.Marked = message.MessageId;
-        }
 
+        // A mark that was found needs the check too: an earlier attempt may have left it in this open transaction.
+        consumed.Marked = message.MessageId;
         return isAdded;
     }
 }

@@ -15,6 +15,9 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
 {
     public const int OldestVersion = 15;
 
+    /// <summary>A query for <see cref="System"/>.</summary>
+    public const string SystemSql = "select system_identifier from pg_control_system()";
+
     /// <summary>An expression for <see cref="Timeline"/>.</summary>
     public const string TimelineSql = "('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint";
 
@@ -68,7 +71,7 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
 
         return facts with
         {
-            System = await TryAsync("select system_identifier from pg_control_system()").ConfigureAwait(false),
+            System = await TryAsync(SystemSql).ConfigureAwait(false),
             Timeline = await TryAsync($"select {TimelineSql}").ConfigureAwait(false),
             StartedAt = await TryAsync($"select {StartedAtSql}").ConfigureAwait(false),
             CommitsLazily = values[6] == "off",

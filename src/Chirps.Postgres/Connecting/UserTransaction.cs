@@ -85,9 +85,12 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
                 throw OtherDatabase(store, null);
             }
 
-
-            // The inner exception makes it transient, so that EF Core repeats the transaction.
-            throw new NpgsqlException($"The transaction is in {Place}, a former primary of this node's channels, which are in {store.Host.Address}.", new IOException("The server was replaced."));
+            throw Transient($"The transaction is in {Place}, a former primary of this node's channels, which are in {store.Host.Address}.", null);
+        }
+        catch (PostgresException readOnly) when (readOnly.SqlState == PostgresErrorCodes.ReadOnlySqlTransaction)
+        {
+            NpgsqlConnection.ClearPool(Connection);
+            throw Transient($"The transaction is read-only, or {Place} is a standby. This node's channels are in {store.Host.Address}.", readOnly);
         }
         catch (PostgresException missing) when (missing.SqlState is PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName)
         {
@@ -105,20 +108,25 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
         }
     }
 
+    /// <summary>The inner exception makes it transient, so that EF Core repeats the transaction.</summary>
+    private static NpgsqlException Transient(string message, Exception? cause) => new(message, new IOException("The server is not the primary.", cause));
+
     /// <summary>The property throws after a commit or a rollback.</summary>
     private static void ThrowIfEnded(NpgsqlTransaction? transaction) => _ = transaction?.IsolationLevel;
 
     /// <summary>
     /// The store has the row of the cluster, but a snapshot from before the first start does not see that, so the same server process counts too. A former primary that still runs has the row,
     /// and is excluded by its timeline or its earlier start. A later server is accepted, so that transactions need not wait until the node has found it.
+    /// Timelines and starts say nothing about a server of another system, such as the source of a dump.
     /// </summary>
     private static string ClauseFor(ServerFacts store)
     {
-        var orSameProcess = store.StartedAt != 0 ? string.Create(CultureInfo.InvariantCulture, $" or {ServerFacts.StartedAtSql} = {store.StartedAt}") : "";
+        var sameProcess = store.StartedAt != 0 ? string.Create(CultureInfo.InvariantCulture, $"{ServerFacts.StartedAtSql} = {store.StartedAt}") : "false";
         var timeline = store.Timeline != 0 ? ServerFacts.TimelineSql : "0";
         var startedAt = store.StartedAt != 0 ? ServerFacts.StartedAtSql : "0";
         var isCurrent = string.Create(CultureInfo.InvariantCulture, $"({timeline}, {startedAt}) >= ({store.Timeline}, {store.StartedAt})");
-        return $"where {OfDatabase} and ({HasCluster}{orSameProcess}) and {isCurrent}";
+        var andSameSystem = store.System != 0 ? string.Create(CultureInfo.InvariantCulture, $" and ({ServerFacts.SystemSql}) = {store.System}") : "";
+        return $"where {OfDatabase} and ({sameProcess} or ({HasCluster}{andSameSystem})) and {isCurrent}";
     }
 
     private InvalidOperationException OtherDatabase(Session store, Exception? cause)

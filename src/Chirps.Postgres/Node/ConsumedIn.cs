@@ -7,7 +7,7 @@ internal sealed record ConsumedIn(PostgresLink Link, string Channel, string Grou
 {
     private static readonly ConditionalWeakTable<object, ConsumedIn> _messages = [];
 
-    /// <summary>The id of the message, once the handler has added a mark for it.</summary>
+    /// <summary>The id of the message, once the handler has added or found a mark for it.</summary>
     public Guid? Marked { get; set; }
 
     public static ConsumedIn? Of(object message) => _messages.TryGetValue(message, out var consumed) ? consumed : null;
