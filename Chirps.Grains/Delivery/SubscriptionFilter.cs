@@ -2,6 +2,7 @@ using Chirps.Grains.EventStream;
 using Chirps.Grains.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Streams;
 
 namespace Chirps.Grains.Delivery;
 
@@ -25,6 +26,7 @@ internal sealed partial class SubscriptionFilter(IServiceProvider services) : II
         (OrleansTypes.Rendezvous, _) => CallRendezvousAsync(context, context.Argument<QualifiedStreamId>()),
         (OrleansTypes.Producer, "AddSubscriber" or "RemoveSubscriber") when context.Argument<QualifiedStreamId>().ProviderName == ChirpsStreams.DurableProvider
             => services.GetRequiredService<DurableStream.LeadFilter>().CallAgentAsync(context),
+        (OrleansTypes.Consumer, "DeliverBatch") when context.Argument<IBatchContainer>() is EventBatch => CountAsync(context),
         (OrleansTypes.Consumer, "GetSequenceToken" or "DeliverBatch") => ResumeAsync(context),
         _ => context.Invoke(),
     };
@@ -53,6 +55,13 @@ internal sealed partial class SubscriptionFilter(IServiceProvider services) : II
         }
 
         return stream.ProviderName is { } name && services.GetKeyedService<EventChannel>(name) is { } channel ? channel.Calls.InvokeAsync(context, stream) : context.Invoke();
+    }
+
+    /// <summary>Makes a pause wait for the handler. Its caller cannot, once the call has timed out.</summary>
+    private async Task CountAsync(IIncomingGrainCallContext context)
+    {
+        using var running = services.GetKeyedService<EventChannel>(context.Argument<QualifiedStreamId>().ProviderName)?.OpenCalls.Begin();
+        await context.Invoke();
     }
 
     /// <summary>Tells a client of its gap only when it is subscribed again. So what it reads in <c>OnErrorAsync</c> is followed by all later events.</summary>

@@ -113,7 +113,7 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
 
     /// <summary>Returns whether a message was resent for another subscriber, or for an earlier pass of a moved group.</summary>
     public bool IsForOther(ChannelItem item) => item.Header.Group is { } target
-        && (ResendTarget.IsOther(target, name, Subscriber, cache.Leads) || item.Share?.Origin?.Skips(item.Header, item.Partition, item.Offset, item.StoredAt) == true);
+        && (ResendTarget.IsOther(target, name, Subscriber, cache.Leads) || item.Share?.Origin?.Position?.Skips(item.Header, item.Partition, item.Offset, item.StoredAt) == true);
 
     public void UseOwnReader(string reader) => (Name, HasOwnReader, _isRewinding) = (reader, true, false);
 

@@ -110,8 +110,8 @@ internal sealed partial class DurableFailureHandler(
                 return null;
             }
 
-            return item.Share?.Origin is { } position && DurableCodec.TryRead(message.UserHeaders, out var header, out _)
-                ? DurableCodec.ToIggy(position.ForDeadLetter(header) with { Dead = headers }, message.Payload.ToArray())
+            return item.Share?.Origin is { MayRepeat: true } origin && DurableCodec.TryRead(message.UserHeaders, out var header, out _)
+                ? DurableCodec.ToIggy(origin.ForDeadLetter(header) with { Dead = headers }, message.Payload.ToArray())
                 : headers.ToIggy(message);
         }
         catch (StoreException exception) when (exception.IsMissing || exception.Fault == StoreFault.Damaged)

@@ -1,4 +1,5 @@
 using Chirps.Channels.Groups;
+using Chirps.Channels.Steering;
 using Chirps.Channels.Stores;
 using Chirps.Grains.DurableStream;
 using Chirps.Grains.OrleansInternals;
@@ -62,6 +63,8 @@ internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDis
     public EventStreamAdapter Adapter { get; }
 
     public DeliveryServices Delivery => _delivery.Value;
+
+    public OpenCalls OpenCalls => field ??= _backends.Reading.CallsOf(_name, DurableChannels.ProviderGroup);
 
     public SubscriptionCalls Calls => field ??= new(Delivery, Adapter, _writer);
 

@@ -1,13 +1,16 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Tests.Iggy;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Tests.Hosting;
 
@@ -21,18 +24,19 @@ public class DeadLetterTests : IAsyncLifetime
     private static readonly DeadLetterFilter _all = new();
 
     private readonly ConcurrentQueue<string> _handled = new();
-    private IHost _host = null!;
     private volatile bool _isDown = true;
 
     protected MeshHosts Hosts { get; } = new() { Server = TestServer.Configured() };
 
-    private IMesh Mesh => _host.Services.GetRequiredService<IMesh>();
+    protected IHost Host { get; private set; } = null!;
 
-    private IDurableChannels Channels => _host.Services.GetRequiredService<IDurableChannels>();
+    private IMesh Mesh => Host.Services.GetRequiredService<IMesh>();
+
+    private IDurableChannels Channels => Host.Services.GetRequiredService<IDurableChannels>();
 
     public virtual async Task InitializeAsync()
     {
-        _host = await Hosts.StartHostAsync("b", configure: static options => options.Backends.Iggy.Partitions = 2);
+        Host = await Hosts.StartHostAsync("b", configure: static options => options.Backends.Iggy.Partitions = 2);
         await MeshFixture.Eventually("the store is reached", async () => (await Mesh.PublishAsync("others", 0)).Outcome == SendOutcome.Persisted);
     }
 
@@ -151,6 +155,57 @@ public class DeadLetterTests : IAsyncLifetime
         await WaitForAsync(1);
     }
 
+    [Fact]
+    public async Task A_message_that_fails_again_after_its_group_was_removed_is_a_new_letter()
+    {
+        await FailAndRemoveGroupAsync();
+        await Channels.DiscardDeadLettersAsync(Letters, _all);
+        _isDown = true;
+
+        await using var billing = Consume("billing");
+
+        await WaitForAsync(1);
+    }
+
+    [Fact]
+    public async Task A_letter_of_a_removed_group_is_not_resent_and_still_waits()
+    {
+        await FailAndRemoveGroupAsync();
+
+        var refusal = await Assert.ThrowsAsync<ChannelException>(() => Channels.ResendDeadLettersAsync(Letters, _all));
+
+        Assert.Contains("is for group 'billing', which the store does not know", refusal.Message, StringComparison.Ordinal);
+        Assert.Single(await ListAsync());
+    }
+
+    [Fact]
+    public async Task A_letter_of_a_node_without_an_inbox_is_not_resent_and_still_waits()
+    {
+        var backend = Host.Services.GetRequiredService<IggyBackendFactory>().Backend!;
+        var dead = new DeadLetterHeaders("refused", "jobs", DeadLetterHeaders.NoPartition, 0, "gone") { Consumer = "gone" };
+        await backend.DeadLetterAsync(new DurableHeader(Guid.NewGuid(), backend.Self, "jobs", default), "1"u8.ToArray(), dead, NullLogger.Instance, static () => false);
+        await WaitForAsync(1);
+
+        var refusal = await Assert.ThrowsAsync<ChannelException>(() => Channels.ResendDeadLettersAsync(Letters, _all));
+
+        Assert.Contains("is for node 'gone', which the store does not know", refusal.Message, StringComparison.Ordinal);
+        Assert.Single(await ListAsync());
+    }
+
+    [Fact]
+    public async Task The_record_of_settled_letters_outlasts_their_retention()
+    {
+        await using var billing = Consume("billing");
+        await FailAsync(1);
+        await Channels.RetainAsync(Letters, TimeSpan.FromDays(1));
+
+        await Channels.DiscardDeadLettersAsync(Letters, _all);
+
+        // Stores remove whole segments, so a letter can stay longer than a later message of another channel.
+        var store = Host.Services.GetRequiredService<IggyBackendFactory>().Backend!.Link.Store!;
+        Assert.Null((await store.DescribeAsync(DurableChannels.SettledOf(Letters), ExactEnds.None, CancellationToken.None))!.Summary.Limit);
+    }
+
     [Theory]
     [InlineData(0, new[] { 0, 1, 2, 9 })]
     [InlineData(1, new[] { 1, 0, 2, 9 })]
@@ -180,7 +235,7 @@ public class DeadLetterTests : IAsyncLifetime
         await Channels.ResendAsync(Letters);
 
         await MeshFixture.Eventually("the original and the copy are handled", () => _handled.Count == 2);
-        await MeshFixture.Eventually("both count as received", () => NodeOf(_host).Metrics.ToPrometheusText().Contains("_messages_received_total{profile=\"durable\"} 2\n", StringComparison.Ordinal));
+        await MeshFixture.Eventually("both count as received", () => NodeOf(Host).Metrics.ToPrometheusText().Contains("_messages_received_total{profile=\"durable\"} 2\n", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -192,7 +247,7 @@ public class DeadLetterTests : IAsyncLifetime
 
         await MeasureUntilAsync(other, "dead letters", "3 wait in jobs.dead");
 
-        Assert.Contains("chirps_durable_dead_waiting{channel=\"jobs.dead\"} 3\n", NodeOf(_host).Metrics.ToPrometheusText(), StringComparison.Ordinal);
+        Assert.Contains("chirps_durable_dead_waiting{channel=\"jobs.dead\"} 3\n", NodeOf(Host).Metrics.ToPrometheusText(), StringComparison.Ordinal);
         await Channels.DiscardDeadLettersAsync(Letters, _all);
         await MeasureUntilAsync(other, "dead letters", null);
     }
@@ -211,10 +266,10 @@ public class DeadLetterTests : IAsyncLifetime
 
         // The retention is far longer than a measurement takes, so the message is still there at half of it.
         await Channels.RetainAsync("jobs", TimeSpan.FromSeconds(20));
-        await MeasureUntilAsync(_host, "retention", "messages of jobs have waited for billing over half the time that they are kept");
+        await MeasureUntilAsync(Host, "retention", "messages of jobs have waited for billing over half the time that they are kept");
 
         Assert.True(DateTimeOffset.UtcNow - stored >= TimeSpan.FromSeconds(10));
-        var metrics = NodeOf(_host).Metrics.ToPrometheusText();
+        var metrics = NodeOf(Host).Metrics.ToPrometheusText();
         Assert.Matches("chirps_durable_reader_age_seconds{channel=\"jobs\",reader=\"billing\"} [1-9]", metrics);
         Assert.Contains("chirps_durable_retention_seconds{channel=\"jobs\"} 20\n", metrics, StringComparison.Ordinal);
         await Channels.RetainAsync("jobs", TimeSpan.Zero);
@@ -224,20 +279,22 @@ public class DeadLetterTests : IAsyncLifetime
 
     private protected static MeshNode NodeOf(IHost host) => host.Services.GetRequiredService<MeshNode>();
 
-    private protected async Task<string> MeasureAsync()
+    private protected static async Task<string> MeasureAsync(IHost host)
     {
-        await _host.Services.GetRequiredService<IggyBackendFactory>().Backend!.Owed!.RunOnceAsync(isComplete: true, CancellationToken.None);
-        return NodeOf(_host).Metrics.ToPrometheusText();
+        await host.Services.GetRequiredService<IggyBackendFactory>().Backend!.Owed!.RunOnceAsync(isComplete: true, CancellationToken.None);
+        return NodeOf(host).Metrics.ToPrometheusText();
     }
 
-    private Task MeasureUntilAsync(IHost observer, string check, string? text) => MeshFixture.Eventually($"{check} says '{text}'", async () =>
+    private protected Task<string> MeasureAsync() => MeasureAsync(Host);
+
+    private protected Task MeasureUntilAsync(IHost observer, string check, string? text) => MeshFixture.Eventually($"{check} says '{text}'", async () =>
     {
         await MeasureAsync();
         var health = NodeOf(observer).Health();
         return health.IsReady && health.Checks.FirstOrDefault(one => one.Name == check && one.IsDegraded)?.Text == text;
     });
 
-    private IAsyncDisposable Consume(string group)
+    private protected IAsyncDisposable Consume(string group)
         => Mesh.Consume<int>("jobs", group, (job, _, _) => Handle(group, job), new ConsumeOptions { Retry = new RetryOptions { AttemptsMax = 1 } });
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -254,6 +311,16 @@ public class DeadLetterTests : IAsyncLifetime
 
     private async Task PublishAsync(int job) => await Mesh.PublishAsync("jobs", job, new SendOptions { OrderingKey = "alice" });
 
+    private async Task FailAndRemoveGroupAsync()
+    {
+        await using (Consume("billing"))
+        {
+            await FailAsync(1);
+        }
+
+        Assert.True(await Channels.RemoveReaderAsync("jobs", "billing"));
+    }
+
     private async Task MoveAsync(ReplayStart position)
     {
         await Channels.PauseGroupAsync("jobs", "billing");
@@ -262,7 +329,7 @@ public class DeadLetterTests : IAsyncLifetime
     }
 
     /// <summary>Makes dead letters of the jobs from 0 on, and then repairs the handler.</summary>
-    private async Task<DeadLetterReport[]> FailAsync(int jobs)
+    private protected async Task<DeadLetterReport[]> FailAsync(int jobs)
     {
         for (var job = 0; job < jobs; job++)
         {

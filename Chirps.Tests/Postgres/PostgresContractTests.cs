@@ -1,4 +1,5 @@
 using Chirps.Channels.Stores;
+using Chirps.Node;
 using Chirps.Postgres;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Iggy.Stores;
@@ -114,6 +115,37 @@ public sealed class PostgresDeadLetterTests(SharedServer shared) : DeadLetterTes
         await MeshFixture.Eventually("b knows a", async () => (await MeasureAsync()).Contains("chirps_membership_alive 2\n", StringComparison.Ordinal));
 
         await MeshFixture.Eventually("b measures", async () => (await MeasureAsync()).Contains("chirps_durable_measuring 1\n", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [Expects(LogEvent.PostgresUnavailable, LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp)]
+    public async Task A_member_with_a_lower_name_that_cannot_reach_the_database_leaves_the_measurement_to_the_next_one()
+    {
+        Hosts.Postgres += static options => options.ConnectionString += ";Database=missing";
+        var cutOff = await Hosts.StartHostAsync("a");
+        await MeshFixture.Eventually("b knows a", async () => (await MeasureAsync()).Contains("chirps_membership_alive 2\n", StringComparison.Ordinal));
+
+        await MeasureAsync(cutOff);
+
+        await MeshFixture.Eventually("b measures", async () => (await MeasureAsync()).Contains("chirps_durable_measuring 1\n", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerGaveUp)]
+    public async Task A_measurement_that_fails_does_not_end_a_problem()
+    {
+        var (server, options) = (await shared.GetAsync(), new PostgresOptions());
+        Hosts.Postgres!(options);
+        await using var billing = Consume("billing");
+        await FailAsync(1);
+        await MeasureUntilAsync(Host, "dead letters", "1 waits in jobs.dead");
+        await server.ExecuteAsync($"alter table {options.Schema}.channels rename retention to hidden");
+
+        var metrics = await MeasureAsync();
+
+        await server.ExecuteAsync($"alter table {options.Schema}.channels rename hidden to retention");
+        Assert.Contains("chirps_durable_measuring 0\n", metrics, StringComparison.Ordinal);
+        Assert.Contains(NodeOf(Host).Health().Checks, static check => check.Name == "dead letters");
     }
 }
 

@@ -84,10 +84,13 @@ public sealed class PumpTests : IAsyncLifetime
         await _cluster.Ledger.Of("ann").AssertGetsAsync(1);
     }
 
-    [Fact]
-    public async Task A_pause_waits_for_the_handler_of_a_grain_that_outlasts_the_handover()
+    [Theory]
+    [InlineData(300)]
+    [InlineData(12)] // the call times out while the pause waits
+    [Expects("Orleans.Runtime.CallbackData", "Orleans.Messaging")]
+    public async Task A_pause_waits_for_the_handler_of_a_grain_that_outlasts_the_handover(int responseSeconds)
     {
-        _cluster.Configure = static silo => silo.Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = TimeSpan.FromMinutes(5));
+        _cluster.Configure = silo => silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(responseSeconds));
         await _cluster.InitializeAsync();
         await _cluster.Auditor("ann").Subscribe(_prices);
         var (begun, release) = (new TaskCompletionSource(), new TaskCompletionSource());

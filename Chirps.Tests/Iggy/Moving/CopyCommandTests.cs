@@ -272,6 +272,18 @@ public sealed class CopyCommandTests : IAsyncLifetime
         Assert.Equal(next, await NextAsync(_target.Client, "orders", _billing));
     }
 
+    [Fact]
+    public async Task Dead_letters_are_copied_with_the_record_of_the_settled_ones()
+    {
+        await _source.CreateTopicAsync(Stream, "orders.dead", 1);
+        await _source.CreateTopicAsync(Stream, "chirps.settled/orders", 1);
+        await SendAsync(_source, "chirps.settled/orders", 0, 0, 2);
+
+        await AssertCopiedAsync(SourceUrl, _target.Url, "--channel", "orders.dead");
+
+        Assert.Equal(2, (await ReadAsync(_target.Client, "chirps.settled/orders", 0)).Count);
+    }
+
     private Task<Typed> CopyAsync(string from, string to, params string[] more)
         => RunningSilo.TypeAsync(CancellationToken.None, ["channels", "copy", "--from", from, "--to", to, "--stream", Stream, .. more]);
 

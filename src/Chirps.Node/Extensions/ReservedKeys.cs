@@ -20,6 +20,9 @@ internal static class ReservedKeys
     /// <summary>The prefix of the keys with which one node reports work that waits in the store.</summary>
     public const string StoreProblems = Iggy + "/problems/";
 
+    /// <summary>Set while the node that should measure that work cannot reach the store.</summary>
+    public const string CutOff = Iggy + "/cut-off";
+
     /// <summary>The prefix of the keys that name the shards which keep failing on a node.</summary>
     public const string FailingShards = "chirps/failing-shards/";
 

@@ -6,6 +6,7 @@ import { age, bytes, count, moment } from "./format.js";
 const host = byId("letters");
 const note = byId("letters-note");
 const lettersMax = 50;
+const keptMilliseconds = 60_000;
 const contentBytesMax = 64 * 1024;
 const chips = make("div", { class: "chips", role: "group", "aria-label": "Channels with dead letters" });
 const list = make("ul", { class: "letters" });
@@ -18,6 +19,7 @@ const buttons = {
 };
 let rows = new Map(); // by id. A row is built once, so that it stays open and selected.
 let current = null; // { channel, waiting }
+let kept = null; // { key, letters }
 let wanted = null;
 let isBusy = false;
 let loads = 0;
@@ -34,11 +36,18 @@ export async function refresh(mayHaveLetters = true) {
   try {
     const { channels } = mayHaveLetters ? await request("api/dead") : { channels: [] };
     const chosen = channels.find((one) => one.channel === wanted) ?? channels[0];
-    const { letters } = chosen ? await request(path("letters", chosen.channel, [["limit", lettersMax]])) : { letters: [] };
+    const letters = chosen ? await lettersOf(chosen) : [];
     if (load === loads) render(channels, chosen, letters);
   } catch {
     // The list of channels reports a server that is away, and the banner a lost connection.
   }
+}
+
+/** The store reads whole messages for the list, so it is asked again only after a change. */
+async function lettersOf(summary) {
+  const key = JSON.stringify([summary, Math.floor(Date.now() / keptMilliseconds)]);
+  if (kept?.key !== key) kept = { key, ...await request(path("letters", summary.channel, [["limit", lettersMax]])) };
+  return kept.letters;
 }
 
 function render(channels, chosen, letters) {
@@ -125,6 +134,7 @@ async function settle(action, ids) {
   } catch (error) {
     write(set(note, { class: "bad" }), error.message);
   }
+  kept = null;
   await refresh();
   isBusy = false;
   enableButtons();

@@ -114,11 +114,6 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
         {
             _ = await backend.Link.PartitionsAsync(channel, retention, cancellationToken).ConfigureAwait(false); // creates a missing channel, with small segments
             await store.RetainAsync(channel, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
-            if (DurableChannels.HasDeadLetters(channel))
-            {
-                await store.RetainAsync(DurableChannels.SettledOf(channel), retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
-            }
-
             return true;
         }, cancellationToken).ConfigureAwait(false);
     }

@@ -37,7 +37,8 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
         }
 
         var all = await ListAsync(cancellationToken).ConfigureAwait(false);
-        string[] channels = settings.Channels.Count == 0 ? all : [.. settings.Channels.Distinct()];
+        var settled = settings.Channels.Where(DurableChannels.HasDeadLetters).Select(DurableChannels.SettledOf).Intersect(all);
+        string[] channels = settings.Channels.Count == 0 ? all : [.. settings.Channels.Union(settled)];
         if (channels.Except(all).FirstOrDefault() is { } unknown)
         {
             throw MeshChannels.UnknownChannel(unknown);

@@ -114,7 +114,7 @@ internal sealed class DeadLetterList
     private async Task<int> SettleAsync(IAsyncEnumerable<Guid[]> batches, CancellationToken cancellationToken)
     {
         var count = 0;
-        await _marks.PrepareAsync(_state.Summary.Retention, cancellationToken).ConfigureAwait(false);
+        await _marks.PrepareAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             await foreach (var ids in batches.ConfigureAwait(false))

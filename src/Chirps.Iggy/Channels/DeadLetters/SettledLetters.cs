@@ -17,12 +17,8 @@ internal sealed class SettledLetters(ChannelBackend backend, IChannelStore store
 
     private readonly string _channel = DurableChannels.SettledOf(letters);
 
-    /// <summary>Creates the channel, and gives it the retention of the dead letters. With a shorter one, settled letters would wait again.</summary>
-    public async Task PrepareAsync(TimeSpan retention, CancellationToken cancellationToken)
-    {
-        await store.EnsureAsync(_channel, new ChannelLayout(1, retention == TimeSpan.MaxValue ? TimeSpan.Zero : retention), cancellationToken).ConfigureAwait(false);
-        await store.RetainAsync(_channel, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
-    }
+    /// <summary>Creates the channel. It never expires: stores remove whole segments, so a letter could outlast its mark, and would wait again.</summary>
+    public Task PrepareAsync(CancellationToken cancellationToken) => store.EnsureAsync(_channel, ChannelLayout.Of(_channel, 1, default), cancellationToken);
 
     /// <summary>Records ids, also if the caller has given up, because their letters may have been resent.</summary>
     public async Task AddAsync(IEnumerable<Guid> ids)

@@ -25,7 +25,7 @@ internal sealed partial class FailureReports(ChannelBackend backend, string chan
 
     /// <summary>Stores a message as a dead letter.</summary>
     /// <returns><see langword="false"/> if that was abandoned first, or the node has stopped.</returns>
-    public async Task<bool> GiveUpAsync(ConsumedMessage message, int attempts, Exception failure, Func<bool> isAbandoned, GroupPosition? position = null)
+    public async Task<bool> GiveUpAsync(ConsumedMessage message, int attempts, Exception failure, Func<bool> isAbandoned, SteeringRecord? origin = null)
     {
         var cause = CauseOf(failure);
         var dead = new DeadLetterHeaders(ReasonOf(failure), channel, message.Partition, message.Offset, group)
@@ -34,7 +34,7 @@ internal sealed partial class FailureReports(ChannelBackend backend, string chan
             Attempts = attempts,
         }.With(cause);
         var header = message.Header ?? new DurableHeader(DurableCodec.MessageIdOf(message.Id == 0 ? 1 : message.Id), backend.Self, channel, default);
-        header = position?.ForDeadLetter(header) ?? header;
+        header = origin?.ForDeadLetter(header) ?? header;
         var outcome = DeadLetterWriter.WhyNone(channel) ?? (await backend.DeadLetterAsync(header, message.Payload, dead, log, isAbandoned).ConfigureAwait(false))?.ToString();
         if (outcome is not null)
         {

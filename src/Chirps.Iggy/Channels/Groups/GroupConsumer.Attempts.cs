@@ -102,7 +102,7 @@ internal sealed partial class GroupConsumer
         var message = attempt.Message;
         var header = message.Header;
         var isForOtherGroup = header?.Group is { } only && only != _settings.Group;
-        if (isForOtherGroup || partition.Origin?.Skips(header, message.Partition, message.Offset, message.StoredAt) == true)
+        if (isForOtherGroup || partition.Origin?.Position?.Skips(header, message.Partition, message.Offset, message.StoredAt) == true)
         {
             return default;
         }

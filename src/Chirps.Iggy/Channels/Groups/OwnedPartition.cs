@@ -40,7 +40,7 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     public PartitionCursor Cursor { get; } = new(services, claim.State.Channel, (uint)claim.Partition);
 
     /// <summary>Where the group began or was last moved to. A move takes the partition away, so this is current once the progress is loaded.</summary>
-    public GroupPosition? Origin { get; private set; }
+    public SteeringRecord? Origin { get; private set; }
 
     protected ReadServices Services => services;
 
@@ -120,7 +120,7 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
                 var steering = await services.Steering.FindAsync(store, claim.State.Channel, claim.State.Group, stopping).ConfigureAwait(false);
                 if (!steering.Paused)
                 {
-                    Origin = steering.Position;
+                    Origin = steering;
                     await LoadOnceAsync(store, steering.Position, stopping).ConfigureAwait(false);
                     return true;
                 }

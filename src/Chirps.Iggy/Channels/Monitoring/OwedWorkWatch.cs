@@ -30,6 +30,7 @@ internal sealed class OwedWorkWatch : IAsyncDisposable
     private readonly GuardedLoop _loop;
     private readonly SemaphoreSlim _turn = new(1);
     private volatile Measurement? _last;
+    private bool _isCutOff;
 
     public OwedWorkWatch(MeshChannels channels, INodeContext node, TimeProvider time, ILogger log)
     {
@@ -58,7 +59,16 @@ internal sealed class OwedWorkWatch : IAsyncDisposable
         await _turn.WaitAsync(stopping).ConfigureAwait(false);
         try
         {
-            var measured = _last = _node.IsCaretaker() ? await TryMeasureAsync(isComplete, stopping).ConfigureAwait(false) : null;
+            var isCaretaker = _node.IsCaretaker();
+            var measured = _last = isCaretaker ? await TryMeasureAsync(isComplete, stopping).ConfigureAwait(false) : null;
+            var hasFailed = isCaretaker && measured is null;
+            await AnnounceAsync(isCutOff: hasFailed && !_channels.Status.IsConnected, stopping).ConfigureAwait(false);
+            if (hasFailed && !_isCutOff)
+            {
+                // One failed request does not end a problem.
+                return;
+            }
+
             var endangered = measured?.Readers.Where(static one => one.Age >= one.Retention / 2).Select(Describe).Order(StringComparer.Ordinal);
             await _retention.SetAsync([.. endangered ?? Enumerable.Empty<string>()], stopping).ConfigureAwait(false);
             await _deadLetters.SetAsync([.. measured?.Letters.Select(Describe) ?? []], stopping).ConfigureAwait(false);
@@ -73,6 +83,17 @@ internal sealed class OwedWorkWatch : IAsyncDisposable
         => $"messages of {SharedProblem.Shorten(lag.Labels[0])} have waited for {SharedProblem.Shorten(lag.Labels[1])} over half the time that they are kept";
 
     private static string Describe(DeadLetterCount count) => $"{count.Waiting} {(count.Waiting == 1 ? "waits" : "wait")} in {SharedProblem.Shorten(count.Channel)}";
+
+    /// <summary>Lets the next node take over the tasks, while this one cannot reach the store.</summary>
+    private async Task AnnounceAsync(bool isCutOff, CancellationToken stopping)
+    {
+        if (isCutOff != _isCutOff)
+        {
+            var writing = isCutOff ? _node.SetReservedAsync(ReservedKeys.CutOff, "1"u8.ToArray(), stopping) : _node.DeleteReservedAsync(ReservedKeys.CutOff, stopping);
+            await writing.ConfigureAwait(false);
+            _isCutOff = isCutOff;
+        }
+    }
 
     private void AddMetrics(MetricTable metrics)
     {

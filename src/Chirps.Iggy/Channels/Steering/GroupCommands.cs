@@ -102,7 +102,9 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
             throw new ChannelException(ChannelFault.Refused, $"group '{group}' is running, and would handle its messages again. Stop it on all nodes first");
         }
 
-        await Steering.ChangeAsync(store, channel, group, static record => record with { Position = null }, cancellationToken).ConfigureAwait(false);
+        var readers = await store.TryListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
+        var removals = before.Removals + (readers.Any(reader => reader.Kind == ReaderKind.Group && reader.Name == group) ? 1 : 0);
+        await Steering.ChangeAsync(store, channel, group, record => record with { Position = null, Removals = removals }, cancellationToken).ConfigureAwait(false);
         await ForgetAsync(before.Position, cancellationToken).ConfigureAwait(false);
         return await store.RemoveReaderAsync(channel, group, cancellationToken).ConfigureAwait(false);
     }

@@ -1,5 +1,3 @@
-using System.IO.Hashing;
-using System.Text;
 using System.Text.Json.Serialization;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
@@ -75,9 +73,6 @@ internal sealed record GroupPosition(string Id, ulong Created, PartitionPosition
         var (from, end, _) = Partitions.ElementAtOrDefault(original.Partition);
         return isOlder && original.Offset >= from && original.Offset < end;
     }
-
-    /// <summary>Returns the header for a dead letter. Its message may have failed before the move too, and the store would drop a second letter with that id.</summary>
-    public DurableHeader ForDeadLetter(DurableHeader header) => header.StoredAs(new Guid(XxHash128.Hash(Encoding.UTF8.GetBytes($"{header.StoredId} {Id}"))));
 
     /// <summary>Stores the position as the offsets of the group, which the lag, copies and older versions use.</summary>
     public async Task StoreOffsetsAsync(IChannelStore store, string channel, string group, CancellationToken cancellationToken)

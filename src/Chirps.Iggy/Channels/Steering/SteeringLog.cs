@@ -58,7 +58,7 @@ internal sealed class SteeringLog(ReadServices services)
         {
             var current = await FindAsync(store, channel, group, cancellationToken).ConfigureAwait(false);
             var changed = change(current) with { Revision = current.Revision + 1 };
-            if (changed.Paused == current.Paused && changed.Position?.Id == current.Position?.Id)
+            if ((changed.Paused, changed.Position?.Id, changed.Removals) == (current.Paused, current.Position?.Id, current.Removals))
             {
                 return current;
             }

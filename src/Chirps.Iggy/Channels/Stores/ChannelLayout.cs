@@ -16,6 +16,7 @@ internal sealed record ChannelLayout(int Partitions, TimeSpan Retention, bool Re
     {
         DurableChannels.GroupLog => _groupLogRetention,
         DurableChannels.Steering => TimeSpan.MaxValue,
+        _ when DurableChannels.IsOfSettled(channel) => TimeSpan.MaxValue,
         _ => retention,
     });
 }

@@ -7,15 +7,15 @@ namespace Chirps.Channels.Stores;
 /// <summary>What durable messages need to know about the members of a node's mesh, with every store.</summary>
 internal static class NodeExtensions
 {
-    /// <summary>Whether this node does the tasks that one node does for the whole mesh: of the live members that have its store, it has the lowest name.</summary>
+    /// <summary>Whether this node does the tasks that one node does for the whole mesh: of the live members that reach its store, it has the lowest name.</summary>
     public static bool IsCaretaker(this INodeContext node)
     {
         var states = node.ClusterState;
         var store = states.Of(node.Self) is { } own ? SharedSettings.StoreSettingOf(own) : null;
         return !node.Membership.Members.Any(member => member.Status == MemberStatus.Alive && member.Id.CompareTo(node.Self) < 0 && MayHaveStore(states.Of(member.Id)));
 
-        bool MayHaveStore(NodeStateView? state)
-            => state is null || MemberVersion.IsAtMost05(state) || (state.Find(SharedSettings.Durable) is not null && SharedSettings.StoreSettingOf(state) == store);
+        bool MayHaveStore(NodeStateView? state) => state is null || MemberVersion.IsAtMost05(state)
+            || (state.Find(SharedSettings.Durable) is not null && SharedSettings.StoreSettingOf(state) == store && state.Find(ReservedKeys.CutOff) is null);
     }
 
     /// <summary>Whether the mesh may have a live node of version 0.3 or older.</summary>
