@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Chirps.Channels.Stores;
 using Microsoft.Extensions.Logging;
 
@@ -16,6 +17,7 @@ internal sealed partial class PendingMover : IAsyncDisposable
     private const int WatchMilliseconds = 60_000;
     private const int SightingsMax = 86_400;
 
+    private static readonly TimeSpan _commitTime = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan _longestPause = TimeSpan.FromMilliseconds(50);
 
@@ -89,15 +91,17 @@ internal sealed partial class PendingMover : IAsyncDisposable
 
     private async Task MoveAsync(CancellationToken stopping)
     {
-        for (var (pause, wanted) = (_shortestPause, Task.CompletedTask); ;)
+        for (var (pause, wanted, askedAt) = (_shortestPause, Task.CompletedTask, 0L); ;)
         {
             await Waits.ForAnyAsync([wanted], _watchedSince.IsEmpty ? Timeout.InfiniteTimeSpan : pause, TimeProvider.System, stopping).ConfigureAwait(false);
             var isWanted = wanted.IsCompleted;
             wanted = _wanted.Next;
             try
             {
-                // Gives a transaction that has just published the time to commit.
-                await Task.Delay(isWanted ? _shortestPause : TimeSpan.Zero, stopping).ConfigureAwait(false);
+                // Under load, transactions share a move. Otherwise, one that has just published only gets the time to commit.
+                var rest = TimeSpan.FromTicks(Math.Max(_commitTime.Ticks, (_shortestPause - Stopwatch.GetElapsedTime(askedAt)).Ticks));
+                await Task.Delay(isWanted ? rest : TimeSpan.Zero, stopping).ConfigureAwait(false);
+                askedAt = Stopwatch.GetTimestamp();
                 var ended = await FindEndedAsync(stopping).ConfigureAwait(false);
                 for (var mayHaveMore = ended.Length > 0 || _oldest is not null; mayHaveMore;)
                 {
