@@ -11,7 +11,7 @@ public sealed class TransferLimitTests
     [Fact]
     public void Commits_that_take_seconds_on_a_fast_link_still_carry_full_statements()
     {
-        var limit = new TransferLimit(BytesMax);
+        var limit = new TransferLimit(1 << 20, BytesMax);
 
         for (var statement = 0; statement < 20; statement++)
         {
@@ -25,7 +25,7 @@ public sealed class TransferLimitTests
     public void A_statement_on_a_slow_link_takes_half_of_the_timeout()
     {
         const double BytesPerSecond = 100_000;
-        var limit = new TransferLimit(BytesMax);
+        var limit = new TransferLimit(1 << 20, BytesMax);
 
         limit.Record(limit.Bytes, TimeSpan.FromSeconds(limit.Bytes / BytesPerSecond), _timeout);
 

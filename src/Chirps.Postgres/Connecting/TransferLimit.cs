@@ -1,11 +1,11 @@
 namespace Chirps.Postgres;
 
 /// <summary>How many bytes of messages a statement carries. It follows the speed of the link, so that a statement takes half of its timeout at most. Thread-safe.</summary>
-internal sealed class TransferLimit(int bytesMax)
+internal sealed class TransferLimit(int bytesAtFirst, int bytesMax)
 {
     private const int BytesMin = 64 * 1024;
 
-    private volatile int _bytes = 1024 * 1024;
+    private volatile int _bytes = bytesAtFirst;
 
     public int Bytes => _bytes;
 

@@ -18,8 +18,8 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     private readonly SharedReads<List<ChannelRow>> _channelReads = new(static rows => rows);
     private readonly SharedReads<long> _progressReads = new(static done => done);
     private readonly PendingTable _pending = new(Database);
-    private readonly TransferLimit _readLimit = new(4 << 20);
-    private readonly TransferLimit _writeLimit = new(8 << 20);
+    private readonly TransferLimit _readLimit = new(ReadRows.BytesMax, ReadRows.BytesMax);
+    private readonly TransferLimit _writeLimit = new(1 << 20, 8 << 20);
 
     public PartitionWaits Waits { get; } = new();
 
@@ -241,8 +241,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
         Task<ReadRows> TransferAsync(CancellationToken stop)
         {
             var transfer = new Transfer(_readLimit, Database.Settings.Timeout);
-            var limited = read with { Arguments = [.. read.Arguments, transfer.BytesMax], Transfer = transfer };
-            return RunAsync(limited, rows => ReadRows.ReadAsync(rows, partition, transfer), stop);
+            return RunAsync(ReadRows.Within(read, transfer), rows => ReadRows.ReadAsync(rows, partition, transfer), stop);
         }
     }
 

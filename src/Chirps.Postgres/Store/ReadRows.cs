@@ -14,18 +14,21 @@ namespace Chirps.Postgres;
 /// <param name="Messages">The messages, which the caller disposes.</param>
 internal sealed record ReadRows(PartitionEnd End, bool HasMark, List<ReadMark> Trail, PolledMessages Messages)
 {
-    /// <summary>Reads from the offset <c>$4</c> on. The rows end with the message that exceeds <c>$9</c> bytes, and each has the size of the next one.</summary>
-    public const string AtOffset = $"{Select} chirps.read($1, $2, $3, $4, $5, $6, $7, $8) {Limit}";
+    /// <summary>The function <c>read</c> returns about this many bytes at most.</summary>
+    public const int BytesMax = 4 << 20;
 
-    /// <summary>The same from the time <c>$4</c> on.</summary>
-    public const string AtTime = $"{Select} chirps.read($1, $2, $3, chirps.find_time($1, $2, $3, $4), $5, $6, $7, $8) {Limit}";
+    /// <summary>Reads from the offset <c>$4</c> on.</summary>
+    public const string AtOffset = "select *, 0 from chirps.read($1, $2, $3, $4, $5, $6, $7, $8)";
+
+    /// <summary>Reads from the time <c>$4</c> on.</summary>
+    public const string AtTime = "select *, 0 from chirps.read($1, $2, $3, chirps.find_time($1, $2, $3, $4), $5, $6, $7, $8)";
 
     private const string Select = """
         select pos, stored, origin, id, headers, payload, coalesce(next_bytes, 0) from (
-          select *, sum(length(headers) + length(payload)) over earlier as bytes_before, lead(length(payload)) over earlier as next_bytes from
+          select *, sum(length(headers) + length(payload)) over earlier as bytes_before, lead(length(payload)) over earlier as next_bytes from (
         """;
 
-    private const string Limit = "window earlier as (rows between unbounded preceding and 1 preceding)) counted where coalesce(bytes_before, 0) < $9";
+    private const string Limit = ") whole window earlier as (rows between unbounded preceding and 1 preceding)) counted where coalesce(bytes_before, 0) < $9";
 
     private const int Offset = 0;
     private const int StoredAt = 1;
@@ -34,6 +37,18 @@ internal sealed record ReadRows(PartitionEnd End, bool HasMark, List<ReadMark> T
     private const int Headers = 4;
     private const int Payload = 5;
     private const int NextBytes = 6;
+
+    /// <summary>On a slow link, ends the rows with the message that exceeds the limit, and gives each the size of the next one. Planning that costs a fifth of a message's delay.</summary>
+    public static Statement Within(Statement read, Transfer transfer)
+    {
+        if (transfer.BytesMax >= BytesMax)
+        {
+            return read with { Transfer = transfer };
+        }
+
+        var sql = read.Sql == AtOffset ? Select + AtOffset + Limit : Select + AtTime + Limit;
+        return read with { Sql = sql, Arguments = [.. read.Arguments, transfer.BytesMax], Transfer = transfer };
+    }
 
     public static async Task<ReadRows> ReadAsync(NpgsqlDataReader rows, uint partition, Transfer transfer)
     {
