@@ -78,6 +78,9 @@ public sealed class RestartTests
         using var mesh = builder.AddChirps();
         await using var cluster = builder.Build();
         await cluster.DeployAsync();
+
+        // A first send waits only 5 s for the store to start, which a busy machine can exceed.
+        await MeshFixture.Eventually("the store runs", async () => (await mesh[0].PublishAsync("others", 0)).Outcome == SendOutcome.Persisted);
         Assert.Equal(SendOutcome.Persisted, (await mesh[0].PublishAsync("orders", 1)).Outcome);
 
         if (restartsAll)
