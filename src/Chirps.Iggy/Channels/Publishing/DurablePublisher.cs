@@ -147,7 +147,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         // The outcome of messages that were not stored:
         //   rejected for good        Rejected
         //   certainly not stored     added to the outbox: Queued, or Rejected if it is full or this node lacks the store of its mesh
-        //   possibly stored          Unknown, so that the sender decides whether to resend. Added to the outbox if the store is sure to detect the repeat
+        //   possibly stored          Unknown, so that the sender decides whether to resend. Added to the outbox if that has room, and the store is sure to detect the repeat
         if (failure is StoreException { IsFinal: true } refusal)
         {
             LogRefused(_log, messages.Count, channel, refusal.Message);
@@ -159,7 +159,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         }
         else if ((!isUnknown || _link.MayRepeatUnknown) && failure is null or StoreException or OperationCanceledException)
         {
-            await QueueAsync(messages).ConfigureAwait(false);
+            await QueueAsync(messages, isUnknown, failure).ConfigureAwait(false);
         }
         else if (failure is StoreException lost)
         {
@@ -222,7 +222,7 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
         }
     }
 
-    private async Task QueueAsync(IReadOnlyList<OutgoingMessage> messages)
+    private async Task QueueAsync(IReadOnlyList<OutgoingMessage> messages, bool isUnknown, Exception? failure)
     {
         var appends = messages.Select(_outbox.TryAppendAsync).ToArray();
         for (var index = 0; index < messages.Count; index++)
@@ -231,6 +231,10 @@ internal sealed partial class DurablePublisher : IPublishRules, IAsyncDisposable
             {
                 _metrics.Queued();
                 messages[index].Complete(Outcome.Queued);
+            }
+            else if (isUnknown)
+            {
+                messages[index].Complete(Outcome.Unknown, failure is StoreException lost ? ReasonOf(lost) : FailureReason.DeadlinePassed);
             }
             else
             {
