@@ -32,7 +32,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Listing_the_leases_during_an_outage_does_not_make_a_node_unready()
+    public async Task Listing_the_leases_during_an_outage_does_not_degrade_a_node()
     {
         await _mesh.StartAsync("abc");
         await _mesh.VoteAsync("abc");
@@ -43,8 +43,43 @@ public sealed class RecoveryTests : IAsyncLifetime
 
         await _mesh.CrashAsync("ab");
 
-        await MeshFixture.Eventually("e, which has used a value, is not ready", () => !_mesh.Health('e').IsGood);
-        Assert.True(_mesh.Health('d').IsGood);
+        await MeshFixture.Eventually("e, which has used a value, is degraded", () => _mesh.Health('e') is { IsGood: true, IsDegraded: true });
+        Assert.True(_mesh.Health('d') is { IsGood: true, IsDegraded: false });
+    }
+
+    [Theory]
+    [InlineData("abc", "", true)]
+    [InlineData("abc", "abc", false)]
+    [InlineData("", "", false)]
+    public async Task Without_a_majority_only_an_unnamed_voter_on_a_temporary_disk_stays_ready(string temporary, string named, bool isReady)
+    {
+        (_mesh.TemporaryDisks, _mesh.NamedVoters) = (temporary, named);
+        await _mesh.StartAsync("abc");
+        await _mesh.VoteAsync("abc");
+
+        await _mesh.CrashAsync("bc");
+
+        await _mesh.WaitsAsync('a', "run chirps leases recover on a");
+        var check = _mesh.Health('a');
+        Assert.Equal((isReady, isReady), (check.IsGood, check.IsDegraded));
+        Assert.Equal(temporary.Length > 0, check.Text.Contains("before the next rollout deletes the last copy", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_silo_whose_membership_table_is_in_the_mesh_is_not_ready_without_a_majority()
+    {
+        _mesh.TemporaryDisks = "abc";
+        await _mesh.StartAsync("bc");
+        _mesh.AreSilos = true;
+        await _mesh.StartAsync("a");
+        await _mesh.VoteAsync("abc");
+
+        await _mesh.CrashAsync("bc");
+
+        await _mesh.WaitsAsync('a', "run chirps leases recover on a");
+        Assert.False(_mesh.Health('a').IsGood);
+        _mesh.AreSilos = false;
+        await _mesh.StartAsync("bc"); // the silo records its stop
     }
 
     [Fact]

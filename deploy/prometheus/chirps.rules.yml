@@ -20,6 +20,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not ready; /readyz says why"
+      # Replaceable nodes stay ready without the voters. A mesh that has had none for a day is taken as one that uses none.
+      - alert: ChirpsNoMajority
+        expr: |
+          max by (cluster) (chirps_consensus_voting * on (job, instance) group_left (cluster) chirps_node_info) == 0
+          and max_over_time(max by (cluster) (chirps_consensus_voting * on (job, instance) group_left (cluster) chirps_node_info)[1d:1m]) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The voters of {{ $labels.cluster }} have no majority; chirps leases says what to do"
       # One alert for each member that a majority of the nodes reports as dead. A single node that is cut off reports all others as dead, and is outvoted.
       - alert: ChirpsMemberDead
         expr: |

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Chirps.Consensus;
+using Chirps.Consensus.Voting;
 using Chirps.Hosting;
 using Chirps.Node;
 using Microsoft.Extensions.DependencyInjection;
@@ -42,6 +43,7 @@ public static class ChirpsClusteringExtensions
     {
         // Orleans records the shutdown of the silo in the table, so the voter and the node must stop after the silo.
         silo.Services.AddSingleton<NodeOutlivesSilo>();
+        silo.Services.AddSingleton<VotersRequired>();
         silo.Services.AddSingleton<TableEnd>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, TableLifetime>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DuplicateActivations>();

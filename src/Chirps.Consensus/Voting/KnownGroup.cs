@@ -47,7 +47,7 @@ internal sealed class KnownGroup(MeshObserver observer, LocalReplica replica)
         }
     }
 
-    /// <summary>Records that this node needs the voters, so that it is not ready without them.</summary>
+    /// <summary>Records that this node needs the voters, so that its health reports their absence.</summary>
     public void MarkUsed() => _isUsed = true;
 
     /// <summary>Observes the mesh again. Only <see cref="StepRunner"/> calls it.</summary>

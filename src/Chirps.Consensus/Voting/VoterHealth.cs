@@ -26,6 +26,9 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
     /// <summary>Whether the replica was on the disk at the start, and has not heard a leader yet.</summary>
     private volatile bool _isRestarting = replica.Running is not null;
 
+    /// <summary>Whether the application cannot serve at all without the voters; see <see cref="VotersRequired"/>.</summary>
+    public bool AreRequired { get; init; }
+
     /// <summary>Why no group of voters works, whom this node waits for, and what an operator can do; <see langword="null"/> if this node knows of no problem.</summary>
     public string? Problem
     {
@@ -94,7 +97,8 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
             // An election does not make a voter unready, and a node that neither votes nor uses the voters can serve without them.
             var lacksMajority = isVoter && (_isRestarting || !group.Mesh.HasMajority(group.Voters));
             var isAffected = lacksReplica || lacksMajority || ((isVoter || group.IsUsed) && _reported is not null);
-            return new(CheckName, !isAffected, problem);
+            var isDegraded = isAffected && ServesWithoutMajority(isVoter);
+            return new(CheckName, !isAffected || isDegraded, problem) { IsDegraded = isDegraded };
         }
 
         return lacksReplica ? new(CheckName, false, DifferingLists ?? "waiting to be added to the voters again") : new(CheckName, true, Advice ?? "ok");
@@ -147,5 +151,18 @@ internal sealed class VoterHealth(KnownGroup group, LocalReplica replica, Foundi
         }
 
         (_reported, _hasWarned) = (problem, warns);
+    }
+
+    /// <summary>A voter that is not ready halts a rollout until the missing voters return. Replaceable ones never do, so that would only take the application offline.</summary>
+    private bool ServesWithoutMajority(bool isVoter)
+    {
+        if (AreRequired || isNamed)
+        {
+            return false;
+        }
+
+        var mesh = group.Mesh;
+        var isCatchingUp = _isRestarting && mesh.HasMajority(group.Voters);
+        return !isVoter || (mesh.Self.IsTemporary && !isCatchingUp);
     }
 }

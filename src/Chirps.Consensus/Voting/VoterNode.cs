@@ -27,7 +27,7 @@ internal sealed class VoterNode : IAsyncDisposable
     private object? _handoverGate;
     private volatile bool _isDisposed;
 
-    public VoterNode(INodeContext mesh, ConsensusNode node, LocalReplica replica, MeshObserver observer, TimeProvider time)
+    public VoterNode(INodeContext mesh, ConsensusNode node, LocalReplica replica, MeshObserver observer, TimeProvider time, VotersRequired? required = null)
     {
         (_node, _replica, _observer) = (node, replica, observer);
         _disposal = new(StopAsync);
@@ -49,7 +49,7 @@ internal sealed class VoterNode : IAsyncDisposable
         }
 
         replica.OpenStored();
-        Health = new VoterHealth(node.Group, replica, _core.Founding, _isNamed, mesh, time, node.Log);
+        Health = new VoterHealth(node.Group, replica, _core.Founding, _isNamed, mesh, time, node.Log) { AreRequired = required is not null };
 
         // Accept requests only after the replica has started. Before that, this node would answer that it belongs to no group.
         node.Channel.Open(AnswerAsync);

@@ -30,7 +30,9 @@ internal static class RecoveryPlan
         var command = mesh.Replicas.Any() ? $"chirps leases recover on {MeshSnapshot.Names(mesh.Replicas)}" : "chirps leases bootstrap, which starts without the stored values";
         var damaged = mesh.Replicas.Where(static member => member.IsDamaged).ToArray();
         var cause = damaged.Length > 0 ? $" The files of {MeshSnapshot.Names(damaged)} are damaged." : "";
-        return $"{problem}.{cause} Waiting for {missing}. If their disks are lost, run {command}";
+        var isAtRisk = mesh.Replicas.Any() && mesh.Replicas.All(static member => member.IsTemporary);
+        var urgency = isAtRisk ? " before the next rollout deletes the last copy" : "";
+        return $"{problem}.{cause} Waiting for {missing}. If their disks are lost, run {command}{urgency}";
     }
 
     /// <summary>Returns why this node must not continue the group as its only voter.</summary>
