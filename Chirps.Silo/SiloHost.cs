@@ -28,6 +28,7 @@ internal static class SiloHost
         var layers = new ConfigurationLayers(args);
         var settings = NodeSettings.ReadValid(layers);
         var (mesh, silo, http) = (settings.Mesh, settings.Silo, settings.Http);
+        StoreSeedDefaults.Apply(mesh);
         DataDirectory.Check(mesh.Mesh.DataDirectory); // the node checks it too, but then Orleans logs the failure with a stack trace
         // Before Orleans is configured, which gets the selected ports.
         var ports = PortClaims.Take(silo);

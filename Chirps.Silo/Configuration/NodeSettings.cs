@@ -40,6 +40,12 @@ internal sealed record NodeSettings(
             .. OptionsReader.Problems(configuration.GetSection($"{MeshOptions.Section}:{ConsensusOptions.Name}"), consensus, ConsensusOptions.Problems),
             .. Levels(configuration),
         ];
+        StoreSeedDefaults.ChooseAddress(mesh);
+        if (mesh.Mesh.Seeds.AreInStore && mesh.Backends is { Iggy.Url.Length: 0, Postgres.ConnectionString.Length: 0 })
+        {
+            problems.Add((SeedOptions.FromKey, SeedOptions.NeedsStore));
+        }
+
         problems.AddRange(http.ReachProblems(silo.HttpAddress));
         if (mesh.Mesh.ManagementAddress.Length > 0)
         {

@@ -56,6 +56,11 @@ public sealed class IggyBackendFactory(ILoggerFactory loggers, TimeProvider time
     public IStoringBackend Create(MeshNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
+        if (node.Options is { Mesh.Seeds.AreInStore: true, Backends: { Postgres: { IsUsed: false, ConnectionString.Length: 0 }, Iggy.Url.Length: 0 } })
+        {
+            throw new MeshConfigurationException(SeedOptions.FromKey, SeedOptions.NeedsStore);
+        }
+
         var link = CreateLink(node);
         link.Layouts = Layouts;
         Link = new IggyLink(link);

@@ -66,6 +66,8 @@ public sealed partial class MeshNode : INodeContext
 
     ILogger INodeContext.Log => _logger;
 
+    void INodeContext.JoinRecorded(IReadOnlyList<MemberAddress> addresses) => _bootstrap.JoinRecorded(_loop, addresses);
+
     void INodeContext.Qualify() => _standing.Qualify();
 
     Task<bool> INodeContext.KnowsOlderMemberAsync(CancellationToken cancellationToken) => _loop.RunAsync((engine, _) => !engine.OlderMember.IsDefault, cancellationToken);

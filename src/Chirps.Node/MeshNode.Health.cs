@@ -81,6 +81,11 @@ public sealed partial class MeshNode
 
         if (!_loop.Joined.IsCompletedSuccessfully)
         {
+            if (_options.Mesh.Seeds.AreInStore && _bootstrap.Recorded is null)
+            {
+                return new("joined", false, "the seeds have not been read from the store yet");
+            }
+
             var refusal = _bootstrap.Families.SeedProblem ?? _connections.SeedRefusal;
             return new("joined", false, refusal is not null ? $"no seed has answered yet: {refusal}; see the log" : $"no seed has answered yet: {SeedNames()}{OldSeedHint()}");
         }
@@ -110,7 +115,8 @@ public sealed partial class MeshNode
 
     private string SeedNames()
     {
-        var seeds = _options.Mesh.Seeds.Nodes;
+        var recorded = _bootstrap.Recorded ?? [];
+        List<string> seeds = [.. recorded.Select(static address => address.ToString()), .. _options.Mesh.Seeds.Nodes];
         return seeds.Count <= SeedsNamed ? string.Join(", ", seeds) : $"{string.Join(", ", seeds.Take(SeedsNamed))} and {seeds.Count - SeedsNamed} more";
     }
 

@@ -28,6 +28,12 @@ public sealed partial class MeshNode
         var warmUp = EngineWarmUp.Start();
         loggers = loggers.Guarded();
         var log = loggers.CreateLogger<MeshNode>();
+        StoreSeedDefaults.Apply(options);
+        if (options.Mesh.TemporaryDirectory is { } temporary)
+        {
+            LogTemporaryDirectory(log, temporary);
+        }
+
         RunFolder.HideFromGit(options.Mesh.DataDirectory);
         if (!DataDirectory.Check(options.Mesh.DataDirectory))
         {
@@ -42,7 +48,7 @@ public sealed partial class MeshNode
             OtherNodesData.CheckStart(options.Mesh.DataDirectory, credentials.Claim.Self, log);
             NodeFile.Prepare(options.Mesh.DataDirectory, credentials.Claim.Self, log);
             var keys = UdpMembership.LoadKeys(options, wallClock);
-            var beginsMesh = options.Mesh.Seeds.Nodes.Count == 0 && credentials.Issued?.Provider.Signer is null;
+            var beginsMesh = options.Mesh.Seeds.IsEmpty && credentials.Issued?.Provider.Signer is null;
             var standing = new OwnStanding(options, credentials.Claim.Self, beginsMesh, applicationStarted, wallClock);
             standing.Update();
 
@@ -87,13 +93,14 @@ public sealed partial class MeshNode
         return _options.Swim.Carrier == MembershipCarrier.Udp ? Open(new IPEndPoint(ListenAddress.Of(_options).Address, _options.Udp.QuicPort)) : ListenAddress.Bind(_options, Open);
     }
 
-    /// <summary>Returns the address that other members use: the configured one, otherwise that of the membership socket.</summary>
+    /// <summary>Returns the address that other members use: the configured one, otherwise that of the membership socket, or of the default route.</summary>
     private MemberAddress AdvertisedAddress()
     {
         var bound = MembershipEndPoint;
         if (_options.Mesh.AdvertiseAddress.Length == 0 || !Endpoints.TryParseAdvertised(_options.Mesh.AdvertiseAddress, out var address))
         {
-            return MemberAddress.FromIPEndPoint(bound);
+            var own = Endpoints.IsWildcard(bound.Address) ? DefaultRoute.RequireSource(bound.AddressFamily) : bound.Address;
+            return MemberAddress.FromIPEndPoint(new IPEndPoint(own, bound.Port));
         }
 
         return MemberAddress.FromIPEndPoint(new IPEndPoint(address.Address, address.Port == 0 ? bound.Port : address.Port));

@@ -124,6 +124,11 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
             _ticker = new NodeTicker(_connections, Tick, _loop.ReportPoolDelay);
             var routes = RouteOptions.OrDefault(options.Routes);
             var isRouted = storing is not null && routes.Any(route => route.Profile == Profile.Durable && route.Backend == storing.Name);
+            if (options.Mesh.Seeds.AreInStore && !isRouted)
+            {
+                throw new MeshConfigurationException(SeedOptions.FromKey, "is Store, but this node has no route for Durable messages, and therefore no store");
+            }
+
             _router = new MeshRouter(routes, isRouted ? storing!.Create(this) : null);
         }
         catch
@@ -428,6 +433,9 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
 
     [LoggerMessage(2020, LogLevel.Error, "The disk of {Directory} is full: the node still serves what is stored, but cannot store more")]
     private static partial void LogDiskFull(ILogger logger, string directory);
+
+    [LoggerMessage(2022, LogLevel.Information, "The folder run cannot be created, so this process keeps its data in {Directory}")]
+    private static partial void LogTemporaryDirectory(ILogger logger, string directory);
 
     [LoggerMessage(2021, LogLevel.Warning, "Could not store the generation of this start: {Problem}")]
     private static partial void LogGenerationNotKept(ILogger logger, string problem);

@@ -16,7 +16,7 @@ public sealed record NodeHealth(bool IsAlive, TimeSpan LoopLag, IReadOnlyList<He
 /// other member is reachable, <c>address</c> while other members cannot reach this node, <c>revocations</c> while the node is learning them or is revoked itself,
 /// <c>authority</c> while that expires soon, <c>settings</c> while members differ in a setting that should be equal, <c>silos</c> while silos of the Orleans cluster
 /// are in another mesh, <c>work</c> while a leader, shard or schedule keeps ending, <c>schedules</c> while a job has no successful run, <c>dead letters</c> while some wait,
-/// <c>retention</c> while messages have waited for half of theirs.
+/// <c>retention</c> while messages have waited for half of theirs, <c>seeds</c> while the store refuses their records.
 /// </param>
 /// <param name="IsGood">Whether the check passes.</param>
 /// <param name="Text">An explanation for people, in one line.</param>

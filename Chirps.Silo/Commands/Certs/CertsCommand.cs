@@ -33,7 +33,7 @@ internal static class CertsCommand
         return new Command("certs", "Create, rotate and show certificates of nodes, and invite new ones")
         {
             directory, json, InitCommand.Make(directory, json), IssueCommand.Make(directory, json), RotateCommand.Make(directory, json), ShowCommand.Make(directory, json),
-            InviteCommand.Make(access, directory), RevokeCommand.Make(access, directory),
+            InviteCommand.Make(access, directory), RevokeCommand.Make(access, directory), ExportCommand.Make(directory, json),
         };
     }
 

@@ -75,6 +75,7 @@ internal static class CommandExamples
         ["chirps certs rotate"] = ["chirps certs rotate node-1", "chirps certs rotate --all", "chirps certs rotate --authority"],
         ["chirps certs invite"] = ["chirps certs invite --names worker-1", "chirps certs invite --names 'worker-*' --for 1h --count 5"],
         ["chirps certs revoke"] = ["chirps certs revoke worker-1", "chirps certs revoke --invitation 3f9a02c417bd"],
+        ["chirps certs export"] = ["chirps certs export", "chirps certs export --directory certs"],
         ["chirps certs show"] = ["chirps certs show", "chirps certs show --json"],
         ["chirps keys"] = ["chirps keys new", "chirps keys list"],
         ["chirps keys new"] = ["chirps keys new --file membership.keys"],

@@ -14,6 +14,11 @@ internal sealed class SeedElectors(NodeOptions options, NameResolver resolver, T
     /// <summary>Returns the seeds with the addresses that are known, and starts the look-ups that are due. A name with several addresses counts once for each.</summary>
     public Electorate Find(MembershipView members, CancellationToken cancellationToken)
     {
+        if (options.Seeds.AreInStore)
+        {
+            return Electorate.None;
+        }
+
         if (options.Seeds.Nodes.Count == 0)
         {
             return new Electorate([new Elector(members.Self.Id.ToString(), members.Self.Id)], IsNamed: false);

@@ -25,6 +25,30 @@ public sealed partial class SwimEngine
         }
     }
 
+    /// <summary>Joins through addresses that running nodes have recently recorded elsewhere, and forgets those of the previous call.</summary>
+    /// <remarks>Without any, no other node is known to run. This one then counts as joined, after a moment for its other seeds to answer.</remarks>
+    /// <param name="now">The current instant.</param>
+    /// <param name="recorded">The addresses of other nodes, in the order to try them.</param>
+    public void JoinRecorded(MeshInstant now, IReadOnlyList<MemberAddress> recorded)
+    {
+        ArgumentNullException.ThrowIfNull(recorded);
+        now = BeginInput(now);
+        if (IsLeaving)
+        {
+            return;
+        }
+
+        _seeds.ReplaceRecorded(recorded, _self.Address);
+        if (recorded.Count == 0)
+        {
+            _aloneFrom ??= now + _rejoinTime;
+            return;
+        }
+
+        _aloneFrom = null;
+        AskSeeds(now);
+    }
+
     /// <summary>Leaves the cluster. Notifies each member until it acknowledges, since only the node itself can announce its leave. Keep driving the engine until <see cref="HasLeft"/>.</summary>
     /// <remarks>The node stops probing and accusing but still answers. A second call has no effect.</remarks>
     /// <param name="now">The current instant.</param>

@@ -37,6 +37,7 @@ internal sealed class NodeRegistration(IServiceCollection services)
     {
         var isolation = provider.GetService<INodeIsolation>();
         isolation?.Apply(options);
+        StoreSeedDefaults.Apply(options);
 
         // A test uses a database only if it names one itself.
         var postgres = options.Backends.Postgres;

@@ -17,6 +17,7 @@ internal static class MeshOptionsValidator
         [
             .. Mesh(options),
             .. Labels(options.Mesh),
+            .. Secrets(options.Tls),
             .. Tls(options),
             .. Quic(options.Backends.Quic),
             .. Iggy(options.Backends.Iggy),
@@ -53,14 +54,15 @@ internal static class MeshOptionsValidator
             yield break;
         }
 
-        if (mesh.AdvertiseAddress.Length > 0 ? !Endpoints.TryParseAdvertised(mesh.AdvertiseAddress, out _) : Endpoints.IsWildcard(listen.Address))
+        var needsAdvertised = Endpoints.IsWildcard(listen.Address) && !mesh.Seeds.AreInStore;
+        if (mesh.AdvertiseAddress.Length > 0 ? !Endpoints.TryParseAdvertised(mesh.AdvertiseAddress, out _) : needsAdvertised)
         {
             yield return (
                 "Chirps:Mesh:AdvertiseAddress",
                 $"'{mesh.AdvertiseAddress}' is not the address of one machine: set the ip or ip:port at which other nodes reach this one, because it listens on {mesh.ListenAddress}");
         }
 
-        if (options.Tls.IsEmpty && !options.Tls.IsIssued && !StoredCredentials.Exist(mesh) && !IPAddress.IsLoopback(listen.Address))
+        if (!options.Tls.IsConfigured && !StoredCredentials.Exist(mesh) && !IPAddress.IsLoopback(listen.Address))
         {
             yield return ("Chirps:Tls:CertPath", $"is required, with KeyPath and CaPath, or an Invitation instead of them, because other machines can reach {mesh.ListenAddress}");
         }
@@ -95,6 +97,19 @@ internal static class MeshOptionsValidator
     }
 
     private static string NameRule => "use 1 to 63 characters from A-Z a-z 0-9 . _ -, beginning with a letter or digit";
+
+    private static IEnumerable<(string, string)> Secrets(TlsOptions tls)
+    {
+        foreach (var (index, _) in tls.CaSecret.Index().Where(static entry => AuthoritySecret.Parse(entry.Item) is null))
+        {
+            yield return (AuthoritySecret.Key, $"entry {index + 1} is not a complete line of 'chirps certs export'");
+        }
+
+        if (tls.CaSecret.Count > 0 && (!tls.IsEmpty || tls.IsIssued))
+        {
+            yield return (AuthoritySecret.Key, "is set together with certificate files, CaKeyPath or an invitation: use one of them");
+        }
+    }
 
     private static IEnumerable<(string, string)> Tls(MeshOptions options)
     {
@@ -220,9 +235,11 @@ internal static class MeshOptionsValidator
             yield break;
         }
 
-        if (udp.KeyPath.Length == 0 && !IPAddress.IsLoopback(listen.Address))
+        var opensAll = StoreSeedDefaults.OpensAllInterfaces(options);
+        if (udp.KeyPath.Length == 0 && (opensAll || !IPAddress.IsLoopback(listen.Address)))
         {
-            yield return ("Chirps:Udp:KeyPath", $"is required, because other machines can reach membership over UDP on {options.Mesh.ListenAddress}; create a file with 'chirps keys new'");
+            var place = opensAll ? "all interfaces" : options.Mesh.ListenAddress;
+            yield return ("Chirps:Udp:KeyPath", $"is required, because other machines can reach membership over UDP on {place}; create a file with 'chirps keys new'");
         }
 
         if (udp.QuicPort != 0 && udp.QuicPort == listen.Port)

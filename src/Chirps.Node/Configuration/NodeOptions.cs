@@ -6,6 +6,7 @@ public sealed class NodeOptions
     internal const string ManagementAddressKey = "Chirps:Mesh:ManagementAddress";
 
     private string? _listenAddress;
+    private string? _dataDirectory;
 
     /// <summary>The name of the cluster.</summary>
     /// <remarks>Nodes with a certificate of another cluster are refused.</remarks>
@@ -20,17 +21,17 @@ public sealed class NodeOptions
 
     /// <summary>The IP address and port of the mesh. Port 0 selects a free one.</summary>
     /// <remarks>Any address beyond loopback needs <c>Chirps:Tls</c>. If a configured port is in use, the node does not start. If the default port is in use, the node takes the next
-    /// free one.</remarks>
+    /// free one. With seeds from the store and with certificates, the default is that port on all interfaces.</remarks>
     /// <value><c>127.0.0.1:42000</c> by default.</value>
     public string ListenAddress
     {
-        get => _listenAddress ?? "127.0.0.1:42000";
+        get => _listenAddress ?? $"{DefaultHost}:42000";
         set => _listenAddress = value;
     }
 
     /// <summary>The IP address at which other nodes reach this one, with the port if it differs.</summary>
     /// <remarks>Needed if the node listens on a wildcard address or is behind NAT. Without a port, or with port 0, the port of the socket is used. If empty, the node announces its
-    /// listen address.</remarks>
+    /// listen address. With seeds from the store, a wildcard stands for the source address of the default route.</remarks>
     /// <value>Empty by default.</value>
     public string AdvertiseAddress { get; set; } = "";
 
@@ -42,9 +43,14 @@ public sealed class NodeOptions
 
     /// <summary>The directory for data that must survive a restart.</summary>
     /// <remarks>It holds the generated name, the last generation and incarnation, the key and certificate of an invited node, revoked nodes, and development certificates. It also holds
-    /// durable messages: those in the outbox, and all stored ones if this node hosts the server. Deleting it loses them. A relative path starts at the working directory.</remarks>
+    /// durable messages: those in the outbox, and all stored ones if this node hosts the server. Deleting it loses them. A relative path starts at the working directory.
+    /// With seeds from the store, a temporary directory replaces the default if that is absent and cannot be created.</remarks>
     /// <value><c>run</c> by default.</value>
-    public string DataDirectory { get; set; } = "run";
+    public string DataDirectory
+    {
+        get => _dataDirectory ?? TemporaryDirectory ?? "run";
+        set => _dataDirectory = value;
+    }
 
     /// <summary>Whether this node finds <see cref="DataDirectory"/> again after its process, container or pod was replaced.</summary>
     /// <remarks>Lasting nodes host the durable messages and vote, so that temporary ones can disappear. <c>Auto</c> takes a container's own layer, <c>tmpfs</c>, and in Kubernetes an
@@ -78,16 +84,33 @@ public sealed class NodeOptions
     /// <summary>The members through which this node joins the cluster.</summary>
     public SeedOptions Seeds { get; set; } = new();
 
-    /// <summary>What the mount table says about the disk, for tests of <see cref="DiskKind.Auto"/>.</summary>
+    /// <summary>What the mount table says about the disk, for tests of <see cref="DiskKind.Auto"/> and for a <see cref="TemporaryDirectory"/>.</summary>
     internal DiskKind? MountedDisk { get; set; }
 
     /// <summary>Whether the address is configured. If so, the node must not choose another port.</summary>
     internal bool HasListenAddress => _listenAddress is not null;
+
+    internal bool HasDataDirectory => _dataDirectory is not null;
+
+    /// <summary>The IP address in the default of <see cref="ListenAddress"/>.</summary>
+    internal string DefaultHost { get; set; } = "127.0.0.1";
+
+    /// <summary>Replaces the default of <see cref="DataDirectory"/>; see <see cref="StoreSeedDefaults"/>.</summary>
+    internal string? TemporaryDirectory { get; set; }
 }
 
 /// <summary>Section <c>Chirps:Mesh:Seeds</c>.</summary>
 public sealed class SeedOptions
 {
+    internal const string FromKey = "Chirps:Mesh:Seeds:From";
+    internal const string NeedsStore = "is Store, which needs PostgreSQL or Chirps:Backends:Iggy:Url: nodes reach a store in the mesh only after they have joined";
+
+    /// <summary>Where the node finds other nodes.</summary>
+    /// <remarks>With <c>Store</c>, each node records its address in PostgreSQL or on the Iggy server, and dials the recent records beside <see cref="Nodes"/>. Such a node founds
+    /// voters only if they are named.</remarks>
+    /// <value><c>Nodes</c> by default, or <c>Store</c>.</value>
+    public SeedSource From { get; set; }
+
     /// <summary>The addresses of some members, as <c>host:port</c>, through which this node joins the cluster.</summary>
     /// <remarks>If a name has several addresses, all are tried. Without seeds, the node contacts the members that it knew before its start, and starts a new mesh if it knew none.</remarks>
     /// <value>None by default.</value>
@@ -100,4 +123,9 @@ public sealed class SeedOptions
     /// <value>1 minute by default; 1 second to 1 day.</value>
     [Between("1s", "1d")]
     public TimeSpan RefreshInterval { get; set; } = TimeSpan.FromMinutes(1);
+
+    internal bool AreInStore => From == SeedSource.Store;
+
+    /// <summary>Whether the node has no seeds, and therefore may begin a mesh.</summary>
+    internal bool IsEmpty => Nodes.Count == 0 && !AreInStore;
 }

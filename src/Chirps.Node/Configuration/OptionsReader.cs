@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
+using Chirps.Node.Credentials;
 using Microsoft.Extensions.Configuration;
 
 namespace Chirps.Node;
@@ -223,7 +224,8 @@ public static class OptionsReader
 
         if (value is null)
         {
-            var found = section.Value is null && section.GetChildren().Any() ? "a list or a section" : $"'{text}'";
+            var shown = section.Path.StartsWith(AuthoritySecret.Key, StringComparison.OrdinalIgnoreCase) ? "the secret" : $"'{text}'";
+            var found = section.Value is null && section.GetChildren().Any() ? "a list or a section" : shown;
             problems.Add((section.Path, $"{found} cannot be read; it must be {expected}"));
         }
 

@@ -1,6 +1,6 @@
 namespace Chirps.Node;
 
-/// <summary>Section <c>Chirps:Tls</c>: certificate files, or an invitation. With neither, a node on loopback creates a development certificate.</summary>
+/// <summary>Section <c>Chirps:Tls</c>: certificate files, an invitation, or the secret of the authority. Without any, a node on loopback creates a development certificate.</summary>
 public sealed class TlsOptions
 {
     /// <summary>The file with the node's certificate, followed by its chain.</summary>
@@ -34,6 +34,12 @@ public sealed class TlsOptions
     /// <value>Empty by default.</value>
     public string CaKeyPath { get; set; } = "";
 
+    /// <summary>The authority, as the line that <c>chirps certs export</c> prints. The node signs its own certificate with it at each start, and needs no files.</summary>
+    /// <remarks>Anyone who has it can join under any name. Of several lines, the first signs and all are trusted.</remarks>
+    /// <value>None by default.</value>
+    [Secret, Words]
+    public IList<string> CaSecret { get; set; } = [];
+
     /// <summary>How long the certificates that this node signs are valid.</summary>
     /// <remarks>Nodes renew them when a third of the time is left. A shorter lifetime limits the use of a stolen key. A longer one lets nodes stay offline for longer: a node whose
     /// certificate has expired needs a valid invitation.</remarks>
@@ -56,6 +62,9 @@ public sealed class TlsOptions
 
     /// <summary>Whether none of the paths is set.</summary>
     internal bool IsEmpty => CertPath.Length == 0 && KeyPath.Length == 0 && CaPath.Length == 0;
+
+    /// <summary>Whether any source of a certificate is set.</summary>
+    internal bool IsConfigured => !IsEmpty || IsIssued || CaSecret.Count > 0;
 
     /// <summary>Whether the node gets its certificate from the mesh, or signs it itself.</summary>
     internal bool IsIssued => CertPath.Length == 0 && KeyPath.Length == 0 && (Invitation.Length > 0 || InvitationPath.Length > 0 || CaKeyPath.Length > 0);

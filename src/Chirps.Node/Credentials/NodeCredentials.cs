@@ -23,6 +23,11 @@ internal sealed partial class NodeCredentials(NodeClaim claim, TlsMaterial tls, 
     /// <exception cref="MeshConfigurationException">A file is missing or does not match the configuration, or another process has claimed the name.</exception>
     public static NodeCredentials Load(MeshOptions options, TimeProvider clock, ILogger logger, CancellationToken cancellationToken = default)
     {
+        if (options.Tls.CaSecret.Count > 0)
+        {
+            return SignWithSecret(options, clock, logger);
+        }
+
         foreach (var key in new[] { options.Tls.CaKeyPath, options.Tls.KeyPath }.Where(static path => path.Length > 0))
         {
             new AuthorityFiles(Path.GetDirectoryName(Path.GetFullPath(key)) ?? key).TryFinishReplacements();
@@ -83,6 +88,21 @@ internal sealed partial class NodeCredentials(NodeClaim claim, TlsMaterial tls, 
         {
             claim.Dispose();
             throw exception is TlsMaterialException or AuthorityException ? new MeshConfigurationException("Chirps:Tls", exception.Message, exception) : exception;
+        }
+    }
+
+    private static NodeCredentials SignWithSecret(MeshOptions options, TimeProvider clock, ILogger logger)
+    {
+        var claim = TakeClaim(options, logger);
+        try
+        {
+            var source = new SecretCredentials(options.Tls, new TransportIdentity(options.Mesh.Cluster, claim.Self.ToString()), clock);
+            return new NodeCredentials(claim, source.Material, source);
+        }
+        catch (AuthorityException exception)
+        {
+            claim.Dispose();
+            throw new MeshConfigurationException(AuthoritySecret.Key, exception.Message, exception);
         }
     }
 

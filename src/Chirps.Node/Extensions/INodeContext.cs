@@ -53,6 +53,9 @@ internal interface INodeContext : IMeshNode
     /// <summary>Whether there is a <see cref="Signer"/> whose key-values have never arrived.</summary>
     bool AwaitsSigner { get; }
 
+    /// <summary>Dials the addresses that other nodes have recorded in the store, instead of those of the previous call. Repeat it periodically.</summary>
+    void JoinRecorded(IReadOnlyList<MemberAddress> addresses);
+
     /// <summary>The <see cref="SharedSettings"/> in which live members differ from this node.</summary>
     IReadOnlyList<SettingDifference> DifferingSettings { get; }
 

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.NetworkInformation;
-using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Chirps.Node;
@@ -59,23 +58,7 @@ internal sealed partial class AddressWatch : IDisposable
     }
 
     /// <summary>Returns the local address from which packets to the first reachable one of these endpoints leave.</summary>
-    private static IPAddress? SourceFor(IEnumerable<IPEndPoint> others)
-    {
-        foreach (var other in others)
-        {
-            try
-            {
-                using var socket = new Socket(other.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-                socket.Connect(other); // sends nothing: the system only picks the route
-                return ((IPEndPoint)socket.LocalEndPoint!).Address;
-            }
-            catch (SocketException)
-            {
-            }
-        }
-
-        return null;
-    }
+    private static IPAddress? SourceFor(IEnumerable<IPEndPoint> others) => others.Select(DefaultRoute.SourceFor).FirstOrDefault(static source => source is not null);
 
     private static HashSet<IPAddress> OfMachine()
         => [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(card => card.GetIPProperties().UnicastAddresses).Select(own => own.Address)];

@@ -32,7 +32,10 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
     public bool AwaitsSigner => Signer is not null && !_hasSignerAnswered;
 
     /// <summary>Whether the node has neither seeds nor former members, and therefore begins a mesh. Valid between <see cref="Load"/> and <see cref="Start"/>.</summary>
-    public bool IsFirstNode => options.Mesh.Seeds.Nodes.Count == 0 && Former.Count == 0;
+    public bool IsFirstNode => options.Mesh.Seeds.IsEmpty && Former.Count == 0;
+
+    /// <summary>The addresses of other nodes that the store has returned last; <see langword="null"/> until it has answered.</summary>
+    public IReadOnlyList<MemberAddress>? Recorded { get; private set; }
 
     /// <summary>The addresses of the members that the previous process knew, alive ones first. Valid between <see cref="Load"/> and <see cref="Start"/>.</summary>
     public IReadOnlyList<MemberAddress> Former => _former.Addresses;
@@ -49,19 +52,28 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
         }
 
         var seeds = options.Mesh.Seeds;
+        if (seeds.AreInStore)
+        {
+            loop.WaitForRecords();
+        }
+        else if (seeds.Nodes.Count > 0)
+        {
+            loop.WaitForSeeds();
+        }
+
         if (seeds.Nodes.Count == 0)
         {
             Rejoin(loop);
             return;
         }
 
-        loop.WaitForSeeds();
         _seeds = new SeedWatch([.. seeds.Nodes], Dns.GetHostAddressesAsync, seeds.RefreshInterval, TryJoin, () => loop.View.Members.Count <= 1, clock, loggers.CreateLogger<SeedWatch>());
 
         bool TryJoin(IReadOnlyList<MemberAddress> addresses)
         {
             Families.CheckSeeds(addresses);
-            if (addresses.Any(address => Endpoints.IsOwn(address.ToIPEndPoint(), loop.View.Self.Address.ToIPEndPoint(), options.Mesh.AdvertiseAddress)))
+            var own = loop.View.Self.Address.ToIPEndPoint();
+            if (!seeds.AreInStore && addresses.Any(address => Endpoints.IsOwn(address.ToIPEndPoint(), own, options.Mesh.AdvertiseAddress)))
             {
                 OnOwnSeed?.Invoke();
             }
@@ -74,6 +86,13 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
 
             return loop.TryJoin(addresses);
         }
+    }
+
+    /// <inheritdoc cref="INodeContext.JoinRecorded" />
+    public void JoinRecorded(MeshLoop loop, IReadOnlyList<MemberAddress> addresses)
+    {
+        Recorded = addresses;
+        loop.TryJoinRecorded(addresses);
     }
 
     /// <summary>Contacts the former members when the seeds are overdue. Called periodically.</summary>

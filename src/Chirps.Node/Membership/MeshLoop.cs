@@ -54,6 +54,7 @@ internal sealed partial class MeshLoop : IDisposable
     private volatile int _sizeFactor = 1;
     private volatile Exclusion? _exclusion;
     private volatile bool _awaitsSeeds;
+    private volatile bool _awaitsRecords;
     private volatile bool _failed;
 
     public MeshLoop(
@@ -127,6 +128,17 @@ internal sealed partial class MeshLoop : IDisposable
 
     /// <summary>Delays <see cref="Joined"/> until <see cref="TryJoin"/> is called, because the addresses of the seeds are not known yet.</summary>
     public void WaitForSeeds() => _awaitsSeeds = true;
+
+    /// <summary>Delays <see cref="Joined"/> until <see cref="TryJoinRecorded"/> is called.</summary>
+    public void WaitForRecords() => _awaitsRecords = true;
+
+    /// <summary>Joins through the addresses that other nodes have recorded in the store. Any thread.</summary>
+    /// <returns><see langword="false"/>, with nothing changed, when the inbox is full or the loop has ended.</returns>
+    public bool TryJoinRecorded(IReadOnlyList<MemberAddress> recorded) => TryPost((engine, now) =>
+    {
+        engine.JoinRecorded(now, recorded);
+        _awaitsRecords = false;
+    });
 
     /// <summary>Joins through more seeds, unless the node is leaving. Any thread.</summary>
     /// <returns><see langword="false"/>, with nothing changed, when the inbox is full or the loop has ended.</returns>
@@ -333,7 +345,7 @@ internal sealed partial class MeshLoop : IDisposable
         _sizeFactor = _engine.SizeFactor;
         Volatile.Write(ref _slowdown, _engine.Slowdown);
         NoteExclusion(now);
-        if (_engine.IsJoined && !_awaitsSeeds && !Joined.IsCompleted)
+        if (_engine.IsJoined && !_awaitsSeeds && !_awaitsRecords && !Joined.IsCompleted)
         {
             JoinedAt = now;
             _joined.TrySetResult();

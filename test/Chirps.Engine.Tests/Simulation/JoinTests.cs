@@ -75,6 +75,51 @@ public sealed class JoinTests
             world.RunUntil(w => w.Running.Count() == 10 && w.HasOneView, TimeSpan.FromSeconds(7));
         });
 
+    /// <summary>Each node reads only the records that were written before its own. Those of 20 nodes that have ended come last.</summary>
+    [Fact]
+    public void Twenty_nodes_that_start_at_once_form_one_mesh_through_their_records() => Simulate.EachWorld(
+        20,
+        seed => new SimWorld(seed, 40),
+        world =>
+        {
+            var recorded = world.Nodes.Skip(20).Select(static node => node.Address).ToList();
+            foreach (var node in world.Nodes.Take(20))
+            {
+                world.Start(node.Index).Do(node.Index, engine => engine.JoinRecorded(world.Now, [.. recorded]));
+                recorded.Insert(0, node.Address);
+            }
+
+            world.RunUntil(w => w.HasOneView && w.Running.Skip(1).All(static node => node.Engine.IsJoined), TimeSpan.FromSeconds(10));
+        });
+
+    [Fact]
+    public void A_node_waits_for_a_recorded_address_and_forgets_it_with_its_record()
+    {
+        var world = new SimWorld(1, 2).Start(0);
+        var engine = world.Nodes[0].Engine;
+        world.Do(0, _ => engine.JoinRecorded(world.Now, [world.Nodes[1].Address])).RunFor(TimeSpan.FromSeconds(10));
+        Assert.False(engine.IsJoined);
+
+        world.Do(0, _ => engine.JoinRecorded(world.Now, []));
+
+        var asked = engine.Counters.JoinsSent;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal((true, asked), (engine.IsJoined, engine.Counters.JoinsSent));
+    }
+
+    [Fact]
+    public void A_listed_seed_outlasts_its_record_but_does_not_keep_the_only_recorded_node_waiting()
+    {
+        var world = new SimWorld(1, 2).Start(0, 1);
+        world.Do(0, engine => engine.JoinRecorded(world.Now, [world.Nodes[1].Address]));
+
+        world.Do(0, engine => engine.JoinRecorded(world.Now, []));
+
+        Assert.False(world.Nodes[0].Engine.IsJoined);
+        world.RunUntil(static w => w.Nodes[0].Engine.IsJoined, TimeSpan.FromSeconds(3));
+        world.Start(1).RunUntil(static w => w.HasOneView, TimeSpan.FromMinutes(1));
+    }
+
     [Fact]
     public void A_node_whose_former_members_do_not_answer_forms_a_separate_mesh_and_forgets_them()
     {

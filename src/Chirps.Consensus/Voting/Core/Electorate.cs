@@ -12,6 +12,9 @@ internal readonly record struct Elector(string Name, MemberId Node);
 /// <param name="IsNamed">Whether they are the named voters. Otherwise, they are the seeds.</param>
 internal sealed record Electorate(IReadOnlyList<Elector> Electors, bool IsNamed)
 {
+    /// <summary>That of a node with seeds from the store. After an outage of the store, the records can lack running voters, so no node can confirm anything.</summary>
+    public static Electorate None { get; } = new([], IsNamed: false);
+
     /// <summary>The node that has signed the certificate of this process, and must confirm too; <see langword="null"/> if there is none.</summary>
     public Elector? Signer { get; init; }
 

@@ -92,6 +92,12 @@ internal static class FoundingPlan
 
     private static string? WaitForElectors(MeshSnapshot mesh, Electorate electorate, Func<Participant, bool> hasAnswered)
     {
+        if (electorate.Electors.Count == 0)
+        {
+            return "no group of voters is known, and a node with seeds from the store founds none by itself. Name the voters in Chirps:Consensus:Voters. "
+                + "Or check that all nodes are members, and run chirps leases bootstrap";
+        }
+
         bool IsMissing(Elector elector) => mesh.Find(elector.Node) is not { IsAlive: true } member || !(hasAnswered(member) || LacksService(member));
         if (electorate.Signer is { } signer && IsMissing(signer))
         {

@@ -17,6 +17,7 @@ internal sealed class Seeds(SwimSettings settings, SeededRandom random)
     private readonly List<MemberAddress> _addresses = [];
     private readonly HashSet<MemberAddress> _former = [];
     private readonly HashSet<MemberAddress> _unproven = [];
+    private readonly HashSet<MemberAddress> _recorded = [];
     private int _cursor;
     private int _attempts;
 
@@ -38,6 +39,7 @@ internal sealed class Seeds(SwimSettings settings, SeededRandom random)
         foreach (var address in addresses)
         {
             _former.Remove(address);
+            _recorded.Remove(address);
             _unproven.Remove(address);
             if (IsNew(address, self))
             {
@@ -80,6 +82,28 @@ internal sealed class Seeds(SwimSettings settings, SeededRandom random)
 
         (_attempts, _cursor) = (0, before);
         return _addresses.Count > before;
+    }
+
+    /// <summary>Replaces the recorded addresses. They are asked first, in their order, and never displace a seed.</summary>
+    /// <param name="addresses">The addresses.</param>
+    /// <param name="self">The address of this node.</param>
+    public void ReplaceRecorded(IReadOnlyList<MemberAddress> addresses, MemberAddress self)
+    {
+        // A record proves what a remembered address cannot: that its node belongs to this mesh.
+        _addresses.RemoveAll(address => _recorded.Contains(address) || (_former.Contains(address) && addresses.Contains(address)));
+        _former.ExceptWith(addresses);
+        _unproven.ExceptWith(addresses);
+
+        // Remembered addresses can fill the list, so one attempt always has room.
+        var room = Math.Max(PerAttempt, AddressesMax - _addresses.Count);
+        MemberAddress[] added = [.. addresses.Distinct().Where(address => IsNew(address, self)).Take(room)];
+        _recorded.Clear();
+        _recorded.UnionWith(added);
+        _addresses.InsertRange(0, added);
+        if (added.Length > 0)
+        {
+            (_attempts, _cursor) = (0, 0);
+        }
     }
 
     /// <summary>Returns whether an address is only remembered, and its node has not shown yet that it belongs to this mesh.</summary>

@@ -4,6 +4,7 @@ using Chirps.Channels.Monitoring;
 using Chirps.Channels.Publishing;
 using Chirps.Channels.Queuing;
 using Chirps.Channels.Reading;
+using Chirps.Channels.Seeds;
 using Chirps.Channels.Steering;
 using Chirps.Channels.Stores;
 using Chirps.Channels.Subscribing;
@@ -51,6 +52,7 @@ internal sealed class ChannelBackend(
     private ReaderNameWatch? _names;
     private OrphanedOutboxes? _orphans;
     private StoreNotifications? _notifications;
+    private GuardedLoop? _seeds;
 
     public string Name => IggyOptions.BackendName;
 
@@ -62,7 +64,9 @@ internal sealed class ChannelBackend(
             var status = Status;
 
             // All nodes share the partitions. If one damaged partition made them not ready, it would take all of them out of service.
-            return new HealthCheck(Name, status.IsReady, status.Problem ?? _temporary.RiskOf(status.Host) ?? "ok") { IsDegraded = status.Problem is not null };
+            // Likewise, replaceable nodes have no outbox, or a small one, and all lose their store together.
+            var isReady = status.IsReady || node.Options.Mesh.Seeds.AreInStore;
+            return new HealthCheck(Name, isReady, status.Problem ?? _temporary.RiskOf(status.Host) ?? "ok") { IsDegraded = status.Problem is not null };
         }
     }
 
@@ -368,7 +372,7 @@ internal sealed class ChannelBackend(
             parts = [Owed, _names, _orphans, Cleaner, _reader, _outboxWatch, StoreWatch, _sender, _notifications, link, _host];
         }
 
-        await DisposeAllAsync(parts).ConfigureAwait(false);
+        await DisposeAllAsync([_seeds, .. parts]).ConfigureAwait(false);
         Notices.Dispose();
         feeds.Close();
     }
@@ -384,6 +388,11 @@ internal sealed class ChannelBackend(
         if (link.Misconfiguration is not null)
         {
             return link.Problem;
+        }
+
+        if (node.Options.Mesh.Seeds.AreInStore && outbox.Messages == 0 && Options.OutboxMessages == 0)
+        {
+            return link.Problem is { } problem ? $"{problem.TrimEnd('.')}; sends fail, because the outbox is off" : null;
         }
 
         var waiting = outbox.Messages == 1 ? "1 message waits" : $"{outbox.Messages} messages wait";
@@ -455,6 +464,7 @@ internal sealed class ChannelBackend(
         _host = _candidacy is null ? null : new IggyHost(node, (IggyStoreLink)link, StoreWatch, _hostMetrics!, _candidacy, _temporary, hosting.Resolver, isVacant, time, loggers);
         _stop = new DurableStop(node, link, outbox, _host, hosting.ShutdownTimeout, time, _stopping.Token);
         link.Start(isLate);
+        _seeds = node.Options.Mesh.Seeds.AreInStore ? ExchangeSeeds() : null;
         _notifications = new StoreNotifications(node, time);
         Precedence = new OutboxPrecedence(outbox, held);
         _refused = new RefusedMessages(Path.Combine(OutboxDirectory, "refused"), time);
@@ -462,6 +472,14 @@ internal sealed class ChannelBackend(
         _outboxWatch = new OutboxWatch(outbox, link, reading.Health, time, Log);
         _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log) { Broadcasts = new BroadcastStart(node, time, _startedAt) });
         Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);
+    }
+
+    private GuardedLoop ExchangeSeeds()
+    {
+        var log = loggers.CreateLogger(LogCategories.Link);
+        var exchange = new SeedExchange(node, link, time, log);
+        node.AddCheck(exchange.Check);
+        return new GuardedLoop("Exchanging seeds through the store", exchange.RunAsync, log, time);
     }
 
     private void Seen(DurableHeader? header)

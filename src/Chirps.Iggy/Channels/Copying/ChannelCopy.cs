@@ -14,7 +14,8 @@ namespace Chirps.Channels.Copying;
 /// <param name="advanced">Called after each batch.</param>
 internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, CopySettings settings, Action<CopyReport> advanced)
 {
-    private static readonly string[] _skippedPrefixes = [DurableChannels.RetriesPrefix, DurableChannels.RemovedPrefix, DurableChannels.CheckPrefix];
+    private static readonly string[] _skippedPrefixes =
+        [DurableChannels.RetriesPrefix, DurableChannels.RemovedPrefix, DurableChannels.CheckPrefix, DurableChannels.Seeds];
 
     private readonly string _stream = settings.Stream;
     private readonly IChannelStore _source = source.StoreOf(settings.Stream);

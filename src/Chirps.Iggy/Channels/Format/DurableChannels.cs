@@ -29,6 +29,9 @@ public static class DurableChannels
     /// <summary>The channel whose order decides which member of a group owns a partition.</summary>
     internal const string GroupLog = "chirps.groups";
 
+    /// <summary>The channel in which nodes record their addresses.</summary>
+    internal const string Seeds = "chirps.seeds";
+
     /// <summary>The channel that records which groups are paused, and where they were moved.</summary>
     internal const string Steering = "chirps.steering";
 
@@ -74,6 +77,9 @@ public static class DurableChannels
 
     /// <summary>Whether a name is reserved for Chirps.</summary>
     internal static bool IsReserved(string name) => name.StartsWith(ReservedPrefix, StringComparison.Ordinal);
+
+    /// <summary>Whether running nodes keep writing small records to a channel. They mean nothing to other readers, or in another store.</summary>
+    internal static bool HasHeartbeats(string channel) => channel is GroupLog or Seeds;
 
     internal static bool HasDeadLetters(string channel) => channel.EndsWith(DeadLetterSuffix, StringComparison.Ordinal);
 
@@ -156,7 +162,7 @@ public static class DurableChannels
     /// <summary>Returns the number of partitions for a new channel.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="partitions">The configured number for channels other than inboxes.</param>
-    public static int PartitionsOf(string channel, int partitions) => IsInbox(channel) || IsOfSettled(channel) || channel is GroupLog or Steering ? 1 : partitions;
+    public static int PartitionsOf(string channel, int partitions) => IsInbox(channel) || IsOfSettled(channel) || channel is GroupLog or Steering or Seeds ? 1 : partitions;
 
     /// <summary>Returns the partitioning of a message. Messages with the same ordering key go to the same partition, and so keep their order.</summary>
     /// <param name="channel">The channel.</param>

@@ -11,10 +11,13 @@ internal sealed record ChannelLayout(int Partitions, TimeSpan Retention, bool Re
     /// <summary>The embedded server and PostgreSQL count it from the newest entry, so that the progress of groups outlasts a time without consumers.</summary>
     private static readonly TimeSpan _groupLogRetention = TimeSpan.FromDays(1);
 
-    /// <summary>Returns the layout for configured values. Inboxes and the channels of groups have their own.</summary>
+    private static readonly TimeSpan _seedsRetention = TimeSpan.FromMinutes(5);
+
+    /// <summary>Returns the layout for configured values. Inboxes and the channels of groups and seeds have their own.</summary>
     public static ChannelLayout Of(string channel, int partitions, TimeSpan retention) => new(DurableChannels.PartitionsOf(channel, partitions), channel switch
     {
         DurableChannels.GroupLog => _groupLogRetention,
+        DurableChannels.Seeds => _seedsRetention,
         DurableChannels.Steering => TimeSpan.MaxValue,
         _ when DurableChannels.IsOfSettled(channel) => TimeSpan.MaxValue,
         _ => retention,

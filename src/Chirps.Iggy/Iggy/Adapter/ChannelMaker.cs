@@ -40,7 +40,7 @@ internal static class ChannelMaker
         var topic = await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false);
         if (topic is null)
         {
-            var settings = SettingsOf(client, expiry, channel == DurableChannels.GroupLog ? GroupLogSegmentBytes : options.SegmentBytes, options.Copies);
+            var settings = SettingsOf(client, expiry, DurableChannels.HasHeartbeats(channel) ? GroupLogSegmentBytes : options.SegmentBytes, options.Copies);
             try
             {
                 await CreateAsync(client, stream, channel, partitions, settings, onCaveat, cancellationToken).ConfigureAwait(false);
