@@ -1,5 +1,6 @@
 using System.Globalization;
 using Chirps.Consensus.Schedules;
+using Chirps.Hosting.Schedules;
 
 namespace Chirps.Tests.Consensus;
 

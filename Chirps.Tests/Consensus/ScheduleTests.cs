@@ -6,6 +6,7 @@ using System.Text.Json;
 using System.Threading.Channels;
 using Chirps.Consensus;
 using Chirps.Consensus.Schedules;
+using Chirps.Hosting.Schedules;
 using Chirps.Node;
 using Chirps.Testing;
 using Chirps.Tests.Node;

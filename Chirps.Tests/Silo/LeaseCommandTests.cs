@@ -1,4 +1,5 @@
 using Chirps.Consensus.Schedules;
+using Chirps.Hosting.Schedules;
 using Chirps.Silo.Commands;
 using Chirps.Tests.Consensus;
 using Chirps.Tests.Node;

@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Chirps.Consensus.Classes;
 using Chirps.Consensus.Leases;
-using Chirps.Consensus.Schedules;
 using Chirps.Hosting;
+using Chirps.Hosting.Schedules;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Chirps.Consensus;

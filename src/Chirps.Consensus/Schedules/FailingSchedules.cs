@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Chirps.Hosting.Schedules;
 using Chirps.Node;
 
 namespace Chirps.Consensus.Schedules;

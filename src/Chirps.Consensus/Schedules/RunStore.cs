@@ -5,6 +5,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Chirps.Consensus.Sessions;
 using Chirps.Consensus.Wire;
+using Chirps.Hosting.Schedules;
 
 namespace Chirps.Consensus.Schedules;
 

@@ -1,3 +1,5 @@
+using Chirps.Hosting.Schedules;
+
 namespace Chirps.Consensus.Schedules;
 
 /// <summary>A schedule as one node takes part in it.</summary>

@@ -1,3 +1,5 @@
+using Chirps.Hosting.Schedules;
+
 namespace Chirps.Consensus.Schedules;
 
 /// <content>One run, by the holder of the lease. It is stored as open before it begins, because a process that crashes can store nothing.</content>

@@ -1,5 +1,6 @@
 using Chirps.Consensus.Sessions;
 using Chirps.Hosting;
+using Chirps.Hosting.Schedules;
 
 namespace Chirps.Consensus.Schedules;
 

@@ -1,6 +1,6 @@
 using Cronos;
 
-namespace Chirps.Consensus.Schedules;
+namespace Chirps.Hosting.Schedules;
 
 /// <summary>Decides which occurrence of a cron expression is due. Reads no clock.</summary>
 internal sealed class CronSchedule

@@ -1,4 +1,4 @@
-namespace Chirps.Consensus.Schedules;
+namespace Chirps.Hosting.Schedules;
 
 /// <summary>What a node has to do next for a schedule.</summary>
 internal abstract record ScheduleStep

@@ -1,4 +1,4 @@
-namespace Chirps.Consensus.Schedules;
+namespace Chirps.Hosting.Schedules;
 
 /// <summary>How far a schedule has come. Stored as an agreed value.</summary>
 /// <param name="Schedule">The expression and the time zone of the node that stored it.</param>
