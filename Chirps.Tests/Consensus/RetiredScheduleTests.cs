@@ -1,7 +1,10 @@
 using System.Text;
 using Chirps.Consensus;
+using Chirps.Node;
+using Chirps.Tests.Iggy.Backend;
 using Chirps.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Chirps.Tests.Consensus;
@@ -35,6 +38,39 @@ public sealed class RetiredScheduleTests : IAsyncLifetime
         Assert.Equal([(null, 2029), ("tenant-7", 2030)], (await leases.ListSchedulesAsync()).Select(static one => (one.Name, one.Next.Year)).Order());
         Assert.Equal((true, true, false), (await leases.RetireScheduleAsync("tenant-7"), await leases.RetireScheduleAsync(id), await leases.RetireScheduleAsync(id)));
         Assert.Empty(await leases.ListSchedulesAsync());
+    }
+
+    [Fact]
+    public async Task A_schedule_is_listed_without_a_run_until_its_first_one()
+    {
+        var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a"));
+        using var cancel = new CancellationTokenSource();
+        _ = leases.ScheduleAsync("hourly", Hourly, static (_, _) => Task.CompletedTask, new ScheduleOptions { TimeProvider = _time }, cancel.Token);
+        await MeshFixture.Eventually("it is stored without a run", async () => await leases.ListSchedulesAsync() is [{ HasNoRun: true }]);
+
+        _time.Advance(TimeSpan.FromMinutes(31));
+
+        await MeshFixture.Eventually("it has run", async () => await leases.ListSchedulesAsync() is [{ HasNoRun: false, DoneUntil.Hour: 1 }]);
+        await cancel.CancelAsync();
+    }
+
+    [Fact]
+    public async Task A_node_warns_once_if_its_schedules_are_only_on_temporary_disks()
+    {
+        var warnings = new WarningLog();
+        _mesh.ConfigureMesh = static options => options.Mesh.Disk = DiskKind.Temporary;
+        _mesh.ConfigureServices = services => services.AddSingleton<ILoggerFactory>(warnings);
+        var leases = ConsensusMesh.Leases(await _mesh.StartAsync("a"));
+        using var cancel = new CancellationTokenSource();
+
+        foreach (var name in new[] { "one", "other" })
+        {
+            _ = leases.ScheduleAsync(name, Hourly, static (_, _) => Task.CompletedTask, new ScheduleOptions { TimeProvider = _time }, cancel.Token);
+        }
+
+        await MeshFixture.Eventually("both are stored", async () => (await leases.ListSchedulesAsync()).Count == 2);
+        await cancel.CancelAsync();
+        Assert.Equal(1, warnings.Count(LogEvent.ScheduleOnTemporaryDisks));
     }
 
     [Fact]

@@ -63,7 +63,8 @@ internal static class ScheduleCommands
         foreach (var schedule in schedules.OrderBy(static one => one.Name is null).ThenBy(static one => one.Name, StringComparer.Ordinal))
         {
             var next = schedule.HasOpenRun ? "has begun" : $"{schedule.Next:u}";
-            table.Add((DisplayFormat.Line(schedule.Name ?? schedule.Id), null), ($"{schedule.DoneUntil:u}", null), (next, null), (DisplayFormat.Line(schedule.Schedule), null));
+            var done = schedule.HasNoRun ? "no stored run" : $"{schedule.DoneUntil:u}";
+            table.Add((DisplayFormat.Line(schedule.Name ?? schedule.Id), null), (done, null), (next, null), (DisplayFormat.Line(schedule.Schedule), null));
         }
 
         table.Print(call.Output);

@@ -51,6 +51,7 @@ internal sealed partial class RunStore(IAgreedValues values, ConsensusClient cli
                 schedules.Add(new ScheduleInfo(row.Key[prefix.Length..], stored.Name, stored.Schedule, stored.DoneUntil, stored.Next)
                 {
                     HasOpenRun = stored.Open?.Fences.Count > 0,
+                    HasNoRun = stored.HasNoRun == true,
                     FailingSince = stored.FailingSince,
                 });
             }

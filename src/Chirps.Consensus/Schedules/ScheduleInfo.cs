@@ -11,6 +11,9 @@ public sealed record ScheduleInfo(string Id, string? Name, string Schedule, Date
     /// <summary>Whether a run has begun and not ended. Its process may have crashed.</summary>
     public bool HasOpenRun { get; init; }
 
+    /// <summary>Whether no run of this expression is stored: it is new or changed, or the voters have lost their disks. <see cref="DoneUntil"/> is then its first use.</summary>
+    public bool HasNoRun { get; init; }
+
     /// <summary>The first occurrence that has failed since the last successful run; <see langword="null"/> if the last run has succeeded.</summary>
     public DateTimeOffset? FailingSince { get; init; }
 }

@@ -34,6 +34,11 @@ internal sealed partial class Scheduler
     [LoggerMessage(6109, LogLevel.Warning, "Schedule {Name} has missed its occurrences from {Since:O} on. Only the latest one runs, that of {DueAt:O}")]
     private static partial void LogMissed(ILogger logger, string name, DateTimeOffset since, DateTimeOffset dueAt);
 
+    [LoggerMessage(6120, LogLevel.Warning,
+        "Schedule {Name}, like all others, has its progress only on temporary disks. If all voters stop, it is lost, and a run that falls due meanwhile is skipped. "
+            + "Give the voters lasting disks, or use AddRecurringMessage with a lasting store")]
+    private static partial void LogTemporaryDisks(ILogger logger, string name);
+
     [LoggerMessage(6119, LogLevel.Warning, "Schedule {Name}: the occurrence of {DueAt:O} failed; it will be retried in {Pause}")]
     private static partial void LogRetry(ILogger logger, Exception exception, string name, DateTimeOffset dueAt, TimeSpan pause);
 }

@@ -1,4 +1,5 @@
 using Chirps.Consensus.Sessions;
+using Chirps.Consensus.Voting;
 using Chirps.Hosting;
 using Chirps.Hosting.Schedules;
 
@@ -17,6 +18,8 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Hand
 
     /// <summary>Clocks that differ by more than this are reported.</summary>
     private static readonly TimeSpan _clockTolerance = TimeSpan.FromMinutes(10);
+
+    private bool _hasWarnedOfDisks;
 
     public RunStore Store => store;
 
@@ -68,6 +71,7 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Hand
             }
 
             var (stored, version) = await store.ReadProgressAsync(name, draining).ConfigureAwait(false);
+            WarnOfTemporaryDisks(name);
             var now = time.GetUtcNow();
             var isAhead = stored?.DoneUntil - now > _clockTolerance + (stored?.Earlier is null ? TimeSpan.Zero : _crashPause);
             if (isAhead && !wasAhead)
@@ -83,7 +87,8 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Hand
             switch (stored is null && known is not null ? new ScheduleStep.Begin(known) : cron.Decide(now, stored))
             {
                 case ScheduleStep.Begin begin:
-                    await store.ReplaceProgressAsync(name, begin.Progress, version, draining).ConfigureAwait(false);
+                    var progress = begin.Progress == known ? known : begin.Progress with { HasNoRun = true };
+                    await store.ReplaceProgressAsync(name, progress, version, draining).ConfigureAwait(false);
                     break;
                 case ScheduleStep.Wait wait when stored?.DoneUntil > now && wait.Until - now > _rereadPeriod:
                     await Task.Delay(_rereadPeriod, hostTime, draining).ConfigureAwait(false);
@@ -96,6 +101,17 @@ internal sealed partial class Scheduler(RunStore store, ConsensusNode node, Hand
                     known = run.Progress;
                     break;
             }
+        }
+    }
+
+    /// <summary>Warns once for all schedules of this node. Call it after an answer of the voters, so that they are known.</summary>
+    private void WarnOfTemporaryDisks(string name)
+    {
+        var (voters, mesh) = (node.Group.Voters, node.Group.Mesh);
+        var areTemporary = voters.Count > 0 && voters.All(voter => DiskRules.IsTemporary(voter, mesh));
+        if (areTemporary && !Interlocked.Exchange(ref _hasWarnedOfDisks, true))
+        {
+            LogTemporaryDisks(logger, name);
         }
     }
 

@@ -18,6 +18,9 @@ internal sealed record ScheduleProgress(string Schedule, DateTimeOffset DoneUnti
     /// <summary>The first occurrence that has failed since the last successful run; <see langword="null"/> for none. A node of 0.6 or older drops it.</summary>
     public DateTimeOffset? FailingSince { get; init; }
 
+    /// <summary>Set if <see cref="DoneUntil"/> is when the expression was first used, and not a run. A node of 0.6 or older drops it.</summary>
+    public bool? HasNoRun { get; init; }
+
     /// <summary>Moves the open runs of another occurrence to <see cref="Earlier"/>.</summary>
     public ScheduleProgress CarryOverTo(DateTimeOffset dueAt) => Open is { } open && open.DueAt != dueAt ? this with { Open = null, Earlier = [.. Earlier ?? [], .. open.Fences] } : this;
 

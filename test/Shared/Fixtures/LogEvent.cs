@@ -192,6 +192,7 @@ internal static class LogEvent
     public const int SchedulePaused = 6107;
     public const int OccurrencesMissed = 6109;
     public const int ScheduledRunRetried = 6119;
+    public const int ScheduleOnTemporaryDisks = 6120;
     public const int LeaseClassFailed = 6110;
     public const int ShardCountsDiffer = 6111;
     public const int WorkInterrupted = 6112;

@@ -39,4 +39,7 @@ function render(schedules) {
 
 const nameOf = (schedule) => schedule.name ?? schedule.id;
 
-const outcome = ({ doneUntil, failingSince }) => (failingSince ? make("span", { class: "bad" }, `failing since ${moment(failingSince)}`) : moment(doneUntil));
+function outcome({ doneUntil, failingSince, hasNoRun }) {
+  if (failingSince) return make("span", { class: "bad" }, `failing since ${moment(failingSince)}`);
+  return hasNoRun ? "no stored run" : moment(doneUntil);
+}
