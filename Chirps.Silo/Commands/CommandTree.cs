@@ -51,6 +51,7 @@ internal static class CommandTree
         ["channels"] = ChannelsCommand.Make,
         ["lag"] = LagCommand.Make,
         ["dead"] = DeadCommand.Make,
+        ["delayed"] = DelayedCommand.Make,
         ["groups"] = GroupsCommand.Make,
         ["subscriptions"] = SubscriptionsCommand.Make,
         ["lock"] = LockCommand.Make,

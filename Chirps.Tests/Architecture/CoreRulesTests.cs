@@ -7,7 +7,8 @@ namespace Chirps.Tests.Architecture;
 
 public sealed class CoreRulesTests
 {
-    private static readonly string[] _pureFolders = ["src/Chirps.Engine", "test/Chirps.Simulation", "src/Chirps.Consensus/Raft", "src/Chirps.Consensus/Voting/Core"];
+    private static readonly string[] _pureFolders =
+        ["src/Chirps.Engine", "test/Chirps.Simulation", "src/Chirps.Consensus/Raft", "src/Chirps.Consensus/Voting/Core", "src/Chirps.Iggy/Channels/Timed/Core"];
 
     [Fact]
     public void The_engine_references_only_the_platform() => Assert.All(

@@ -28,6 +28,8 @@ internal static class PublicCalls
             .. profiles.Select(profile => new Call($"IMesh.BroadcastAsync {profile}", token => mesh.BroadcastAsync(1, profile, Name, null, token).AsTask(), Stopping)),
             new("IMesh.EmitAsync", token => mesh.EmitAsync(1, MessageProfile.Ephemeral, Name, null, token).AsTask(), Stopping),
             new("IMesh.PublishAsync", token => mesh.PublishAsync(Name, 1, null, token).AsTask(), Stopping) { AfterLeave = nameof(SendFailure.None) },
+            new("IMesh.PublishAtAsync", token => mesh.PublishAtAsync(Name, 1, DateTimeOffset.UtcNow.AddDays(3), null, token), OwnStop) { AfterLeave = Done },
+            new("IMesh.CancelDelayedAsync", token => mesh.CancelDelayedAsync(new DelayedMessage(Guid.CreateVersion7()), token), OwnStop) { AfterLeave = Done },
             new("IMesh.ReplayAsync", token => ReadAsync(mesh.ReplayAsync<int>(Name, null, token)), OwnStop) { AfterLeave = Done },
             new("IMesh.SubscribeAsync", token => ReadAsync(mesh.SubscribeAsync<int>(Name, token)), Done) { AfterLeave = null },
             new("IMesh.RequestAsync", token => mesh.RequestAsync<int, int>(other, 1, Name, cancellationToken: token), OwnStop),

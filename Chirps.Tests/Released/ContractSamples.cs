@@ -50,6 +50,7 @@ internal static class ContractSamples
             .. later,
             .. version is "0.1" or "0.2" ? [] : (object[])[new KnownCluster("eu", [a, b], true), new ClusterCaller("eu", a), ClusterCallFailure.Lost],
             .. version is "0.1" or "0.2" or "0.3" ? [] : (object[])[new EmitReceipt(_id, 2, [one]), headers!],
+            .. version is "0.1" or "0.2" or "0.3" or "0.4" or "0.5" or "0.6" ? [] : (object[])[new DelayedMessage(_id), new RecurringMessage("nightly", _at)],
         ];
     }
 

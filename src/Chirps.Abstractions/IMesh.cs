@@ -101,6 +101,28 @@ public interface IMesh
     ValueTask<SendReceipt> PublishAsync<T>(string channel, T message, SendOptions? options = null, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
     /// <summary>
+    /// Stores a message, and publishes it to a durable channel at a later time: at least once, and never early by the store's clock.
+    /// Receive it with <see cref="Consume"/> or <c>AddConsumer</c>.
+    /// </summary>
+    /// <remarks>It does not use the outbox. If the store does not confirm it in time, the call throws a <c>ChannelException</c>, whose text says whether it may still arrive.</remarks>
+    /// <param name="channel">The channel, as for <see cref="PublishAsync"/>.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="dueAt">When to publish it, up to two years ahead. A time in the past means now.</param>
+    /// <param name="options">Its key, id and headers, and how long the call may take.</param>
+    /// <param name="cancellationToken">Stops waiting. The message may still be stored.</param>
+    /// <returns>The handle for <see cref="CancelDelayedAsync"/>.</returns>
+    /// <exception cref="ArgumentException">A name is not valid, the message is too large, or the time is too far ahead.</exception>
+    Task<DelayedMessage> PublishAtAsync<T>(string channel, T message, DateTimeOffset dueAt, SendOptions? options = null, CancellationToken cancellationToken = default)
+        => throw new NotSupportedException();
+
+    /// <summary>Cancels a message of <see cref="PublishAtAsync"/>. If this returns before the message is due, it is never published. A later or repeated call does no harm.</summary>
+    /// <remarks>If the store does not confirm the cancellation in time, the call throws a <c>ChannelException</c>.</remarks>
+    /// <param name="message">The handle of the message.</param>
+    /// <param name="cancellationToken">Stops waiting. The message may still be canceled.</param>
+    /// <exception cref="ArgumentException">The id is not that of a delayed message.</exception>
+    Task CancelDelayedAsync(DelayedMessage message, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <summary>
     /// Handles messages of a durable channel as a member of a consumer group. Each message is handled by one member of the group, at least once. If a member fails, the others take over its messages.
     /// </summary>
     /// <param name="channel">The channel, which is created if it does not exist.</param>

@@ -34,6 +34,33 @@ public static class TransactionExtensions
     public static async Task<Guid> PublishAsync<T>(this IMesh mesh, DbConnection connection, string channel, T message, SendOptions? options = null, CancellationToken cancellationToken = default)
         => await PublishAsync(mesh, UserTransaction.Of(connection), channel, message, options, cancellationToken).ConfigureAwait(false);
 
+    /// <summary>Delays a message like <see cref="IMesh.PublishAtAsync"/> if the transaction commits, and otherwise stores nothing.</summary>
+    /// <returns>The handle, which the same transaction can store.</returns>
+    /// <exception cref="ArgumentException">A name is not valid, the message is too large, the time is too far ahead, or the transaction is not one of Npgsql.</exception>
+    /// <exception cref="InvalidOperationException">The channels of the mesh are not in this database, or the transaction has ended.</exception>
+    /// <exception cref="NpgsqlException">The statement has failed, or the transaction is on a former primary. The latter is transient.</exception>
+    public static async Task<DelayedMessage> PublishAtAsync<T>(
+        this IMesh mesh, DbTransaction transaction, string channel, T message, DateTimeOffset dueAt, SendOptions? options = null, CancellationToken cancellationToken = default)
+        => await PublishAtAsync(mesh, UserTransaction.Of(transaction), channel, message, dueAt, options, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>The same in the transaction that a connection is in, such as that of a <c>TransactionScope</c>.</summary>
+    /// <exception cref="InvalidOperationException">The channels of the mesh are not in this database, or the connection is in no transaction.</exception>
+    public static async Task<DelayedMessage> PublishAtAsync<T>(
+        this IMesh mesh, DbConnection connection, string channel, T message, DateTimeOffset dueAt, SendOptions? options = null, CancellationToken cancellationToken = default)
+        => await PublishAtAsync(mesh, UserTransaction.Of(connection), channel, message, dueAt, options, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Cancels a delayed message if the transaction commits. If it commits before the message is due, that is never published.</summary>
+    /// <exception cref="ArgumentException">The id is not that of a delayed message, or the transaction is not one of Npgsql.</exception>
+    /// <exception cref="InvalidOperationException">The channels of the mesh are not in this database, or the transaction has ended.</exception>
+    /// <exception cref="NpgsqlException">The statement has failed, or the transaction is on a former primary. The latter is transient.</exception>
+    public static async Task CancelDelayedAsync(this IMesh mesh, DbTransaction transaction, DelayedMessage message, CancellationToken cancellationToken = default)
+        => await CancelDelayedAsync(mesh, UserTransaction.Of(transaction), message, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>The same in the transaction that a connection is in, such as that of a <c>TransactionScope</c>.</summary>
+    /// <exception cref="InvalidOperationException">The channels of the mesh are not in this database, or the connection is in no transaction.</exception>
+    public static async Task CancelDelayedAsync(this IMesh mesh, DbConnection connection, DelayedMessage message, CancellationToken cancellationToken = default)
+        => await CancelDelayedAsync(mesh, UserTransaction.Of(connection), message, cancellationToken).ConfigureAwait(false);
+
     /// <summary>
     /// Records in the handler's transaction that its group has handled a message. If another transaction is recording the same message, waits for its end.
     /// The record is kept for <c>Backends:Postgres:KeepHandled</c>. A handler that returns before the record is committed counts as failed.
@@ -52,20 +79,37 @@ public static class TransactionExtensions
     public static async Task<bool> TryMarkHandledAsync<T>(this MeshMessage<T> message, DbConnection connection, CancellationToken cancellationToken = default)
         => await TryMarkHandledAsync(message, UserTransaction.Of(connection), cancellationToken).ConfigureAwait(false);
 
-    private static async Task<Guid> PublishAsync<T>(IMesh mesh, UserTransaction transaction, string channel, T message, SendOptions? options, CancellationToken cancellationToken)
+    private static Task<Guid> PublishAsync<T>(IMesh mesh, UserTransaction transaction, string channel, T message, SendOptions? options, CancellationToken cancellationToken)
+        => SendAsync(mesh, transaction, channel, own => own.Prepare(channel, message, options), cancellationToken);
+
+    private static async Task<DelayedMessage> PublishAtAsync<T>(
+        IMesh mesh, UserTransaction transaction, string channel, T message, DateTimeOffset dueAt, SendOptions? options, CancellationToken cancellationToken)
+        => new(await SendAsync(mesh, transaction, channel, own => own.PrepareDelayed(channel, message, dueAt, options), cancellationToken).ConfigureAwait(false));
+
+    private static Task CancelDelayedAsync(IMesh mesh, UserTransaction transaction, DelayedMessage message, CancellationToken cancellationToken)
+    {
+        var (own, link) = StoreOf(mesh);
+        var record = own.PrepareCancellation(message);
+        return InsertAsync(own, link, transaction, record.Channel, record, cancellationToken);
+    }
+
+    private static (Mesh Mesh, PostgresLink Link) StoreOf(IMesh mesh)
     {
         ArgumentNullException.ThrowIfNull(mesh);
-        if (mesh is not Mesh { StoreLink: PostgresLink link } own)
-        {
-            throw new InvalidOperationException("Publishing in a transaction needs channels in PostgreSQL. Call AddChirpsPostgres(), and use the IMesh of that host.");
-        }
+        return mesh is Mesh { StoreLink: PostgresLink link } own
+            ? (own, link)
+            : throw new InvalidOperationException("Publishing in a transaction needs channels in PostgreSQL. Call AddChirpsPostgres(), and use the IMesh of that host.");
+    }
 
+    private static async Task<Guid> SendAsync(IMesh mesh, UserTransaction transaction, string channel, Func<Mesh, OutgoingMessage> prepare, CancellationToken cancellationToken)
+    {
+        var (own, link) = StoreOf(mesh);
         using var span = MeshTracing.StartSend(own.Node.Membership.Self.Id.ToString(), target: null, Profile.Durable, channel);
         try
         {
-            var outgoing = own.Prepare(channel, message, options);
+            var outgoing = prepare(own);
             span.Activity?.SetTag("messaging.message.id", outgoing.Id.ToString());
-            await InsertAsync(own, link, transaction, channel, outgoing, cancellationToken).ConfigureAwait(false);
+            await InsertAsync(own, link, transaction, outgoing.Channel, outgoing, cancellationToken).ConfigureAwait(false);
             return outgoing.Id;
         }
         catch (Exception failure)

@@ -36,6 +36,20 @@ internal sealed class NodeCall(ParseResult parsed, NodeClient node, bool json)
         Output.Flush();
     }
 
+    /// <summary>Requests a path, and prints the answer: unchanged for <c>--json</c>, and otherwise with a function.</summary>
+    public async Task WriteAsync<T>(string path, Action<NodeCall, T> print, CancellationToken cancellationToken)
+    {
+        var json = await Node.GetAsync<JsonElement>(path, cancellationToken);
+        if (Json)
+        {
+            WriteRaw(json);
+        }
+        else
+        {
+            print(this, Node.Read<T>(json));
+        }
+    }
+
     /// <summary>Writes the node's response as one line of JSON.</summary>
     public void WriteRaw(JsonElement value)
     {

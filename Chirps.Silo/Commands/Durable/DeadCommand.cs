@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Chirps.Hosting.Http;
 using Chirps.Iggy.Backend;
 using Chirps.Silo.Commands.Client;
@@ -27,19 +26,6 @@ internal sealed class DeadCommand
         new DeadCommand().MakeResend(access),
         new DeadCommand().MakeDiscard(access),
     };
-
-    private static async Task WriteAsync<T>(NodeCall call, string path, Action<NodeCall, T> print, CancellationToken cancellationToken)
-    {
-        var json = await call.Node.GetAsync<JsonElement>(path, cancellationToken);
-        if (call.Json)
-        {
-            call.WriteRaw(json);
-        }
-        else
-        {
-            print(call, call.Node.Read<T>(json));
-        }
-    }
 
     private static void PrintChannels(NodeCall call, DeadChannelsReply reply)
     {
@@ -116,12 +102,12 @@ internal sealed class DeadCommand
             var query = Conditions(call) + Parameter("limit", call.Get(_count));
             if (call.Get(_channel) is not null)
             {
-                await WriteAsync<DeadLettersReply>(call, Path(call, "letters") + query, PrintLetters, cancellationToken);
+                await call.WriteAsync<DeadLettersReply>(Path(call, "letters") + query, PrintLetters, cancellationToken);
                 return ExitCode.Ok;
             }
 
             var path = query.Length == 0 ? "/api/dead" : throw new CommandException(ExitCode.Usage, "specify the channel");
-            await WriteAsync<DeadChannelsReply>(call, path, PrintChannels, cancellationToken);
+            await call.WriteAsync<DeadChannelsReply>(path, PrintChannels, cancellationToken);
             return ExitCode.Ok;
         });
     }
@@ -131,7 +117,7 @@ internal sealed class DeadCommand
         var id = new Argument<string>("id") { Description = "The dead letter, as chirps dead list shows it" };
         return access.Serve(new Command("show", "Show a dead letter with its content and stack trace") { _channel, id }, async (call, cancellationToken) =>
         {
-            await WriteAsync<DeadLetterReply>(call, Path(call, "letter") + Parameter("id", call.Get(id)), PrintLetter, cancellationToken);
+            await call.WriteAsync<DeadLetterReply>(Path(call, "letter") + Parameter("id", call.Get(id)), PrintLetter, cancellationToken);
             return ExitCode.Ok;
         });
     }

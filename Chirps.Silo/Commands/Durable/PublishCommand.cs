@@ -20,25 +20,46 @@ internal static class PublishCommand
         var headers = HeaderOption.Make();
         var deadline = MessageOptions.Deadline();
         var count = new Option<int>("--count") { Description = "Number of times to publish it", DefaultValueFactory = _ => 1, HelpName = "n" };
+        var at = new Option<string?>("--at") { Description = "Publish it at this time, like 2026-01-31T12:00:00Z (UTC unless it has an offset)", HelpName = "time" };
+        var delay = new DurationOption("--delay", "Publish it after this time") { RefusesCapitalM = true };
         var command = new Command("publish", "Store a message in a durable channel and show its partition and offset") { channel };
         var payload = new Payload(command);
-        foreach (var option in new Option[] { key, topic, headers, id, deadline, count })
+        foreach (var option in new Option[] { key, topic, headers, id, deadline, count, at, delay })
         {
             command.Options.Add(option);
         }
 
         return access.Serve(command, async (call, cancellationToken) =>
         {
+            var timing = TimingOf(call.Get(at), call.Get(delay));
             var bytes = await payload.ReadAsync(call, LimitOptions.DurableBytesMax, cancellationToken);
             var body = new PublishRequest(call.Get(channel), Key: call.Get(key), Topic: call.Get(topic) ?? call.Get(channel), Count: call.Get(count), MessageId: call.Get(id))
             {
                 DeadlineMilliseconds = MessageOptions.Milliseconds(call.Get(deadline)),
                 Headers = call.Get(headers),
             };
+            if (timing is not null)
+            {
+                // It has its own route, so that an older node cannot publish it at once.
+                var delayed = await call.Node.PostAsync<DelayedReply>($"/api/delayed?{timing}", body, bytes, cancellationToken);
+                call.WriteResult(delayed, $"Delayed until {delayed.DueAt:u} [{delayed.Id}]");
+                return ExitCode.Ok;
+            }
+
             var reply = await call.Node.PostAsync<PublishReply>("/api/publish", body, bytes, cancellationToken);
             return Report(call, call.Get(channel), call.Get(count), reply, call.Node.LastDuration.TotalMilliseconds);
         });
     }
+
+    /// <returns>The query for a delayed message; <see langword="null"/> for an ordinary one.</returns>
+    private static string? TimingOf(string? at, TimeSpan? delay) => (at, delay) switch
+    {
+        (null, null) => null,
+        (null, { } time) => $"delayMilliseconds={(long)time.TotalMilliseconds}",
+        (_, not null) => throw new CommandException(ExitCode.Usage, "give either --at or --delay"),
+        _ when TimedEndpoints.TimeOf(at) is null => throw new CommandException(ExitCode.Usage, $"--at takes {TimedEndpoints.ExpectedTime}"),
+        _ => $"at={Uri.EscapeDataString(at)}",
+    };
 
     private static int Report(NodeCall call, string channel, int count, PublishReply reply, double milliseconds)
     {

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Chirps.Channels.Backend;
 using Chirps.Channels.Steering;
 using Chirps.Channels.Stores;
+using Chirps.Channels.Timed;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Hosting;
@@ -220,6 +222,36 @@ public sealed class StoreHandoverTests : IAsyncLifetime
         var options = _mesh.Options(name, seeds);
         options.Backends.Iggy.Partitions = 1;
         return options;
+    }
+
+    [Fact]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed, LogEvent.OtherHostChosen, LogEvent.ThisHostChosen)]
+    public async Task Waiting_messages_keep_waiting_and_canceled_ones_are_not_handed_over()
+    {
+        var (winner, late) = await StartApartAsync();
+        var dueAt = DateTimeOffset.UtcNow.AddDays(3);
+        var ids = new List<Guid>();
+        foreach (var (node, text) in new[] { (winner, "1"), (late, "2"), (late, "canceled") })
+        {
+            var channels = (MeshChannels)_mesh.Channels(node);
+            var record = channels.PrepareDelayed("orders", Encoding.UTF8.GetBytes(text), dueAt, new PublishSettings("k"));
+            await channels.StoreConfirmedAsync(record, MeshFixture.WaitTimeout, default);
+            ids.Add(record.Id);
+        }
+
+        await ((MeshChannels)_mesh.Channels(late)).CancelWaitingAsync(ids[2], default);
+        var progress = new RecurringProgress("0 0 3 * * * UTC", dueAt, dueAt.AddDays(1), dueAt);
+        await new RecurringLog(Store(late), "chirps.recurring/a").WriteAsync(progress with { DoneUntil = dueAt.AddDays(-1) }, default);
+        await new RecurringLog(Store(late), "chirps.recurring/b").WriteAsync(progress, default);
+        await new RecurringLog(Store(winner), "chirps.recurring/a").WriteAsync(progress, default);
+
+        await JoinAsync(late, winner);
+
+        var merged = (MeshChannels)_mesh.Channels(winner);
+        Assert.Equal(3ul, (await Store(winner).DescribeAsync(TimedChannels.Of(ids[0]), 0, default))!.Messages);
+        Assert.Equal([progress, progress], (await merged.ListRecurringAsync(default)).Values);
+        Assert.Equal(2, await merged.ForwardDelayedAsync(within: null, default));
+        Assert.Equal("1 2", await ReadAsync(winner, "orders"));
     }
 
     private async Task<(MeshNode Winner, MeshNode Late)> StartApartAsync()

@@ -64,6 +64,25 @@ public sealed class CopyCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Another_run_removes_a_day_of_delayed_messages_that_the_source_has_finished()
+    {
+        string[] days = ["chirps.delayed/2030-01-01", "chirps.delayed/2030-01-02"];
+        foreach (var day in days)
+        {
+            await _source.CreateTopicAsync(Stream, day, 1, new TopicSettings { ExpiryMicroseconds = IggyLimits.Unlimited });
+            await SendAsync(_source, day, 0, 0, 2);
+        }
+
+        await AssertCopiedAsync(SourceUrl, _target.Url);
+        await _source.DeleteTopicAsync(Stream, days[0]);
+        await AssertCopiedAsync(SourceUrl, _target.Url);
+
+        Assert.Null(await _target.Client.GetTopicAsync(Stream, days[0]));
+        Assert.Equal(2, (await ReadAsync(_target.Client, days[1], 0)).Count);
+        Assert.Equal(IggyLimits.Unlimited, (await _target.Client.GetTopicAsync(Stream, days[1]))!.Topic.Settings.ExpiryMicroseconds);
+    }
+
+    [Fact]
     public async Task Messages_and_the_progress_of_every_kind_of_reader_arrive_although_the_offsets_change()
     {
         await SendAsync(_source, "orders", 0, 0, 40);

@@ -29,10 +29,12 @@ internal sealed class HandlerClass(Func<IServiceProvider, Mesh, IHandler> create
             CheckHost = checkHost,
             FindFaultAsync = provider => new MissingServices(services, provider).FindAsync(typeof(TClass)),
         };
-
-        // AddHostedService would add only the first service of a type.
-        return services.AddSingleton(added).AddSingleton<IHostedService>(provider => new HandlerClassService(added, typeof(TClass), provider));
+        return added.AddTo(services, typeof(TClass));
     }
+
+    /// <summary>Gives it a place among the hosted services. <c>AddHostedService</c> would add only the first service of a type.</summary>
+    public IServiceCollection AddTo(IServiceCollection services, Type type)
+        => services.AddSingleton(this).AddSingleton<IHostedService>(provider => new HandlerClassService(this, type, provider));
 
     public IHandler Create(IServiceProvider services, Mesh mesh) => create(services, mesh);
 }

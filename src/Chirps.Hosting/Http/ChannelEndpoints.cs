@@ -26,6 +26,7 @@ internal static class ChannelEndpoints
         routes.MapPost("/channels/accept-server", (IDurableChannels channels) => channels.AcceptServer());
         MapSteering(routes.MapGroup("").WithMetadata(IgnoredParameters.Refused));
         routes.MapGroup("").WithMetadata(IgnoredParameters.Refused).MapDeadLetters();
+        routes.MapGroup("").WithMetadata(IgnoredParameters.Refused).MapTimed();
         routes.MapPost("/publish", Publish);
         routes.MapGet("/replay", Replay).AsStream();
         routes.MapGet("/lag", async (string channel, IDurableChannels channels, CancellationToken cancellationToken, string[]? consumer = null) =>

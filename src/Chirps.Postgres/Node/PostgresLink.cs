@@ -82,6 +82,10 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     /// <inheritdoc cref="PendingMover.Watch"/>
     public void Watch(long transaction, string channel) => _mover?.Watch(transaction, channel);
 
+    public override Task<DateTimeOffset> ReadClockAsync(IChannelStore store, CancellationToken cancellationToken) => _store!.ReadClockAsync(cancellationToken);
+
+    public override Task MoveCommittedAsync(string? channel, CancellationToken cancellationToken) => _store!.MoveCommittedAsync(channel, cancellationToken);
+
     public override void Delivering(object message, string channel, string group) => new ConsumedIn(this, channel, group).AttachTo(message);
 
     /// <remarks>After a failed statement, PostgreSQL turns a commit into a rollback, and Npgsql reports success.</remarks>

@@ -1,6 +1,7 @@
 using System.Text;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Client;
+using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 using Npgsql;
 
@@ -147,6 +148,28 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     /// <summary>Moves the oldest committed messages of transactions into their channels.</summary>
     /// <returns>Whether there may be more.</returns>
     public Task<bool> MovePendingAsync(CancellationToken cancellationToken) => MovePendingAsync(new AppendWait(Timeout, AwaitsConnection: true), cancellationToken);
+
+    /// <inheritdoc cref="StoreLink.MoveCommittedAsync"/>
+    public async Task MoveCommittedAsync(string? channel, CancellationToken cancellationToken)
+    {
+        // The condition on partitions selects the index of channels.
+        var ofChannel = channel is null ? "$2 = $2" : "channel = $2 and partitions > 0";
+        var findNewest = Read($"select coalesce(max(seq), 0) from chirps.pending where cluster = $1 and {ofChannel}", channel ?? "");
+        var newest = await RunAsync(findNewest, Rows.ValueAsync<long>, cancellationToken).ConfigureAwait(false);
+        var findEarlier = Read($"select exists (select from chirps.pending where cluster = $1 and {ofChannel} and seq <= $3)", channel ?? "", newest);
+        var remains = newest > 0;
+        while (remains)
+        {
+            await MovePendingAsync(cancellationToken).ConfigureAwait(false);
+            remains = await RunAsync(findEarlier, Rows.ValueAsync<bool>, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    public async Task<DateTimeOffset> ReadClockAsync(CancellationToken cancellationToken)
+    {
+        var now = await RunAsync(new Statement("select chirps.now()"), Rows.ValueAsync<long>, cancellationToken).ConfigureAwait(false);
+        return IggyTime.ToInstant((ulong)now);
+    }
 
     /// <summary>Returns those of some transactions that have not ended.</summary>
     public Task<long[]> FindOpenAsync(long[] transactions, CancellationToken cancellationToken) => RunAsync(

@@ -13,7 +13,7 @@ let now = null;
 
 /**
  * @param clock Returns the node's time.
- * @param onChannels Is awaited after each list of channels, with whether some have dead letters.
+ * @param onChannels Is awaited after each list of channels, with whether some have dead letters, and their names.
  */
 export function begin(clock, onChannels) {
   now = clock;
@@ -38,7 +38,8 @@ async function refresh(onChannels) {
   const all = answer.channels.sort((one, other) => isInternal(one) - isInternal(other));
   const channels = await Promise.all(all.slice(0, channelsMax).map(withProgress));
   render(answer, channels, all.length - channels.length);
-  await onChannels(all.some((channel) => channel.name.endsWith(deadSuffix)));
+  const names = all.map(({ name }) => name);
+  await onChannels(names.some((name) => name.endsWith(deadSuffix)), names);
 }
 
 // Dead letters have their own list.

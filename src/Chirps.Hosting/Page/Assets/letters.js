@@ -2,6 +2,7 @@
 
 import { arrange, byId, make, set, write } from "./dom.js";
 import { age, bytes, count, moment } from "./format.js";
+import { request } from "./request.js";
 
 const host = byId("letters");
 const note = byId("letters-note");
@@ -154,11 +155,4 @@ const path = (route, channel, parameters) => `api/dead/${route}?${new URLSearchP
 
 function button(title, onclick) {
   return make("button", { class: "button", onclick }, title);
-}
-
-async function request(address, method = "GET") {
-  const response = await fetch(address, { method, cache: "no-store" });
-  if (response.ok) return response.json();
-  const answer = await response.json().catch(() => ({}));
-  throw new Error(answer.error ?? `The node answered with status ${response.status}.`);
 }

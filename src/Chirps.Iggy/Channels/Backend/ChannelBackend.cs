@@ -8,6 +8,7 @@ using Chirps.Channels.Seeds;
 using Chirps.Channels.Steering;
 using Chirps.Channels.Stores;
 using Chirps.Channels.Subscribing;
+using Chirps.Channels.Timed;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
@@ -86,6 +87,8 @@ internal sealed class ChannelBackend(
     internal WorkInquiry Inquiry { get; } = new(node, reading);
 
     internal DeadLetterCounter DeadLetters { get; } = new();
+
+    internal DelayedMessages Delayed => LazyInitializer.EnsureInitialized(ref field, () => new DelayedMessages(this));
 
     /// <summary>The services of all readers.</summary>
     internal ReadServices Reading => reading;
@@ -191,6 +194,8 @@ internal sealed class ChannelBackend(
             () => (IsOpen && (link.Problem ?? _host?.Loss ?? StoreWatch?.Problem) is not null ? 1 : 0) + reading.Health.Count);
         node.Metrics.Gauge(
             "chirps.durable.pending.age", "s", "How long the oldest message that an application has committed in PostgreSQL has waited for its channel.", () => (long)link.PendingAge.TotalSeconds);
+        node.Metrics.Gauge(
+            "chirps.durable.delayed.overdue", "s", "How long the oldest waiting delayed message has been due. 0 except on the node that forwards them.", () => (long)Delayed.Overdue.TotalSeconds);
         node.Metrics.ObservedCounter("chirps.durable.dead.letters", "{message}", "Messages that readers on this node gave up as dead letters.", null, [], _ => reading.Health.DeadLetters);
         _hostMetrics = new Lazy<HostMetrics>(() => new HostMetrics(node.Metrics, () => _host?.Connections ?? 0));
         if (MayHost && IggyHost.IsFirstOf(node.Options))
@@ -250,10 +255,11 @@ internal sealed class ChannelBackend(
     internal void BeginStop() => _candidacy?.SetStopping();
 
     /// <inheritdoc cref="DurableStop.WaitAsync"/>
-    internal Task HandOverAsync(CancellationToken cancellationToken)
+    internal async Task HandOverAsync(CancellationToken cancellationToken)
     {
         BeginStop();
-        return _stop?.WaitAsync(cancellationToken) ?? Task.CompletedTask;
+        await Delayed.DisposeAsync().AsTask().WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (_stop?.WaitAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     /// <summary>Starts the backend when this node uses durable messages for the first time.</summary>
@@ -316,8 +322,8 @@ internal sealed class ChannelBackend(
 
     /// <summary>Returns a new message that its caller stores in another way.</summary>
     /// <exception cref="ObjectDisposedException">The node has stopped.</exception>
-    internal OutgoingMessage Create(string channel, ReadOnlyMemory<byte> payload, in SendSettings settings)
-        => (Publisher() ?? throw new ObjectDisposedException("the node")).Create(channel, target: default, payload, channel, settings);
+    internal OutgoingMessage Create(string channel, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings)
+        => (Publisher() ?? throw new ObjectDisposedException("the node")).Create(channel, target: default, payload, topic, settings);
 
     /// <summary>Rejects and counts a message that does not reach the <see cref="DurablePublisher"/>.</summary>
     internal ValueTask<SendResult> Reject(string channel, FailureReason reason) => ValueTask.FromResult(DurablePublisher.Count(node, channel, SendResult.Rejected(reason)));
@@ -369,7 +375,7 @@ internal sealed class ChannelBackend(
         IAsyncDisposable?[] parts;
         lock (_opening)
         {
-            parts = [Owed, _names, _orphans, Cleaner, _reader, _outboxWatch, StoreWatch, _sender, _notifications, link, _host];
+            parts = [Delayed, Owed, _names, _orphans, Cleaner, _reader, _outboxWatch, StoreWatch, _sender, _notifications, link, _host];
         }
 
         await DisposeAllAsync([_seeds, .. parts]).ConfigureAwait(false);
@@ -472,6 +478,7 @@ internal sealed class ChannelBackend(
         _outboxWatch = new OutboxWatch(outbox, link, reading.Health, time, Log);
         _reader = new ChannelReader(new ReaderContext(node, link, _notifications, reading, Seen, time, Log) { Broadcasts = new BroadcastStart(node, time, _startedAt) });
         Cleaner = new InboxCleaner(node, link, _reader.BroadcastOffsets, time, Log);
+        Delayed.Start();
     }
 
     private GuardedLoop ExchangeSeeds()

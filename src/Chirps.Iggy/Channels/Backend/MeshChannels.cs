@@ -4,6 +4,7 @@ using Chirps.Channels.Queuing;
 using Chirps.Channels.Replaying;
 using Chirps.Channels.Steering;
 using Chirps.Channels.Stores;
+using Chirps.Channels.Timed;
 using Chirps.Engine.Messaging;
 using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
@@ -76,7 +77,7 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
         var backend = find() ?? throw NoRoute();
         return IsTooLarge(backend, payload, settings)
             ? throw new ArgumentException($"message: has more than {backend.PayloadBytesMax} bytes with its headers; see Chirps:Limits:DurableBytes")
-            : backend.Create(channel, payload, SendingOf(settings));
+            : backend.Create(channel, payload, settings.Topic ?? channel, SendingOf(settings));
     }
 
     public async Task<IAsyncEnumerable<ReplayItem>> ReplayAsync(string channel, ReplaySettings settings, CancellationToken cancellationToken)
@@ -99,7 +100,12 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
 
     public Task EmptyAsync(string channel, CancellationToken cancellationToken) => ChangeAsync(channel, store => store.EmptyAsync(channel, cancellationToken), cancellationToken);
 
-    public Task DeleteAsync(string channel, CancellationToken cancellationToken) => ChangeAsync(channel, store => store.DeleteAsync(channel, cancellationToken), cancellationToken);
+    public Task DeleteAsync(string channel, CancellationToken cancellationToken)
+    {
+        // The progress of a recurring message stays until an operator deletes it.
+        var mayBeReserved = channel is not null && TimedChannels.IsOfRecurring(channel);
+        return ChangeAsync(channel!, store => store.DeleteAsync(channel!, cancellationToken), cancellationToken, mayBeReserved);
+    }
 
     public async Task RetainAsync(string channel, TimeSpan retention, CancellationToken cancellationToken)
     {
@@ -221,9 +227,13 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
         }
     }
 
-    private async Task ChangeAsync(string channel, Func<IChannelStore, Task> change, CancellationToken cancellationToken)
+    private async Task ChangeAsync(string channel, Func<IChannelStore, Task> change, CancellationToken cancellationToken, bool mayBeReserved = false)
     {
-        CheckMayChange(channel);
+        if (!mayBeReserved)
+        {
+            CheckMayChange(channel);
+        }
+
         _ = await DiscoverAndRequestAsync(async (backend, store) =>
         {
             _ = await store.DescribeAsync(channel, ExactEnds.None, cancellationToken).ConfigureAwait(false) ?? throw UnknownChannel(channel);

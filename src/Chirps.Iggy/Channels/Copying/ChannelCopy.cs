@@ -1,9 +1,11 @@
 using Chirps.Channels.Backend;
 using Chirps.Channels.Publishing;
 using Chirps.Channels.Stores;
+using Chirps.Channels.Timed;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Channels.Copying;
 
@@ -21,9 +23,12 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
     private readonly IChannelStore _source = source.StoreOf(settings.Stream);
     private readonly IChannelStore _target = target.StoreOf(settings.Stream);
     private MemberId[] _nodes = [];
+    private bool _hasRemovedDays;
 
     /// <summary>Whether a channel is copied. The claims and retries of groups refer to the offsets of their own server.</summary>
-    public static bool IsCopied(string channel) => channel != DurableChannels.GroupLog && !_skippedPrefixes.Any(prefix => channel.StartsWith(prefix, StringComparison.Ordinal));
+    public static bool IsCopied(string channel)
+        => channel is not (DurableChannels.GroupLog or TimedChannels.Owners or TimedChannels.Clock)
+            && !_skippedPrefixes.Any(prefix => channel.StartsWith(prefix, StringComparison.Ordinal));
 
     /// <summary>Returns the channels to copy, and checks that all of them can be. Changes nothing.</summary>
     /// <exception cref="ChannelException">A channel is missing in the source, or is in use in the target.</exception>
@@ -45,7 +50,7 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
             throw MeshChannels.UnknownChannel(unknown);
         }
 
-        foreach (var channel in settings.AppendsUnread ? [] : channels)
+        foreach (var channel in settings.AppendsUnread ? [] : channels.Where(static channel => !TimedChannels.IsOfRecurring(channel)))
         {
             await FindCopiedAsync(channel, channel, await DescribeSourceAsync(channel, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
         }
@@ -59,6 +64,17 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
     public async Task<CopyReport> CopyAsync(string channel, CancellationToken cancellationToken)
     {
         var from = await InspectAsync(channel, cancellationToken).ConfigureAwait(false);
+        if (TimedChannels.IsOfRecurring(channel))
+        {
+            return await AppendUnreadAsync().ConfigureAwait(false);
+        }
+
+        if (TimedChannels.DayOf(channel) is not null && !settings.AppendsUnread && !_hasRemovedDays)
+        {
+            await DelayedCopy.RemoveFinishedDaysAsync(_source, _target, cancellationToken).ConfigureAwait(false);
+            _hasRemovedDays = true;
+        }
+
         var report = await (settings.AppendsUnread ? AppendUnreadAsync() : MirrorAsync(from, channel, from.Ends, cancellationToken)).ConfigureAwait(false);
         if (channel == DurableChannels.Broadcast)
         {
@@ -144,7 +160,18 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
             return new CopyReport(from.Name);
         }
 
+        if (TimedChannels.IsOfRecurring(from.Name))
+        {
+            await new RecurringLog(_source, from.Name).MergeIntoAsync(_target, cancellationToken).ConfigureAwait(false);
+            return new CopyReport(from.Name);
+        }
+
         var destination = new Destination(from.Name, await EnsureAsync(from, from.Name, cancellationToken).ConfigureAwait(false), marks[0]);
+        if (TimedChannels.DayOf(from.Name) is not null)
+        {
+            destination = destination with { Accepts = await DelayedCopy.SelectWaitingAsync(_source, from.Name, cancellationToken).ConfigureAwait(false) };
+        }
+
         var wanted = from.FirstUnread;
         for (var partition = 0u; partition < wanted.Length; partition++)
         {
@@ -347,7 +374,7 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
         }
 
         var routed = mark is not null
-            ? batch.GroupBy(one => CopiedMessages.PartitionOf(channel, one.Message, partition, partitions), static one => one.Message)
+            ? batch.Select(static one => one.Message).Where(destination.Accepts).GroupBy(message => CopiedMessages.PartitionOf(channel, message, partition, partitions))
             : batch.GroupBy(_ => partition, static one => TargetPartition.WithSourceOffset(one.Message, one.Offset));
         foreach (var messages in routed)
         {
@@ -371,5 +398,9 @@ internal sealed class ChannelCopy(ICopyEndpoint source, ICopyEndpoint target, Co
     /// <param name="Channel">The channel in the target.</param>
     /// <param name="Partitions">The number of its partitions.</param>
     /// <param name="Mark">For appended messages, which have no header that tells where to continue: the reader whose progress in the source does.</param>
-    private sealed record Destination(string Channel, int Partitions, string? Mark);
+    private sealed record Destination(string Channel, int Partitions, string? Mark)
+    {
+        /// <summary>Selects the messages that are appended.</summary>
+        public Func<IggyMessage, bool> Accepts { get; init; } = static _ => true;
+    }
 }

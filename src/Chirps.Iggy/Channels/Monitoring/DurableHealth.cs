@@ -19,6 +19,8 @@ internal enum ProblemKind
     Subscriptions,
     AbsentClass,
     KeptOut,
+    Timed,
+    Overdue,
 
     /// <summary>One key keeps failing. Its retries are logged already, and it should wake nobody, so it is only shown.</summary>
     Late,
@@ -86,6 +88,8 @@ internal sealed partial class DurableHealth(ILogger log, TimeProvider time)
             ProblemKind.Subscriptions => $"the subscriptions of channel {channel} cannot be read or stored, and its events wait for them",
             ProblemKind.AbsentClass => $"no silo has {channel}",
             ProblemKind.KeptOut => $"this node does not read channel {channel}",
+            ProblemKind.Timed => $"{channel} cannot be published",
+            ProblemKind.Overdue => "delayed messages are overdue",
             ProblemKind.Late => $"{channel} is late",
             ProblemKind.Outbox => "the outbox does not move",
             ProblemKind.NoPlace or ProblemKind.ManyFail => $"{channel} stands still",

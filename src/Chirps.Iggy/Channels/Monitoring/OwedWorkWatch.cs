@@ -143,6 +143,7 @@ internal sealed class OwedWorkWatch : IAsyncDisposable
         try
         {
             var channels = await _channels.ListSummariesAsync(stopping).ConfigureAwait(false);
+            _channels.NoticeDelayed(channels);
             var readers = await _lags.MeasureAsync(channels, isComplete, stopping).ConfigureAwait(false);
             var letters = await _channels.CountDeadLettersAsync(channels, stopping).ConfigureAwait(false);
             var retentions = channels.ToDictionary(static channel => channel.Name, static channel => channel.Limit);

@@ -5,26 +5,45 @@ using Chirps.Node;
 namespace Chirps.Channels.Publishing;
 
 /// <summary>A message that is being published to a channel.</summary>
-/// <param name="channel">The channel.</param>
-/// <param name="header">The metadata.</param>
-/// <param name="payload">The payload. Must not be modified.</param>
-/// <exception cref="ArgumentException">A text in the header does not have 1 to 255 bytes.</exception>
-internal sealed class OutgoingMessage(string channel, in DurableHeader header, ReadOnlyMemory<byte> payload)
+internal sealed class OutgoingMessage
 {
     private readonly TaskCompletionSource<SendResult> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public string Channel { get; } = channel;
+    /// <param name="channel">The channel.</param>
+    /// <param name="header">The metadata.</param>
+    /// <param name="payload">The payload. Must not be modified.</param>
+    /// <exception cref="ArgumentException">A text in the header does not have 1 to 255 bytes.</exception>
+    public OutgoingMessage(string channel, in DurableHeader header, ReadOnlyMemory<byte> payload)
+    {
+        Channel = channel;
+        Id = header.MessageId;
+        OrderingKey = header.OrderingKey ?? header.Topic;
+        Encoded = DurableCodec.ToIggy(header, payload);
+        Bytes = payload.Length + header.HeaderBytes;
+    }
 
-    public Guid Id { get; } = header.MessageId;
+    /// <summary>Creates a record of Chirps itself, for a channel with one partition.</summary>
+    public OutgoingMessage(string channel, IggyMessage record)
+    {
+        Channel = channel;
+        Id = DurableCodec.MessageIdOf(record.Id);
+        OrderingKey = channel;
+        Encoded = record;
+        Bytes = record.Payload.Length + record.UserHeaders.Length;
+    }
+
+    public string Channel { get; }
+
+    public Guid Id { get; }
 
     /// <summary>The key that determines the partition.</summary>
-    public string OrderingKey { get; } = header.OrderingKey ?? header.Topic;
+    public string OrderingKey { get; }
 
     /// <summary>The message as the server gets it.</summary>
-    public IggyMessage Encoded { get; } = DurableCodec.ToIggy(header, payload);
+    public IggyMessage Encoded { get; }
 
     /// <summary>The size of the payload and of the sender's headers.</summary>
-    public int Bytes { get; } = payload.Length + header.HeaderBytes;
+    public int Bytes { get; }
 
     /// <summary>Whether the sender has set the id, and so may send the message again.</summary>
     public bool HasChosenId { get; init; }

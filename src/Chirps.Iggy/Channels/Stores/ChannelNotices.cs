@@ -1,10 +1,12 @@
 using System.Text;
 using Chirps.Channels.Reading;
+using Chirps.Channels.Timed;
 using Chirps.Node;
 
 namespace Chirps.Channels.Stores;
 
 /// <summary>Tells all members that a channel was deleted, has more partitions, or has a paused or resumed group. The server would accept sends that use the old number of partitions.</summary>
+/// <remarks>A notice about <see cref="TimedChannels.Owners"/> says that the mesh has delayed messages.</remarks>
 internal sealed class ChannelNotices(INodeContext node, StoreLink link, ReadServices reading) : IDisposable
 {
     /// <summary>A member that is not reached in this time finds the change after <see cref="StoreLink.CacheTime"/>.</summary>
@@ -34,6 +36,13 @@ internal sealed class ChannelNotices(INodeContext node, StoreLink link, ReadServ
 
     private static void Apply(StoreLink link, ReadServices reading, string channel)
     {
+        if (channel == TimedChannels.Owners)
+        {
+            // Version 0.6.0 only forgets a channel that it does not use.
+            reading.Backend()?.Delayed.Join();
+            return;
+        }
+
         link.ForgetChanged(channel);
         foreach (var member in reading.MembersOf(channel))
         {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Chirps.Channels.Subscribing;
+using Chirps.Channels.Timed;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Node;
@@ -26,6 +27,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     private volatile KnownStore? _known;
     private volatile bool _hasConnected;
     private volatile bool _hasStored;
+    private ClockChannel? _clock;
     private long? _begunAt;
     private bool _isLate;
     private int _changes;
@@ -133,8 +135,20 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     /// <exception cref="InvalidOperationException">The store knows that its work was undone.</exception>
     public virtual ValueTask VerifyHandledAsync(object message, CancellationToken cancellationToken) => default;
 
+    /// <summary>Returns a time that the store's clock has reached.</summary>
+    /// <exception cref="StoreException">The store failed.</exception>
+    public virtual Task<DateTimeOffset> ReadClockAsync(IChannelStore store, CancellationToken cancellationToken)
+        => (_clock ??= new ClockChannel(this, time)).ReadAsync(store, cancellationToken);
+
+    /// <summary>Returns when a channel has all messages that applications have committed for it in their transactions before this call.</summary>
+    /// <param name="channel">The channel; <see langword="null"/> for all.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="StoreException">The store failed.</exception>
+    public virtual Task MoveCommittedAsync(string? channel, CancellationToken cancellationToken) => Task.CompletedTask;
+
     /// <summary>Returns how this node creates a channel.</summary>
-    public ChannelLayout LayoutOf(string channel) => Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.PartitionsOf(channel), Options.Retention);
+    public ChannelLayout LayoutOf(string channel)
+        => TimedChannels.LayoutOf(channel) ?? Layouts?.GetValueOrDefault(channel) ?? new ChannelLayout(Options.PartitionsOf(channel), Options.Retention);
 
     /// <summary>Called after messages were stored in a channel.</summary>
     public void Stored(string channel)

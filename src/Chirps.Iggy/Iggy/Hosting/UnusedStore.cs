@@ -1,5 +1,6 @@
 using Chirps.Channels.Copying;
 using Chirps.Channels.Stores;
+using Chirps.Channels.Timed;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Embedded;
@@ -88,7 +89,8 @@ internal static partial class UnusedStore
         return (stored, unread);
     }
 
-    private static bool HasMessages(string channel) => ChannelCopy.IsCopied(channel) && !DurableChannels.IsOfSubscriptions(channel) && !DurableChannels.IsOfSettled(channel);
+    private static bool HasMessages(string channel)
+        => ChannelCopy.IsCopied(channel) && !DurableChannels.IsOfSubscriptions(channel) && !DurableChannels.IsOfSettled(channel) && !TimedChannels.IsOfRecurring(channel);
 
     [LoggerMessage(3208, LogLevel.Warning, "This node uses a configured store, but {Count} unread durable messages remain in its former store, {Directory}. Copy them with: chirps channels copy")]
     private static partial void LogUnread(ILogger logger, ulong count, string directory);
