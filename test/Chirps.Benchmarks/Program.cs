@@ -73,6 +73,8 @@ return args switch
     ["idle", "traffic"] => await IdleTraffic.RunAsync(quick: false),
     ["durable"] => await DurableBench.RunAsync(quick: false),
     ["durable", "quick"] => await DurableBench.RunAsync(quick: true),
+    ["durable", "delayed", "postgres", .. var sizes] => await DelayedBench.RunAsync(isPostgres: true, Numbers(sizes, [1_000_000])[0]),
+    ["durable", "delayed", .. var sizes] => await DelayedBench.RunAsync(isPostgres: false, Numbers(sizes, [1_000_000])[0]),
     ["durable", "subscriptions", .. var sizes] => await SubscriptionBench.RunAsync(Numbers(sizes, [1000, 10_000])),
     ["durable", ("topics" or "reading" or "groups") and var part] => await DurableBench.RunPartAsync(part),
     _ => Usage(),
@@ -93,7 +95,7 @@ static int Usage()
             + "flood memory many] | transport against Chirps.Quic.dll [echo echo1 messages bulk ethernet connect early memory urgent] | transport peers [echo1 echo "
             + "messages bulk ethernet connect loss1 loss3 loss10] | membership [quick] [simulator crash growth loss pause spread survivors traffic partition newcomer flood "
             + "real] | network [fault | silos] | network crowd [quick] [NODES...] | network quota [MILLICORES...] | "
-            + "network halves [seconds] [shared firstsilo] | links [distance loss fairness] | durable [quick | topics | reading | groups | subscriptions [GRAINS...]] | "
+            + "network halves [seconds] [shared firstsilo] | links [distance loss fairness] | durable [quick | topics | reading | groups | subscriptions [GRAINS...] | delayed [postgres] [COUNT]] | "
             + "emit [quick] [ways frozen subscriptions members] | typed | idle [quick | traffic | start [FOLDER...]] | leases [quick] [locks "
             + "idle takeover] | leases loads [NAME...] | leases silos | clusters [quick] | raft [quick] [one many snapshot] | "
             + "streams [quick] [messages failures links silos http1 http2 grpc bulk] | streams [quick] orleans | micro [BenchmarkDotNet options]]");
