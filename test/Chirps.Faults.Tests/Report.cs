@@ -35,7 +35,7 @@ internal sealed class Report
 
     public Report(string name, Setup setup, IReadOnlyList<string> cases, History history)
     {
-        Cells = [.. setup.Checkers().Select(checker => Check(cases, checker, history))];
+        Cells = [.. setup.Checkers().Where(checker => checker is not TimedChecker || history.HasTimedLoad).Select(checker => Check(cases, checker, history))];
         Summary = $"{name,-30} {string.Join(", ", Cells.Select(static cell => $"{cell.Workload} {cell.Verdict}"))}";
         Timeline = string.Join(
             '\n',

@@ -30,7 +30,10 @@ internal sealed class Suite
         var cells = new TheoryData<string, string>();
         foreach (var run in _runs.Except(Unavailable))
         {
-            Array.ForEach(run.Setup.Checkers(), checker => cells.Add(run.Name, checker.Name));
+            foreach (var checker in run.Setup.Checkers().Where(checker => checker is not TimedChecker || run.Case.HasTimedLoad))
+            {
+                cells.Add(run.Name, checker.Name);
+            }
         }
 
         return cells;

@@ -31,6 +31,12 @@ switch (settings["Role"])
             .AddHostedService<DurableWorkload>()
             .AddHostedService<LeaseWorkload>()
             .AddHostedService<StreamWorkload>();
+#if TIMED
+        if (settings.GetValue<bool>("Timed"))
+        {
+            builder.Services.AddHostedService<TimedWorkload>().AddRecurringMessage(TimedWorkload.Channel, $"*/{Occurred.PeriodSeconds} * * * * *");
+        }
+#endif
         builder.AddAdapterWorkloads();
         break;
     case "Orleans":

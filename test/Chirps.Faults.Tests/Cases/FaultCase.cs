@@ -19,6 +19,9 @@ internal sealed record FaultCase(string Name, Func<Deployment, Task> RunAsync)
 
     public IReadOnlyList<Setup> Setups { get; init; } = Enum.GetValues<Setup>();
 
+    /// <summary>Whether the workload <c>timed</c> runs. Its checker needs one store, whose clock is that of the workers.</summary>
+    public bool HasTimedLoad => Name is "kill" or "rollback" or "postgres-rollback" or "iggy-cluster";
+
     /// <summary>The named cases whose events occur in this one. Their known failures apply to it.</summary>
     public IReadOnlyList<string> Includes { get; init; } = [Name];
 }

@@ -16,6 +16,7 @@ internal static class Trial
     {
         await using var deployment = new Deployment(run.Setup, directory);
         var history = deployment.History;
+        history.HasTimedLoad = run.Case.HasTimedLoad;
         var revoked = run.Setup == Setup.Mesh ? deployment.AddOutsider(CertificateChecker.RevokedNode) : null;
         try
         {

@@ -28,7 +28,7 @@ internal sealed class Story
         Work(299);
     }
 
-    public History History { get; } = new() { StoreHost = "n1", EventsBegan = 100, EventsEnded = 200, LoadEnded = 300 };
+    public History History { get; } = new() { StoreHost = "n1", EventsBegan = 100, EventsEnded = 200, LoadEnded = 300, HasTimedLoad = true };
 
     public static Status Ready(params string[] more) => new(true, "", [A, B, .. more], 0, [], 0);
 
@@ -56,6 +56,7 @@ internal sealed class Story
     private void Work(double at)
     {
         Add(A, at, new Held("leader", 500, History.Of<Held>().FirstOrDefault(static held => held.Lease == "leader")?.Began ?? at));
+        Add(A, at, new Occurred(History.Of<Occurred>().Count));
         foreach (var process in (string[])[A, B])
         {
             var began = process == A ? at : at + 0.5;
@@ -82,7 +83,8 @@ internal sealed class Story
     {
         Flow.Channel or Flow.GrainCall or Flow.GrainEvent => [("a", [A]), ("b", [B]), ("c", [A])],
         Flow.Broadcast or Flow.Emit => [("", [A, B])],
-        Flow.GrainChannel => [("", [A])],
+        Flow.GrainChannel or Flow.Delayed => [("", [A])],
+        Flow.Canceled => [("", [])],
         _ => [("n1", [A]), ("n2", [B])],
     };
 }

@@ -15,6 +15,6 @@ internal static class Setups
         :
         [
             new MembershipChecker(), new MessageChecker(), new EmitChecker(), new DurableChecker(), new LeaseChecker(), new StreamChecker(), new CertificateChecker(),
-            new HubChecker(), new CacheChecker(), new LockChecker(), new HealthChecker(setup),
+            new HubChecker(), new CacheChecker(), new LockChecker(), new TimedChecker(), new HealthChecker(setup),
         ];
 }

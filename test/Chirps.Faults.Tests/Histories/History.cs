@@ -20,6 +20,9 @@ internal sealed class History
     /// <summary>Whether the nodes that are removed must send their queued messages first, as those with a temporary disk do.</summary>
     public bool RemovedNodesEmptyOutboxes { get; set; }
 
+    /// <summary>Whether the workers publish delayed and recurring messages.</summary>
+    public bool HasTimedLoad { get; set; }
+
     /// <summary>Log events that the case expects at any time, because it leaves their cause in place.</summary>
     public HashSet<int> ExpectedEvents { get; } = [];
 

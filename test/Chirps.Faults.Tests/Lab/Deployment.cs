@@ -221,6 +221,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             $"--Careless={(History.Nodes.Contains(node.Name) ? Careless?.Next() : null)}",
             $"--FailsToStart={node.FailsToStart}",
             $"--urls={node.Url}",
+            $"--Timed={History.HasTimedLoad}",
             .. settings.Concat(node.Settings).Select(static setting => $"--Chirps:{setting.Key}={setting.Value}"),
         ];
     }

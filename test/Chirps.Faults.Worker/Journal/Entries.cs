@@ -84,6 +84,10 @@ public enum Flow
     Emit,
     GrainEvent,
     HubResult,
+    Delayed,
+
+    /// <summary>A delayed message that is canceled at once. It counts as confirmed if that has succeeded before its time.</summary>
+    Canceled,
 }
 
 /// <summary>What the caller of an operation was told.</summary>
@@ -108,6 +112,15 @@ public sealed record Sent(Flow Flow, long Number, string To, double Began, Outco
 
 /// <summary>A handler has returned. <paramref name="Sender"/> is a process.</summary>
 public sealed record Handled(Flow Flow, string Sender, long Number, string Key, double Began) : Entry;
+
+/// <summary>The handler of the recurring message has run. Successive occurrences have successive numbers.</summary>
+public sealed record Occurred(long Number) : Entry
+{
+    public const int PeriodSeconds = 2;
+}
+
+/// <summary>A delayed or recurring message was stored in its channel before its time.</summary>
+public sealed record PublishedEarly(double Seconds) : Entry;
 
 /// <summary>The wait for the announcement of a subscription has ended.</summary>
 /// <param name="Topic">The topic that it receives.</param>
