@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace Chirps.Channels.Timed.Core;
 
 /// <summary>The messages that wait in the channel of one day. It changes only by the records of that channel, so each node that reads them gets the same set.</summary>
-/// <remarks>Times are milliseconds since 1970 on the store's clock. A message takes about 50 bytes, and its content stays in the store.</remarks>
+/// <remarks>Times are milliseconds since 1970 on the store's clock. A message takes about 70 bytes, and its content stays in the store.</remarks>
 internal sealed class WaitingSet
 {
     /// <summary>Messages are grouped into slots of this length, and only the first slots are sorted.</summary>
