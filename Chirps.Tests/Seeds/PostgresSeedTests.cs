@@ -33,7 +33,7 @@ public sealed class PostgresSeedTests(SharedServer shared) : StoreSeedSuite
     }
 
     [Fact]
-    [Expects(LogEvent.PostgresUnavailable)]
+    [Expects(LogEvent.PostgresUnavailable, LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp)]
     public async Task Without_the_database_a_new_node_waits_and_a_joined_one_without_an_outbox_stays_ready()
     {
         await using var server = await PostgresServer.StartAsync();
@@ -54,7 +54,7 @@ public sealed class PostgresSeedTests(SharedServer shared) : StoreSeedSuite
     }
 
     [Fact]
-    [Expects(LogEvent.PostgresUnavailable)]
+    [Expects(LogEvent.PostgresUnavailable, LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp)]
     public async Task Without_an_outbox_only_a_send_that_was_certainly_not_stored_is_rejected()
     {
         await using var server = await PostgresServer.StartAsync();
