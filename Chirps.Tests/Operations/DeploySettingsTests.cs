@@ -57,6 +57,7 @@ public sealed partial class DeploySettingsTests : IDisposable
     [Theory]
     [InlineData("kubernetes/chirps.yaml", "terminationGracePeriodSeconds: ")]
     [InlineData("kubernetes/deployment/app.yaml", "terminationGracePeriodSeconds: ")]
+    [InlineData("kubernetes/replaceable/app.yaml", "terminationGracePeriodSeconds: ")]
     [InlineData("kubernetes/statefulset/app.yaml", "terminationGracePeriodSeconds: ")]
     [InlineData("chirps.service", "TimeoutStopSec=")]
     public void A_node_is_not_killed_before_its_host_has_shut_down(string file, string setting)
@@ -92,6 +93,22 @@ public sealed partial class DeploySettingsTests : IDisposable
 
         Assert.Contains($"name: management, containerPort: {options.Mesh.ManagementAddress.Split(':')[1]} ", text, StringComparison.Ordinal);
         Assert.Contains($"mountPath: {options.Mesh.DataDirectory} ", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_replaceable_pod_needs_only_its_settings_file_and_two_secrets()
+    {
+        var text = Read("kubernetes/replaceable/app.yaml");
+        var configuration = new ConfigurationBuilder()
+            .AddJsonFile(Path.Combine(Repository.Root, "deploy", "kubernetes", "replaceable", "appsettings.Production.json"))
+            .AddCommandLine([$"Chirps:Tls:CaSecret={Credentials.Secrets.Create()}\n"]) // as the pipe into kubectl stores it
+            .Build();
+
+        var options = new HostSettings(configuration, null).Read();
+
+        Assert.Equal(["ConnectionStrings__shop", "Chirps__Tls__CaSecret"], SecretVariable().Matches(text).Select(static one => one.Groups[1].Value));
+        Assert.Contains($"name: management, containerPort: {options.Mesh.ManagementAddress.Split(':')[1]} ", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("volumes:", text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -173,6 +190,9 @@ public sealed partial class DeploySettingsTests : IDisposable
 
     [GeneratedRegex(@"\{ name: (Chirps__\w+), value: ""?([^"" }]+)""? \}")]
     private static partial Regex PodVariable();
+
+    [GeneratedRegex(@"\{ name: (\w+), valueFrom: \{ secretKeyRef: ")]
+    private static partial Regex SecretVariable();
 
     [GeneratedRegex(@"\{ key: (\S+), path: (\S+) \}")]
     private static partial Regex SecretItem();

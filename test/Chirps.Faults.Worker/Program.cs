@@ -6,9 +6,10 @@ using Chirps.Faults.Workloads;
 using Chirps.Grains;
 using Chirps.Hosting;
 using Chirps.Postgres;
+using Chirps.SignalR;
 using Orleans.Configuration;
 
-// Settings beside those of Chirps: Process (its name), Journal (a file), Role (Mesh, Orleans or Idle), and for a silo its Silo and Gateway endpoints,
+// Settings beside those of Chirps: Process (its name), Journal (a file), Role (Mesh, Web, Orleans or Idle), and for a silo its Silo and Gateway endpoints,
 // its Cluster, IsLater (than the first start) and IsUnlike (it lacks a grain class). See Habits for Careless and FailsToStart.
 var builder = WebApplication.CreateSlimBuilder(args);
 var settings = builder.Configuration;
@@ -31,13 +32,15 @@ switch (settings["Role"])
             .AddHostedService<DurableWorkload>()
             .AddHostedService<LeaseWorkload>()
             .AddHostedService<StreamWorkload>();
-#if TIMED
-        if (settings.GetValue<bool>("Timed"))
-        {
-            builder.Services.AddHostedService<TimedWorkload>().AddRecurringMessage(TimedWorkload.Channel, $"*/{Occurred.PeriodSeconds} * * * * *");
-        }
-#endif
         builder.AddAdapterWorkloads();
+        break;
+    case "Web":
+        builder.Services.AddChirps(settings).AddChirpsPostgres("shop");
+        builder.Services.AddSignalR().AddChirps();
+        builder.Services
+            .AddHostedService<MembershipWorkload>()
+            .AddHostedService<DurableWorkload>()
+            .AddHostedService<HubWorkload>();
         break;
     case "Orleans":
         // A pod has its endpoints from the manifest.
@@ -64,6 +67,13 @@ switch (settings["Role"])
         builder.Services.AddChirps(settings);
         break;
 }
+
+#if TIMED
+if (settings.GetValue<bool>("Timed") && settings["Role"] is ("Mesh" or "Web"))
+{
+    builder.Services.AddHostedService<TimedWorkload>().AddRecurringMessage(TimedWorkload.Channel, $"*/{Occurred.PeriodSeconds} * * * * *");
+}
+#endif
 
 if (settings["Chirps:Backends:Postgres:ConnectionString"] is not null)
 {

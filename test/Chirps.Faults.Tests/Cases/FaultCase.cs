@@ -17,10 +17,10 @@ internal sealed record FaultCase(string Name, Func<Deployment, Task> RunAsync)
     /// <summary>What this machine lacks for the case; <see langword="null"/> if it can run.</summary>
     public string? Missing { get; init; }
 
-    public IReadOnlyList<Setup> Setups { get; init; } = Enum.GetValues<Setup>();
+    public IReadOnlyList<Setup> Setups { get; init; } = Checkers.Setups.Usual;
 
     /// <summary>Whether the workload <c>timed</c> runs. Its checker needs one store, whose clock is that of the workers.</summary>
-    public bool HasTimedLoad => Name is "kill" or "rollback" or "postgres-rollback" or "iggy-cluster";
+    public bool HasTimedLoad => Name is "kill" or "rollback" or "postgres-rollback" or "iggy-cluster" or "replaceable";
 
     /// <summary>The named cases whose events occur in this one. Their known failures apply to it.</summary>
     public IReadOnlyList<string> Includes { get; init; } = [Name];

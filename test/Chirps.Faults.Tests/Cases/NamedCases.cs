@@ -53,6 +53,7 @@ internal static class NamedCases
         .. VoterCases.All,
         .. DiskCases.All,
         .. TemporaryDiskCases.All,
+        ReplaceableCase.Case,
     ];
 
     /// <summary>The first node is the first seed. It founds the voters, hosts the durable server and signs certificates. The last one has no special role.</summary>

@@ -20,7 +20,7 @@ internal static class PostgresCases
 
     public static IReadOnlyList<FaultCase> All { get; } =
     [
-        Case("postgres-failover", FailOverAsync, static deployment => UseClusterAsync(deployment, [])) with { Setups = Enum.GetValues<Setup>() },
+        Case("postgres-failover", FailOverAsync, static deployment => UseClusterAsync(deployment, [])) with { Setups = Setups.Usual },
         Case("postgres-split", SplitAsync, static deployment => UseClusterAsync(deployment, []), NetworkLab.Missing),
         Case("postgres-clock", static deployment => CauseAsync(deployment, PrimaryFault.LostStandbys), UseSlowClocksAsync, _fakeTime is null ? "The package libfaketime is missing." : null),
         Case("postgres-troubles", TroubleAsync, UseSmallDiskAsync, NetworkLab.Missing),
@@ -31,7 +31,7 @@ internal static class PostgresCases
     private static FaultCase Case(string name, Func<Deployment, Task> run, Func<Deployment, Task> prepare, string? missing = null)
         => new(name, run) { PrepareAsync = prepare, Setups = [Setup.Mesh], Missing = PostgresServer.Missing ?? missing };
 
-    private static ServerPlace NewPlace(Deployment deployment)
+    public static ServerPlace NewPlace(Deployment deployment)
     {
         var machine = deployment.Network.Add();
         return new ServerPlace(machine.Address, machine.Ports[0], machine.Launcher);

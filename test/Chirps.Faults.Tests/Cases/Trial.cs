@@ -51,6 +51,11 @@ internal static class Trial
         deployment.History.StoreHost = nodes[0].Name;
         await one.PrepareAsync(deployment);
         await deployment.Authority.CreateAsync(nodes[0].Address);
+        if (deployment.Setup == Setup.Web)
+        {
+            await deployment.Authority.ExportAsync();
+        }
+
         await deployment.StartAsync(revoked is null ? nodes : [.. nodes, revoked]);
         if (revoked is not null)
         {

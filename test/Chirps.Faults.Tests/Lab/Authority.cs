@@ -7,6 +7,11 @@ internal sealed class Authority(string directory)
 
     public string InvitationFile => Path.Combine(directory, "invitation");
 
+    /// <summary>The value of <c>Tls:CaSecret</c>; empty before <see cref="ExportAsync"/>.</summary>
+    public string Secret { get; private set; } = "";
+
+    public async Task ExportAsync() => Secret = await ChildProcess.RunAsync([.. Programs.Chirps, "certs", "export", "--directory", directory]);
+
     public async Task CreateAsync(string address)
     {
         await ChildProcess.RunAsync([.. Programs.Chirps, "certs", "init", "--directory", directory]);

@@ -31,6 +31,9 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     /// <summary>Settings below <c>Chirps:</c> for all nodes that start from now on.</summary>
     public Dictionary<string, string> Settings { get; } = [];
 
+    /// <summary>The application's own database, in <see cref="Setup.Web"/>.</summary>
+    public string? ConnectionString { get; set; }
+
     /// <summary>Whether the nodes that are added from now on run the last release.</summary>
     public bool AddsReleased { get; set; }
 
@@ -190,15 +193,17 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
         }
     }
 
-    private IEnumerable<string> CommandOf(Node node)
+    private Dictionary<string, string> SettingsOf(Node node)
     {
-        var settings = new Dictionary<string, string>(Settings)
+        var settings = new Dictionary<string, string>(Settings) { ["Mesh:NodeId"] = node.Name, ["Mesh:DataDirectory"] = node.Disk.Path };
+        if (Setup == Setup.Web)
         {
-            ["Mesh:NodeId"] = node.Name,
-            ["Mesh:ListenAddress"] = node.ListenAddress,
-            ["Mesh:DataDirectory"] = node.Disk.Path,
-            ["Mesh:Seeds:Nodes"] = string.Join(',', Nodes.Select(static seed => seed.Address)),
-        };
+            settings["Tls:CaSecret"] = Authority.Secret;
+            return settings;
+        }
+
+        settings["Mesh:ListenAddress"] = node.ListenAddress;
+        settings["Mesh:Seeds:Nodes"] = string.Join(',', Nodes.Select(static seed => seed.Address));
         if (node.Signs)
         {
             settings["Tls:CaKeyPath"] = Authority.KeyFile;
@@ -208,6 +213,12 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             settings["Tls:InvitationPath"] = Authority.InvitationFile;
         }
 
+        return settings;
+    }
+
+    private IEnumerable<string> CommandOf(Node node)
+    {
+        var settings = SettingsOf(node);
         return
         [
             .. node.Machine.Launcher,
@@ -220,6 +231,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             $"--IsUnlike={node.Name == "n2"}",
             $"--Careless={(History.Nodes.Contains(node.Name) ? Careless?.Next() : null)}",
             $"--FailsToStart={node.FailsToStart}",
+            $"--ConnectionStrings:shop={ConnectionString}",
             $"--urls={node.Url}",
             $"--Timed={History.HasTimedLoad}",
             .. settings.Concat(node.Settings).Select(static setting => $"--Chirps:{setting.Key}={setting.Value}"),

@@ -1,7 +1,7 @@
 namespace Chirps.Faults.Workloads;
 
 /// <summary>Publishes to a channel that all nodes consume as one group, and sends durable messages to each member and to all.</summary>
-public sealed class DurableWorkload(Worker worker, IMesh mesh, ILeases leases, Habits habits) : Workload(worker, mesh)
+public sealed class DurableWorkload(Worker worker, IMesh mesh, Habits habits, ILeases? leases = null) : Workload(worker, mesh)
 {
     /// <summary>A lock can take 100 ms on the busy disk of the suite. With one for each message, a member that owns the keys of all nodes would never catch up.</summary>
     private const int LockEvery = 7;
@@ -27,7 +27,7 @@ public sealed class DurableWorkload(Worker worker, IMesh mesh, ILeases leases, H
 
     private async ValueTask ConsumeAsync(Note note, MeshMessage<Note> message, CancellationToken cancellationToken)
     {
-        await using var held = habits.LocksInHandlers && note.Key == "b" && note.Number % LockEvery == 0 ? await leases.AcquireAsync("account", cancellationToken) : null;
+        await using var held = habits.LocksInHandlers && note.Key == "b" && note.Number % LockEvery == 0 ? await leases!.AcquireAsync("account", cancellationToken) : null;
         var began = Clock.Now;
         await Task.Delay(habits.IsCareless && note.Key == "a" ? _hotHandlerTime : _handlerTime, CancellationToken.None);
         Worker.Record(new Handled(Flow.Channel, note.Sender, note.Number, note.Key, began));
