@@ -14,6 +14,9 @@ public sealed record MeshRequestOptions
     /// <summary>The headers of the request; <see langword="null"/> for none. A member before version 0.4 is not asked: see <see cref="SendFailure.HeadersUnsupported"/>.</summary>
     public MessageHeaders? Headers { get; init; }
 
+    /// <summary>Whether the callback of <c>AddMeshHeaders</c> has already been applied, or does not apply.</summary>
+    internal bool HasAllHeaders { get; init; }
+
     /// <summary>Returns the deadline, for an implementation of <see cref="IMesh"/> that has only the methods without options.</summary>
     /// <exception cref="NotSupportedException">The request has headers, which it would lose.</exception>
     internal static TimeSpan? DeadlineOnly(MeshRequestOptions? options)

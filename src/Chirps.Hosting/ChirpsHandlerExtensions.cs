@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Chirps.Hosting;
 
@@ -22,7 +23,7 @@ public static class ChirpsHandlerExtensions
         where THandler : class, IMeshHandler<T>
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);
-        return HandlerClass.Add<THandler>(services, (provider, mesh) =>
+        return AddFiltered<THandler>(services, innermost: null, (provider, mesh) =>
         {
             mesh.Usage.AddClass(typeof(THandler), topic);
             return mesh.CreateSubscriber<T>(topic, new ScopedCalls(provider, topic).HandleAsync<T, THandler>, options, isClass: true);
@@ -37,10 +38,17 @@ public static class ChirpsHandlerExtensions
     public static IServiceCollection AddConsumer<T, [DynamicallyAccessedMembers(Constructors)] THandler>(
         this IServiceCollection services, string channel, string group, ConsumeOptions? options = null)
         where THandler : class, IMeshHandler<T>
+        => AddGroupMember<T, THandler>(services, channel, group, options, innermost: null);
+
+    /// <summary>The same with a filter for this consumer alone, which runs after those of <see cref="AddMeshFilter"/>.</summary>
+    /// <inheritdoc cref="AddConsumer{T, THandler}" path="/param" />
+    public static IServiceCollection AddConsumer<T, [DynamicallyAccessedMembers(Constructors)] THandler, [DynamicallyAccessedMembers(Constructors)] TFilter>(
+        this IServiceCollection services, string channel, string group, ConsumeOptions? options = null)
+        where THandler : class, IMeshHandler<T>
+        where TFilter : class, IMeshFilter
     {
-        ArgumentException.ThrowIfNullOrEmpty(channel);
-        ArgumentException.ThrowIfNullOrEmpty(group);
-        return HandlerClass.Add<THandler>(services, (provider, mesh) => mesh.CreateConsumer<T>(channel, group, new ScopedCalls(provider, channel).HandleAsync<T, THandler>, options));
+        AddGroupMember<T, THandler>(services, channel, group, options, typeof(TFilter)).TryAddScoped<TFilter>();
+        return services;
     }
 
     /// <summary>Answers the requests of a topic, like <see cref="IMesh.Respond"/>.</summary>
@@ -52,7 +60,35 @@ public static class ChirpsHandlerExtensions
         where THandler : class, IMeshResponder<TRequest, TReply>
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);
-        return HandlerClass.Add<THandler>(services, (provider, mesh)
+        return AddFiltered<THandler>(services, innermost: null, (provider, mesh)
             => mesh.CreateResponder<TRequest, EncodedValue?>(topic, new ScopedCalls(provider, topic).RespondAsync<TRequest, TReply, THandler>, static reply => reply, options));
     }
+
+    /// <summary>Runs a filter around every class of <c>AddSubscriber</c>, <c>AddResponder</c> and <c>AddConsumer</c>. Delegates and grains are not filtered.</summary>
+    /// <remarks>Filters run in the order in which they were added, so the first one is the outermost. A repeated call for one class has no effect.</remarks>
+    /// <param name="services">The services of the host.</param>
+    public static IServiceCollection AddMeshFilter<[DynamicallyAccessedMembers(Constructors)] TFilter>(this IServiceCollection services)
+        where TFilter : class, IMeshFilter
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        services.TryAddScoped<TFilter>();
+        var filter = new FilterClass(typeof(TFilter));
+        var isKnown = services.Any(service => service.ServiceType == typeof(FilterClass) && filter.Equals(service.ImplementationInstance));
+        return isKnown ? services : services.AddSingleton(filter);
+    }
+
+    private static IServiceCollection AddGroupMember<T, [DynamicallyAccessedMembers(Constructors)] THandler>(
+        IServiceCollection services, string channel, string group, ConsumeOptions? options, Type? innermost)
+        where THandler : class, IMeshHandler<T>
+    {
+        ArgumentException.ThrowIfNullOrEmpty(channel);
+        ArgumentException.ThrowIfNullOrEmpty(group);
+        return AddFiltered<THandler>(services, innermost, (provider, mesh)
+            => mesh.CreateConsumer<T>(channel, group, new ScopedCalls(provider, channel, innermost).HandleAsync<T, THandler>, options));
+    }
+
+    private static IServiceCollection AddFiltered<[DynamicallyAccessedMembers(Constructors)] THandler>(
+        IServiceCollection services, Type? innermost, Func<IServiceProvider, Mesh, IHandler> create)
+        where THandler : class
+        => HandlerClass.Add<THandler>(services, create, filters: provider => FilterClass.AllOf(provider, innermost));
 }

@@ -45,6 +45,24 @@ public static class ChirpsServiceCollectionExtensions
         return services;
     }
 
+    /// <summary>Adds headers from ambient state, such as an <see cref="AsyncLocal{T}"/>, to the messages and requests that the application sends with <see cref="IMesh"/>.</summary>
+    /// <param name="services">The services of the host.</param>
+    /// <param name="headers">
+    /// Runs within the call that sends, and returns <see langword="null"/> for no headers. A header of the same name in the call's options wins. An exception fails the send.
+    /// </param>
+    /// <exception cref="InvalidOperationException">The host already has such a callback.</exception>
+    public static IServiceCollection AddMeshHeaders(this IServiceCollection services, Func<MessageHeaders?> headers)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(headers);
+        if (services.Any(static service => service.ServiceType == typeof(AmbientHeaders)))
+        {
+            throw new InvalidOperationException("AddMeshHeaders was called twice. Return all headers from one callback.");
+        }
+
+        return services.AddSingleton(new AmbientHeaders(headers));
+    }
+
     /// <summary>Reads the options of the node, and applies later changes of the configuration to it.</summary>
     /// <inheritdoc cref="AddChirps(IServiceCollection, IConfiguration, Action{MeshOptions})" path="/exception" />
     internal static MeshOptions ReadOptions(this IServiceCollection services, IConfiguration configuration, Action<MeshOptions>? configure = null)

@@ -57,6 +57,7 @@ internal sealed class OwnerService(IMesh mesh) : IOwners
 
         async Task<TReply> AskSerializedAsync(Mesh serializing)
         {
+            options = serializing.WithAmbient(options);
             using var encoded = serializing.WriteRequest(topic, request);
             return await AskAsync(encoded.Bytes).ConfigureAwait(false);
         }

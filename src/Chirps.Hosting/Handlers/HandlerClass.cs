@@ -18,8 +18,9 @@ internal sealed class HandlerClass(Func<IServiceProvider, Mesh, IHandler> create
     /// <param name="services">The services of the host.</param>
     /// <param name="create">Called while the mesh is created, so services that need the mesh must not be resolved before <see cref="IHandler.Start"/>.</param>
     /// <param name="checkHost">See <see cref="CheckHost"/>.</param>
+    /// <param name="filters">Returns the filters that run around the class.</param>
     public static IServiceCollection Add<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TClass>(
-        IServiceCollection services, Func<IServiceProvider, Mesh, IHandler> create, Action<IServiceProvider>? checkHost = null)
+        IServiceCollection services, Func<IServiceProvider, Mesh, IHandler> create, Action<IServiceProvider>? checkHost = null, Func<IServiceProvider, Type[]>? filters = null)
         where TClass : class
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -27,7 +28,7 @@ internal sealed class HandlerClass(Func<IServiceProvider, Mesh, IHandler> create
         var added = new HandlerClass(create)
         {
             CheckHost = checkHost,
-            FindFaultAsync = provider => new MissingServices(services, provider).FindAsync(typeof(TClass)),
+            FindFaultAsync = provider => new MissingServices(services, provider).FindAsync([.. filters?.Invoke(provider) ?? [], typeof(TClass)]),
         };
         return added.AddTo(services, typeof(TClass));
     }

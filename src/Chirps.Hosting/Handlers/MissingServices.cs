@@ -10,11 +10,12 @@ internal sealed class MissingServices(IServiceCollection added, IServiceProvider
     private readonly IServiceProviderIsService? _known = services.GetService<IServiceProviderIsService>();
     private readonly HashSet<Type> _visited = [];
 
-    /// <summary>Returns why a class cannot be created; <see langword="null"/> if no service is known to be missing.</summary>
-    public async Task<Exception?> FindAsync(Type type)
+    /// <summary>Returns why one of some classes cannot be created; <see langword="null"/> if no service is known to be missing.</summary>
+    public async Task<Exception?> FindAsync(Type[] types)
     {
         // A constructor may need services that start later, so it is not called without a suspicion.
-        if (!IsIncomplete(type))
+        var suspects = Array.FindAll(types, IsIncomplete);
+        if (suspects.Length == 0)
         {
             return null;
         }
@@ -24,7 +25,7 @@ internal sealed class MissingServices(IServiceCollection added, IServiceProvider
         {
             try
             {
-                _ = scope.ServiceProvider.GetRequiredService(type);
+                Array.ForEach(suspects, type => scope.ServiceProvider.GetRequiredService(type));
                 return null;
             }
             catch (Exception exception) when (exception is not OutOfMemoryException)

@@ -104,8 +104,11 @@ internal static class ApiEndpoints
             new SendSettings { Headers = request.Headers.ToBlock() },
             cancellationToken)).ToReceipt();
 
-    private static async Task<EmitReceipt> Emit(BroadcastRequest request, IMesh mesh, CancellationToken cancellationToken)
-        => await mesh.EmitAsync(Encoding.UTF8.GetBytes(request.Text), request.Profile, request.Topic, new SendOptions { Headers = request.Headers }, cancellationToken);
+    private static async Task<EmitReceipt> Emit(BroadcastRequest request, Mesh mesh, CancellationToken cancellationToken)
+    {
+        var options = new SendOptions { Headers = request.Headers };
+        return await mesh.EmitAsync(Encoding.UTF8.GetBytes(request.Text), request.Profile, request.Topic, options, isOfApplication: false, cancellationToken);
+    }
 
     private static async Task<IReadOnlyList<AskReply>> Ask(AskRequest request, IMesh mesh, CancellationToken cancellationToken)
     {

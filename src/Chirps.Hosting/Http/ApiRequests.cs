@@ -132,7 +132,12 @@ internal sealed record AskRequest(string Topic = "", string Text = "", int? Dead
         return DeadlineMilliseconds is < 1 or > 600_000 ? "deadlineMilliseconds: must be 1 to 600000" : null;
     }
 
-    public MeshRequestOptions Options() => new() { Deadline = DeadlineMilliseconds is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null, Headers = Headers };
+    public MeshRequestOptions Options() => new()
+    {
+        Deadline = DeadlineMilliseconds is { } milliseconds ? TimeSpan.FromMilliseconds(milliseconds) : null,
+        Headers = Headers,
+        HasAllHeaders = true,
+    };
 }
 
 /// <summary>The reply of one member in the response of <c>/api/ask</c>.</summary>

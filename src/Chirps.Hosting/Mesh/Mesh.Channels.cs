@@ -221,7 +221,8 @@ internal sealed partial class Mesh
     {
         // Without a key, all messages of a channel would go to one partition, and so to a single consumer.
         var id = StoreLink.MessageIdFor(options?.MessageId ?? Guid.Empty);
-        return new PublishSettings(options?.OrderingKey ?? DurableChannels.SingleKey(id), MessageId: id, Deadline: options?.Deadline) { Headers = options?.Headers.ToBlock() };
+        var headers = _ambient is null ? options?.Headers : _ambient.AddTo(options?.Headers);
+        return new PublishSettings(options?.OrderingKey ?? DurableChannels.SingleKey(id), MessageId: id, Deadline: options?.Deadline) { Headers = headers.ToBlock() };
     }
 
     private static void CheckNames(string channel, string group)

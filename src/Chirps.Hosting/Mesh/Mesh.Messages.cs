@@ -12,6 +12,7 @@ internal sealed partial class Mesh
         EncodedValue encoded;
         try
         {
+            options = WithAmbient(options, topic);
             encoded = _values.Write(topic, message);
         }
         catch (Exception exception)
@@ -31,7 +32,7 @@ internal sealed partial class Mesh
 
         try
         {
-            var (known, settings) = (profile.ToProfile(), options.ToSettings());
+            var (known, settings) = (profile.ToProfile(), WithAmbient(options, topic).ToSettings());
             var encoded = _values.Write(topic, message);
             return _node.BroadcastAsync(encoded.Bytes, known, topic, settings, FanOutReceipts.OfBroadcast, encoded.Buffer, cancellationToken);
         }
@@ -42,10 +43,14 @@ internal sealed partial class Mesh
     }
 
     public ValueTask<EmitReceipt> EmitAsync<T>(T message, MessageProfile profile, string topic, SendOptions? options, CancellationToken cancellationToken)
+        => EmitAsync(message, profile, topic, options, isOfApplication: true, cancellationToken);
+
+    public ValueTask<EmitReceipt> EmitAsync<T>(T message, MessageProfile profile, string topic, SendOptions? options, bool isOfApplication, CancellationToken cancellationToken)
     {
         try
         {
-            var (known, settings) = (profile.ToProfile(), options.ToSettings());
+            var complete = isOfApplication ? WithAmbient(options, topic) : options;
+            var (known, settings) = (profile.ToProfile(), complete.ToSettings());
             var encoded = _values.Write(topic, message);
             var emitting = _node.EmitAsync(encoded.Bytes, known, topic, settings, FanOutReceipts.OfEmit, encoded.Buffer, cancellationToken);
             return _consumedChannels.Contains(topic) ? CheckSubscribersAsync(emitting, topic) : emitting;
@@ -124,9 +129,12 @@ internal sealed partial class Mesh
 
     private async ValueTask<BroadcastReceipt> BroadcastStoredAsync<T>(T message, string topic, SendOptions? options, CancellationToken cancellationToken)
     {
+        var settings = WithAmbient(options, topic).ToSettings();
         using var encoded = _values.Write(topic, message);
-        return (await _node.BroadcastAsync(encoded.Bytes, Profile.Durable, topic, options.ToSettings(), cancellationToken).ConfigureAwait(false)).ToReceipt();
+        return (await _node.BroadcastAsync(encoded.Bytes, Profile.Durable, topic, settings, cancellationToken).ConfigureAwait(false)).ToReceipt();
     }
+
+    private SendOptions? WithAmbient(SendOptions? options, string topic) => _ambient is null ? options : _ambient.AddTo(options, topic);
 
     private static SubscribeOptions Check(SubscribeOptions? options)
     {

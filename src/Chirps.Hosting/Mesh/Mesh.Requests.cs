@@ -29,12 +29,12 @@ internal sealed partial class Mesh
     }
 
     public Task<TReply> RequestAsync<TRequest, TReply>(NodeId target, TRequest request, string topic, TimeSpan? deadline, CancellationToken cancellationToken)
-        => AskAsync<TRequest, TReply>(target, request, topic, deadline, headers: null, cancellationToken);
+        => AskAsync<TRequest, TReply>(target, request, topic, deadline, options: null, cancellationToken);
 
     public Task<TReply> RequestAsync<TRequest, TReply>(NodeId target, TRequest request, string topic, MeshRequestOptions options, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(options);
-        return AskAsync<TRequest, TReply>(target, request, topic, options.Deadline, options.Headers, cancellationToken);
+        return AskAsync<TRequest, TReply>(target, request, topic, options.Deadline, options, cancellationToken);
     }
 
     public Task<TReply> RequestAnyAsync<TRequest, TReply>(string topic, TRequest request, TimeSpan? deadline, CancellationToken cancellationToken)
@@ -44,6 +44,7 @@ internal sealed partial class Mesh
     {
         CheckRequestTopic(topic);
         ArgumentNullException.ThrowIfNull(options);
+        options = WithAmbient(options);
         var (start, deadline) = (Stopwatch.GetTimestamp(), options.Deadline ?? _requestDeadline);
         NodeRequests.CheckDeadline(deadline);
         cancellationToken.ThrowIfCancellationRequested();
@@ -66,6 +67,7 @@ internal sealed partial class Mesh
     public IAsyncEnumerable<MeshAnswer<TReply>> RequestAllAsync<TRequest, TReply>(string topic, TRequest request, MeshRequestOptions options, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(options);
+        options = WithAmbient(options);
         return AskAllAsync(cancellationToken);
 
         async IAsyncEnumerable<MeshAnswer<TReply>> AskAllAsync([EnumeratorCancellation] CancellationToken stop)
@@ -85,6 +87,9 @@ internal sealed partial class Mesh
         CheckRequestTopic(topic);
         return _values.Write(topic, request);
     }
+
+    /// <summary>Adds the headers of <c>AddMeshHeaders</c> to a request for several members.</summary>
+    internal MeshRequestOptions WithAmbient(MeshRequestOptions options) => _ambient?.AddTo(options) ?? options;
 
     private static void CheckRequestTopic(string topic)
     {
@@ -125,11 +130,12 @@ internal sealed partial class Mesh
     }
 
     /// <summary>Sends a request. The wait is in another method, so that its task does not grow by these arguments. Exceptions are in the task, as with an async method.</summary>
-    private Task<TReply> AskAsync<TRequest, TReply>(NodeId target, TRequest request, string topic, TimeSpan? deadline, MessageHeaders? headers, CancellationToken cancellationToken)
+    private Task<TReply> AskAsync<TRequest, TReply>(NodeId target, TRequest request, string topic, TimeSpan? deadline, MeshRequestOptions? options, CancellationToken cancellationToken)
     {
         try
         {
             CheckRequestTopic(topic);
+            var headers = _ambient is null || options?.HasAllHeaders == true ? options?.Headers : _ambient.AddTo(options?.Headers);
             using var encoded = _values.Write(topic, request);
             return ReplyAsync<TReply>(_requests.Ask(target.ToMemberId(), topic, encoded.Bytes, headers.ToBlock(), deadline ?? _requestDeadline, cancellationToken));
         }

@@ -20,9 +20,11 @@ internal sealed partial class Mesh : IMesh, IAsyncDisposable
     private readonly HandlerLifeCycle _handlers;
     private readonly HandlerServices _handlerServices;
     private readonly UsageWarnings _usage;
+    private readonly AmbientHeaders? _ambient;
 
-    public Mesh(MeshNode node, StopPlan stop, MessageValues values, HandlerLifeCycle handlers, IggyBackendFactory durable, ILogger<Mesh> logger)
+    public Mesh(MeshNode node, StopPlan stop, MessageValues values, HandlerLifeCycle handlers, IggyBackendFactory durable, ILogger<Mesh> logger, AmbientHeaders? ambient = null)
     {
+        _ambient = ambient;
         (_node, _values, _durable, _logger) = (node, values, durable, logger);
         (_members, _handlers) = (MemberLists.Of(node), handlers);
         _failures = new HandlerFailures(node, () => durable.Backend, logger);
