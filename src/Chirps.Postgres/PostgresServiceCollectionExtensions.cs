@@ -56,8 +56,14 @@ public static class PostgresServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         return services.AddSingleton<StoreLinkFactory>(provider => (node, time, loggers) =>
         {
-            var hosts = node.Options.Backends.Postgres.ConnectionString is { Length: > 0 } text ? HostsOf(Key, text) : withoutKey(provider);
-            return new PostgresLink(node, hosts, time, loggers.CreateLogger<PostgresLink>()) { IsOfTest = provider.GetService<INodeIsolation>() is not null };
+            var options = node.Options.Backends.Postgres;
+            var hosts = options.ConnectionString.Length > 0 ? HostsOf(Key, options.ConnectionString) : withoutKey(provider);
+            var isolation = provider.GetService<INodeIsolation>();
+            return new PostgresLink(node, hosts, time, loggers.CreateLogger<PostgresLink>())
+            {
+                IsOfTest = isolation is not null,
+                DropsSchema = isolation?.TemporarySchema == options.Schema,
+            };
         });
     }
 

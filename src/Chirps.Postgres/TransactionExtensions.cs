@@ -79,6 +79,23 @@ public static class TransactionExtensions
     public static async Task<bool> TryMarkHandledAsync<T>(this MeshMessage<T> message, DbConnection connection, CancellationToken cancellationToken = default)
         => await TryMarkHandledAsync(message, UserTransaction.Of(connection), cancellationToken).ConfigureAwait(false);
 
+    /// <summary>Serializes a message now, for a transaction that begins later. Does not use the database.</summary>
+    /// <param name="mesh">A mesh whose channels are in PostgreSQL.</param>
+    /// <param name="channel">The channel.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="options">Its key, id and headers. The deadline has no effect.</param>
+    /// <exception cref="ArgumentException">A name is not valid, or the message is too large.</exception>
+    /// <exception cref="InvalidOperationException">The channels of the mesh are not in PostgreSQL.</exception>
+    public static PreparedMessage Prepare<T>(this IMesh mesh, string channel, T message, SendOptions? options = null)
+    {
+        var (own, link) = StoreOf(mesh);
+        return new PreparedMessage(own, link, own.Prepare(channel, message, options), options?.OrderingKey);
+    }
+
+    /// <summary>Throws unless the channels of a mesh are in PostgreSQL. Does not use the database.</summary>
+    /// <exception cref="InvalidOperationException">They are in another store. The message names the remedy.</exception>
+    public static void EnsurePostgres(this IMesh mesh) => StoreOf(mesh);
+
     private static Task<Guid> PublishAsync<T>(IMesh mesh, UserTransaction transaction, string channel, T message, SendOptions? options, CancellationToken cancellationToken)
         => SendAsync(mesh, transaction, channel, own => own.Prepare(channel, message, options), cancellationToken);
 
@@ -96,9 +113,15 @@ public static class TransactionExtensions
     private static (Mesh Mesh, PostgresLink Link) StoreOf(IMesh mesh)
     {
         ArgumentNullException.ThrowIfNull(mesh);
-        return mesh is Mesh { StoreLink: PostgresLink link } own
-            ? (own, link)
-            : throw new InvalidOperationException("Publishing in a transaction needs channels in PostgreSQL. Call AddChirpsPostgres(), and use the IMesh of that host.");
+        if (mesh is Mesh { StoreLink: PostgresLink link } own)
+        {
+            return (own, link);
+        }
+
+        var remedy = mesh is Mesh { Node.Options.Backends.Postgres.IsIgnoredByTest: true }
+            ? "This test node uses the embedded store. Pass the database of the test: UseChirpsTestNode(database: connectionString)."
+            : "Call AddChirpsPostgres(), and use the IMesh of that host.";
+        throw new InvalidOperationException($"Messages in a transaction need channels in PostgreSQL. {remedy}");
     }
 
     private static async Task<Guid> SendAsync(IMesh mesh, UserTransaction transaction, string channel, Func<Mesh, OutgoingMessage> prepare, CancellationToken cancellationToken)
@@ -119,7 +142,7 @@ public static class TransactionExtensions
         }
     }
 
-    private static async Task InsertAsync(Mesh mesh, PostgresLink link, UserTransaction transaction, string channel, OutgoingMessage outgoing, CancellationToken cancellationToken)
+    internal static async Task InsertAsync(Mesh mesh, PostgresLink link, UserTransaction transaction, string channel, OutgoingMessage outgoing, CancellationToken cancellationToken)
     {
         var (layout, columns) = (link.LayoutOf(channel), MessageColumns.Of([outgoing.Encoded]));
         var hash = (long)XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(outgoing.OrderingKey));

@@ -147,6 +147,11 @@ public sealed class TestMesh : IDisposable, IAsyncDisposable
     public Task SeenAsync(int observer, int node, MemberState state)
         => UntilAsync($"node-{observer + 1} sees node-{node + 1} as {state}", () => this[observer].Members.Any(member => member.Id == this[node].Self.Id && member.State == state));
 
+    /// <summary>Waits until the consumers of all nodes have handled everything that was published to their channels. Killed nodes are left out.</summary>
+    /// <inheritdoc cref="TestServicesExtensions.WaitUntilIdleAsync" />
+    public Task WaitUntilIdleAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+        => IdleWait.RunAsync(() => [.. Running().Where(node => !_network.IsKilled(node)).Select(node => (Mesh)this[node])], timeout, cancellationToken);
+
     /// <summary>
     /// Disconnects a node, as if its machine had lost power, and stops its hosted services without time to finish. A silo of a <c>TestCluster</c> keeps running, but receives nothing.
     /// </summary>

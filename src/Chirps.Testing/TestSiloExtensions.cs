@@ -11,10 +11,18 @@ namespace Chirps.Testing;
 /// <summary>Isolates the silo of an application that a <c>WebApplicationFactory</c> starts.</summary>
 public static class TestSiloExtensions
 {
-    /// <summary>Does what <see cref="TestNodeExtensions.UseChirpsTestNode"/> does, and gives the silo free ports on loopback.</summary>
-    /// <inheritdoc cref="TestNodeExtensions.UseChirpsTestNode" path="/param" />
+    /// <summary>Does what <see cref="TestNodeExtensions.UseChirpsTestNode(IWebHostBuilder, Action{MeshOptions})"/> does, and gives the silo free ports on loopback.</summary>
+    /// <inheritdoc cref="TestNodeExtensions.UseChirpsTestNode(IWebHostBuilder, Action{MeshOptions})" path="/param" />
     public static IWebHostBuilder UseChirpsTestSilo(this IWebHostBuilder builder, Action<MeshOptions>? configure = null)
-        => builder.UseChirpsTestNode(configure).ConfigureServices(static services =>
+        => UseFreePorts(builder.UseChirpsTestNode(configure));
+
+    /// <summary>The same with the channels in the test's database, in a schema that no other test uses.</summary>
+    /// <inheritdoc cref="TestNodeExtensions.UseChirpsTestNode(IWebHostBuilder, string, Action{MeshOptions})" path="/param" />
+    public static IWebHostBuilder UseChirpsTestSilo(this IWebHostBuilder builder, string database, Action<MeshOptions>? configure = null)
+        => UseFreePorts(builder.UseChirpsTestNode(database, configure));
+
+    private static IWebHostBuilder UseFreePorts(IWebHostBuilder builder)
+        => builder.ConfigureServices(static services =>
         {
             services.AddSingleton<SiloPorts>();
             services.AddOptions<EndpointOptions>().PostConfigure<SiloPorts>(static (endpoints, ports) => ports.Apply(endpoints));

@@ -39,9 +39,15 @@ internal sealed class NodeRegistration(IServiceCollection services)
         isolation?.Apply(options);
         StoreSeedDefaults.Apply(options);
 
+        if (provider.GetService<StoreLinkFactory>() is null)
+        {
+            return;
+        }
+
         // A test uses a database only if it names one itself.
         var postgres = options.Backends.Postgres;
-        if (provider.GetService<StoreLinkFactory>() is not null && (isolation is null || postgres.ConnectionString.Length > 0))
+        postgres.IsIgnoredByTest = isolation is not null && postgres.ConnectionString.Length == 0;
+        if (!postgres.IsIgnoredByTest)
         {
             postgres.Use(options.Backends.Iggy);
         }

@@ -74,6 +74,9 @@ public sealed class PostgresOptions
     /// <summary>Whether the node's channels are in PostgreSQL. The connection string does not tell, because the application can pass a data source.</summary>
     internal bool IsUsed { get; private set; }
 
+    /// <summary>Whether the application has chosen PostgreSQL, but runs in a test that has named no database.</summary>
+    internal bool IsIgnoredByTest { get; set; }
+
     internal static bool IsSchemaName(string name) => name.Length is > 0 and <= 63 && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '_' or '-');
 
     /// <summary>Returns the key in this section for one in that of Iggy.</summary>

@@ -36,6 +36,9 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     /// <summary>Whether the node runs in a test, which may drop and create its database at any time.</summary>
     public bool IsOfTest { get; init; }
 
+    /// <summary>Whether the schema was created for this node of a test, and ends with it.</summary>
+    public bool DropsSchema { get; init; }
+
     /// <summary>How long a record of a handled message is kept.</summary>
     public TimeSpan KeepHandled => Node.Options.Backends.Postgres.KeepHandled;
 
@@ -85,6 +88,8 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     public override Task<DateTimeOffset> ReadClockAsync(IChannelStore store, CancellationToken cancellationToken) => _store!.ReadClockAsync(cancellationToken);
 
     public override Task MoveCommittedAsync(string? channel, CancellationToken cancellationToken) => _store!.MoveCommittedAsync(channel, cancellationToken);
+
+    public override Task<bool> HasPendingAsync(CancellationToken cancellationToken) => _store?.HasPendingAsync(cancellationToken) ?? Task.FromResult(false);
 
     public override void Delivering(object message, string channel, string group) => new ConsumedIn(this, channel, group).AttachTo(message);
 
@@ -137,6 +142,11 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
             wakeUps,
             database,
         ];
+        if (DropsSchema)
+        {
+            _parts = [.. _parts, new TemporarySchema(options.ConnectionString, options.Schema)];
+        }
+
         Changed.Raise();
     }
 

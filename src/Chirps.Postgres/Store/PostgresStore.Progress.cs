@@ -73,6 +73,9 @@ internal sealed partial record PostgresStore
         return RunAsync(find, Rows.ValueAsync<bool>, cancellationToken);
     }
 
+    public Task<bool> HasPendingAsync(CancellationToken cancellationToken)
+        => RunAsync(Read("select exists (select from chirps.pending where cluster = $1)", ""), Rows.ValueAsync<bool>, cancellationToken);
+
     public Task<List<HandledMark>> ReadHandledAsync(Guid after, CancellationToken cancellationToken)
     {
         var page = Read("select id, channel, consumer_group, expires from chirps.handled where cluster = $1 and id > $3 order by id fetch first 5000 rows with ties", "", after);

@@ -5,9 +5,11 @@ using Chirps.Node;
 namespace Chirps.Testing;
 
 /// <summary>Gives a node a free port and a temporary directory. The host creates this service before the node, and so disposes of it after the node.</summary>
-internal sealed class NodeIsolation(Action<MeshOptions>? configure) : INodeIsolation, IDisposable
+internal sealed class NodeIsolation(string? database, Action<MeshOptions>? configure) : INodeIsolation, IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("chirps-node-").FullName;
+
+    public string? TemporarySchema { get; } = database is null ? null : $"chirps_test_{Guid.NewGuid():N}";
 
     public void Apply(MeshOptions options)
     {
@@ -27,7 +29,10 @@ internal sealed class NodeIsolation(Action<MeshOptions>? configure) : INodeIsola
         iggy.Port = 0;
         iggy.Copies = 0;
         iggy.DataDirectory = "";
-        options.Backends.Postgres.ConnectionString = "";
+
+        var postgres = options.Backends.Postgres;
+        postgres.ConnectionString = database ?? "";
+        postgres.Schema = TemporarySchema ?? postgres.Schema;
 
         configure?.Invoke(options);
         HostSettings.ThrowIfInvalid(options);

@@ -46,6 +46,8 @@ internal sealed class TestNetwork : IDisposable
 
     public void Kill(int node) => _dead[node] = true;
 
+    public bool IsKilled(int node) => _dead.ContainsKey(node);
+
     /// <summary>Connects a killed node again.</summary>
     public void Revive(int node) => _dead.TryRemove(node, out _);
 

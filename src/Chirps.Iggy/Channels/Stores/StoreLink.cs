@@ -126,6 +126,10 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     {
     }
 
+    /// <summary>Asks the store whether a message of a committed transaction still waits for its channel.</summary>
+    /// <exception cref="StoreException">The store has failed.</exception>
+    public virtual Task<bool> HasPendingAsync(CancellationToken cancellationToken) => Task.FromResult(false);
+
     /// <summary>Called before the handler of a group gets a message.</summary>
     public virtual void Delivering(object message, string channel, string group)
     {

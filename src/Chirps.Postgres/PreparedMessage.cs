@@ -1,0 +1,47 @@
+using System.Data.Common;
+using Chirps.Channels.Publishing;
+using Chirps.Hosting;
+
+namespace Chirps.Postgres;
+
+/// <summary>A message whose value, headers and id are fixed, for a transaction that begins later. It is stored once, however often it is published. Immutable.</summary>
+public sealed class PreparedMessage
+{
+    private readonly Mesh _mesh;
+    private readonly PostgresLink _link;
+    private readonly OutgoingMessage _outgoing;
+    private readonly string? _key;
+
+    internal PreparedMessage(Mesh mesh, PostgresLink link, OutgoingMessage outgoing, string? key)
+    {
+        _mesh = mesh;
+        _link = link;
+        _outgoing = outgoing;
+        _key = key;
+    }
+
+    /// <summary>The id of the message.</summary>
+    public Guid Id => _outgoing.Id;
+
+    /// <summary>Returns whether another message has the same channel, ordering key and payload.</summary>
+    public bool HasSameContent(PreparedMessage other)
+    {
+        ArgumentNullException.ThrowIfNull(other);
+        return _outgoing.Channel == other._outgoing.Channel
+            && _key == other._key
+            && _outgoing.Encoded.Payload.Span.SequenceEqual(other._outgoing.Encoded.Payload.Span);
+    }
+
+    /// <summary>Publishes the message if a transaction commits, as <c>IMesh.PublishAsync</c> with a transaction does, and with its exceptions.</summary>
+    /// <param name="transaction">An open transaction of Npgsql in the database of the channels.</param>
+    /// <param name="cancellationToken">Cancels the statement, which aborts the transaction.</param>
+    public async Task PublishAsync(DbTransaction transaction, CancellationToken cancellationToken = default)
+        => await InsertAsync(UserTransaction.Of(transaction), cancellationToken).ConfigureAwait(false);
+
+    /// <summary>The same in the transaction that a connection is in, such as that of a <c>TransactionScope</c>.</summary>
+    public async Task PublishAsync(DbConnection connection, CancellationToken cancellationToken = default)
+        => await InsertAsync(UserTransaction.Of(connection), cancellationToken).ConfigureAwait(false);
+
+    private Task InsertAsync(UserTransaction transaction, CancellationToken cancellationToken)
+        => TransactionExtensions.InsertAsync(_mesh, _link, transaction, _outgoing.Channel, _outgoing, cancellationToken);
+}
