@@ -42,7 +42,7 @@ public sealed class TransfersSampleTests : IDisposable
         for (var kill = 0; kill < Kills; kill++)
         {
             // Only a consumer that is at work has messages to repeat.
-            var credited = await server.ScalarAsync<long>("select count(*) from transfers") + TransfersBetweenKills;
+            var credited = await server.ScalarAsync<long>("""select count(*) from "Entries" where "Amount" < 0""") + TransfersBetweenKills;
             await server.UntilAsync($"select count(*) >= {credited} from chirps.handled");
             await _instances[kill % 2]!.KillAsync(CancellationToken.None);
             await server.ExecuteAsync("select pg_terminate_backend(pid) from pg_stat_activity where client_addr is not null");

@@ -1,3 +1,2 @@
-create table "Accounts" ("Name" text primary key, "Balance" bigint not null);
-create table transfers (id uuid primary key);
-insert into "Accounts" values ('alice', 1000), ('bob', 1000), ('carol', 1000);
+create table "Entries" ("Id" uuid primary key, "Account" text not null, "Amount" bigint not null);
+insert into "Entries" select gen_random_uuid(), name, 1000 from unnest(array['alice', 'bob', 'carol']) name;

@@ -1,0 +1,47 @@
+using Chirps.Postgres;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.EntityFrameworkCore;
+
+/// <summary>Publishes messages together with the changes of a <see cref="DbContext"/>. The channels must be in its database.</summary>
+public static class ChirpsDbContextExtensions
+{
+    /// <summary>Enables <see cref="Publish"/> for a context. The model stays the same, and creating a context does not start the node.</summary>
+    /// <param name="builder">The options of the context.</param>
+    /// <param name="services">The services of a host with <c>AddChirps</c>, as <c>AddDbContext</c> passes them.</param>
+    public static DbContextOptionsBuilder UseChirps(this DbContextOptionsBuilder builder, IServiceProvider services)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(services);
+        return PublishingStateManager.AddTo(builder).UseApplicationServiceProvider(services).AddInterceptors(FailedCommits.Instance);
+    }
+
+    /// <inheritdoc cref="UseChirps(DbContextOptionsBuilder, IServiceProvider)" />
+    public static DbContextOptionsBuilder<TContext> UseChirps<TContext>(this DbContextOptionsBuilder<TContext> builder, IServiceProvider services)
+        where TContext : DbContext
+        => (DbContextOptionsBuilder<TContext>)UseChirps((DbContextOptionsBuilder)builder, services);
+
+    /// <summary>Adds a message that the next <c>SaveChanges</c> writes in its transaction, after the rows. Its value, headers and id are taken now.</summary>
+    /// <remarks>
+    /// An unsaved message behaves like an added entity: a failed save keeps it, and <c>ChangeTracker.Clear()</c> drops it.
+    /// If an execution strategy repeats a block, the messages of the new attempt replace those of the failed one.
+    /// </remarks>
+    /// <param name="context">A context with <c>UseChirps</c>.</param>
+    /// <param name="channel">The channel. It is created if it does not exist.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="options">Its key, id and headers. The deadline has no effect.</param>
+    /// <returns>The id of the message.</returns>
+    /// <exception cref="ArgumentException">A name is not valid, or the message is too large.</exception>
+    /// <exception cref="InvalidOperationException">The context lacks <c>UseChirps</c>, or the channels are not in PostgreSQL.</exception>
+    public static Guid Publish<T>(this DbContext context, string channel, T message, SendOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        var unsaved = PublishingStateManager.MessagesOf(context)
+            ?? throw new InvalidOperationException($"{context.GetType().Name} cannot publish. Add UseChirps(services) to its options.");
+        var services = context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider;
+        var mesh = services?.GetService<IMesh>() ?? throw new InvalidOperationException("Publish needs a mesh node. Call AddChirps, too.");
+        return unsaved.Add(mesh.Prepare(channel, message, options), hasChosenId: options?.MessageId is not null);
+    }
+}

@@ -1,0 +1,40 @@
+using Chirps.Postgres;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Storage;
+
+namespace Chirps.EntityFrameworkCore;
+
+/// <summary>Commits the mark of a message, the work of its handler and what that has published in one transaction.</summary>
+internal sealed class TransactionFilter<TContext>(TContext context) : IMeshFilter
+    where TContext : DbContext
+{
+    public ValueTask InvokeAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
+        => new(new SingleAttempt(context).ExecuteAsync(stop => HandleOnceAsync(message, handle, stop), cancellationToken));
+
+    private async Task HandleOnceAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
+    {
+        var transaction = await context.Database.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
+        await using (transaction.ConfigureAwait(false))
+        {
+            if (!await message.TryMarkHandledAsync(transaction.GetDbTransaction(), cancellationToken).ConfigureAwait(false))
+            {
+                return;
+            }
+
+            await handle().ConfigureAwait(false);
+
+            // The save would otherwise commit by itself, without the mark.
+            if (context.Database.CurrentTransaction != transaction)
+            {
+                throw new InvalidOperationException("The handler of a transactional consumer has ended its transaction. Let it return to commit, or throw to roll back.");
+            }
+
+            using (new NoSavepoints(context.Database))
+            {
+                await context.SaveChangesAsync(cancellationToken).ConfigureAwait(false);
+            }
+
+            await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+}

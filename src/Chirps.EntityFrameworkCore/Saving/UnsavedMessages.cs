@@ -1,0 +1,103 @@
+using Chirps.Postgres;
+
+namespace Chirps.EntityFrameworkCore;
+
+/// <summary>The messages that a context has published and not yet saved, and what a retry of its execution strategy must know of the earlier ones.</summary>
+/// <param name="currentTransaction">Returns the transaction that the context is in, if any.</param>
+internal sealed class UnsavedMessages(Func<object?> currentTransaction)
+{
+    private readonly List<Entry> _unsaved = [];
+
+    /// <summary>The messages of a strategy's block that were written in <see cref="_savedIn"/>.</summary>
+    private readonly List<Entry> _written = [];
+
+    /// <summary>Those whose commit has failed.</summary>
+    private readonly List<Entry> _inDoubt = [];
+
+    /// <summary>The transaction of the last save.</summary>
+    private object? _savedIn;
+
+    public int Count => _unsaved.Count;
+
+    private bool HasSavedInTransaction => _savedIn is not null && _savedIn.Equals(currentTransaction());
+
+    public PreparedMessage this[int index] => _unsaved[index].Message;
+
+    /// <returns>The id that the message will have.</returns>
+    public Guid Add(PreparedMessage message, bool hasChosenId)
+    {
+        // A repeated block that publishes again replaces what it has published before.
+        var attempt = StrategyAttempt.Current;
+        while (_unsaved is [.., var last] && attempt.Repeats(last.Attempt))
+        {
+            _unsaved.RemoveAt(Count - 1);
+        }
+
+        var kept = hasChosenId ? message : FindInDoubt(message, attempt) ?? message;
+        _unsaved.Add(new Entry(kept, attempt, FollowsSave: HasSavedInTransaction));
+        return kept.Id;
+    }
+
+    /// <summary>
+    /// Drops the messages of a failed attempt that can name rows of its transaction, such as a generated key. Other messages stay with the changes that are still tracked.
+    /// </summary>
+    public void BeginSave()
+    {
+        if (Count > 0)
+        {
+            var attempt = StrategyAttempt.Current;
+            _unsaved.RemoveAll(entry => entry.FollowsSave && attempt.Repeats(entry.Attempt));
+        }
+    }
+
+    /// <summary>Records that a save has written its rows and the first messages in the current transaction.</summary>
+    public void Written(int count)
+    {
+        if (!HasSavedInTransaction)
+        {
+            _written.Clear();
+            _savedIn = currentTransaction();
+        }
+
+        _written.AddRange(_unsaved.Take(count).Where(static entry => entry.Attempt.Strategy is not null));
+    }
+
+    public void CommitFailed()
+    {
+        if (HasSavedInTransaction)
+        {
+            var known = _inDoubt.Select(static entry => entry.Message.Id).ToHashSet();
+            _inDoubt.AddRange(_written.Where(entry => known.Add(entry.Message.Id)));
+        }
+    }
+
+    /// <summary>Removes the first messages, because they are saved or not wanted.</summary>
+    public void Remove(int count) => _unsaved.RemoveRange(0, count);
+
+    /// <summary>Forgets the earlier transactions, for the next user of a pooled context.</summary>
+    public void ForgetSaves()
+    {
+        _written.Clear();
+        _inDoubt.Clear();
+        _savedIn = null;
+    }
+
+    /// <summary>Returns the same message of an attempt whose commit has failed. With its id, the store keeps only one of both.</summary>
+    private PreparedMessage? FindInDoubt(PreparedMessage message, StrategyAttempt attempt)
+    {
+        var index = _inDoubt.FindIndex(entry => attempt.Repeats(entry.Attempt) && entry.Message.HasSameContent(message));
+        if (index < 0)
+        {
+            return null;
+        }
+
+        // An attempt takes each one once, because it may publish equal messages on purpose.
+        _inDoubt[index] = _inDoubt[index] with { Attempt = attempt };
+        return _inDoubt[index].Message;
+    }
+
+    /// <param name="Message">The message.</param>
+    /// <param name="Attempt">The attempt that has published it.</param>
+    /// <param name="FollowsSave">Whether it was published after a save, in the same transaction.</param>
+    private readonly record struct Entry(PreparedMessage Message, StrategyAttempt Attempt, bool FollowsSave);
+}

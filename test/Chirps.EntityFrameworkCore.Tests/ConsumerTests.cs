@@ -1,0 +1,116 @@
+using System.Collections.Concurrent;
+using Chirps.EntityFrameworkCore;
+using Chirps.Hosting;
+using Chirps.Tests.Postgres;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.Tests.EntityFrameworkCore;
+
+[Collection(ShopServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
+{
+    private readonly Shop _shop = new(server) { Retries = true };
+    private readonly ConcurrentQueue<int> _attempts = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _shop.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task The_work_and_the_messages_of_a_handler_commit_with_the_tenant_of_its_filter()
+    {
+        await StartAsync(static (_, _) => Task.CompletedTask);
+
+        await _shop.Mesh.PublishAsync("carts", "tea", new SendOptions { Headers = new() { ["tenant"] = "ada" } });
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+        Assert.Equal("ada", _shop.Received.Single().Headers["tenant"]);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task A_repeat_after_a_commit_does_not_reach_the_handler()
+    {
+        await StartAsync(static (_, _) => Task.CompletedTask);
+        _shop.Commits.LoseNextAnswer();
+
+        await _shop.Mesh.PublishAsync("carts", "tea");
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+        Assert.Equal([1], _attempts);
+    }
+
+    [Theory]
+    [InlineData("throw", false)]
+    [InlineData("throw", true)]
+    [InlineData("save and throw", false)]
+    [InlineData("lose the session", false)]
+    [InlineData("roll back", false)]
+    [InlineData("catch an error", false)]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task A_failed_attempt_leaves_nothing_and_the_group_retries_with_a_clean_context(string failure, bool isPooled)
+    {
+        _shop.IsPooled = isPooled;
+        await StartAsync((db, attempt) => attempt == 1 ? FailAsync(db, failure) : Task.CompletedTask);
+
+        await _shop.Mesh.PublishAsync("carts", "tea");
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+        Assert.Equal([1, 2], _attempts);
+    }
+
+    private static async Task FailAsync(ShopDb db, string failure)
+    {
+        switch (failure)
+        {
+            case "throw":
+                throw Commits.Transient();
+            case "save and throw":
+                await db.SaveChangesAsync();
+                throw Commits.Transient();
+            case "lose the session":
+                await db.Database.ExecuteSqlAsync($"select pg_terminate_backend(pg_backend_pid())");
+                break;
+            case "roll back":
+                await db.Database.RollbackTransactionAsync();
+                break;
+            default:
+                db.ChangeTracker.Clear();
+                await Assert.ThrowsAnyAsync<Exception>(() => db.Database.ExecuteSqlAsync($"select 1 / 0"));
+                break;
+        }
+    }
+
+    private Task StartAsync(Func<ShopDb, int, Task> afterWork) => _shop.StartAsync(services => services
+        .AddTransactionalConsumer<string, Checkout, ShopDb>("carts", "checkout")
+        .AddMeshFilter<Tenant>()
+        .AddMeshHeaders(static () => Tenant.Current.Value is { } tenant ? new() { ["tenant"] = tenant } : null)
+        .AddSingleton(_attempts)
+        .AddSingleton(afterWork));
+
+    private sealed class Tenant(ShopDb db) : IMeshFilter
+    {
+        public static readonly AsyncLocal<string?> Current = new();
+
+        public ValueTask InvokeAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
+        {
+            Assert.Null(db.Database.CurrentTransaction);
+            Current.Value = message.Headers.GetValueOrDefault("tenant");
+            return handle();
+        }
+    }
+
+    private sealed class Checkout(ShopDb db, ConcurrentQueue<int> attempts, Func<ShopDb, int, Task> afterWork) : IMeshHandler<string>
+    {
+        public async ValueTask HandleAsync(string value, MeshMessage<string> message, CancellationToken cancellationToken)
+        {
+            attempts.Enqueue(message.Attempt);
+            db.Orders.Add(new Order(value));
+            db.Publish(Shop.Placed, value);
+            await afterWork(db, message.Attempt);
+        }
+    }
+}

@@ -1,0 +1,228 @@
+using System.Transactions;
+using Chirps.EntityFrameworkCore;
+using Chirps.Hosting;
+using Chirps.Node;
+using Chirps.Tests.Postgres;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+using Npgsql;
+
+namespace Chirps.Tests.EntityFrameworkCore;
+
+[Collection(ShopServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class PublishTests(ShopServer server) : IAsyncLifetime
+{
+    private readonly Shop _shop = new(server);
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _shop.DisposeAsync().AsTask();
+
+    private string Pending => $"{_shop.Services.GetRequiredService<MeshOptions>().Backends.Postgres.Schema}.pending";
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_save_writes_each_message_once_with_or_without_rows(bool isSynchronous)
+    {
+        await _shop.StartAsync();
+
+        await _shop.UseAsync(async db =>
+        {
+            Place(db, "tea");
+            Assert.Equal(1, await SaveAsync(db, isSynchronous));
+            Assert.False(db.ChangeTracker.HasChanges());
+
+            db.Publish(Shop.Placed, "alone", Shop.InOrder);
+            Assert.True(db.ChangeTracker.HasChanges());
+            Assert.Equal(0, await SaveAsync(db, isSynchronous));
+            Assert.False(db.ChangeTracker.HasChanges());
+        });
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea", "alone"]);
+    }
+
+    [Fact]
+    public async Task The_value_the_headers_and_the_id_are_those_of_the_call()
+    {
+        var tenant = new AsyncLocal<string>();
+        await _shop.StartAsync(services => services.AddMeshHeaders(() => new() { ["tenant"] = tenant.Value! }));
+        var (value, id) = ("tea"u8.ToArray(), Guid.Empty);
+
+        await _shop.UseAsync(async db =>
+        {
+            tenant.Value = "ada";
+            id = db.Publish(Shop.Placed, value);
+            tenant.Value = "bob";
+            value[0] = (byte)'s';
+            await db.SaveChangesAsync();
+        });
+
+        await _shop.AssertAsync(orders: [], messages: ["tea"]);
+        Assert.Equal((id, "ada"), _shop.Received.Select(static message => (message.MessageId, message.Headers["tenant"])).Single());
+    }
+
+    [Fact]
+    public async Task No_message_leaves_before_the_commit_or_after_a_failed_one()
+    {
+        await _shop.StartAsync();
+        _shop.Commits.BeforeNext(async () =>
+        {
+            await _shop.AssertAsync(orders: [], messages: []);
+            throw new OperationCanceledException("before the commit");
+        });
+
+        await _shop.UseAsync(db => Assert.ThrowsAsync<OperationCanceledException>(() => Place(db, "tea").SaveChangesAsync()));
+
+        await _shop.AssertAsync(orders: [], messages: []);
+    }
+
+    [Fact]
+    public async Task Messages_are_written_after_the_rows()
+    {
+        await _shop.StartAsync();
+        await _shop.UseAsync(static db => Place(db, "mate").SaveChangesAsync());
+        await _shop.ExecuteAsync($"""
+            create function has_tea() returns bool return exists (select from "Orders" where "Item" = 'tea');
+            alter table {Pending} add check (has_tea()) not valid
+            """);
+
+        await _shop.UseAsync(static db => Place(db, "tea").SaveChangesAsync());
+
+        await _shop.AssertAsync(orders: ["mate", "tea"], messages: ["mate", "tea"]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_messages_share_the_end_of_the_applications_transaction(bool isSynchronous)
+    {
+        await _shop.StartAsync();
+
+        await _shop.UseAsync(async db =>
+        {
+            await using (await db.Database.BeginTransactionAsync())
+            {
+                await SaveAsync(Place(db, "mate"), isSynchronous);
+            }
+
+            await using var transaction = await db.Database.BeginTransactionAsync();
+            await SaveAsync(Place(db, "tea"), isSynchronous);
+            await _shop.AssertAsync(orders: [], messages: []);
+            await transaction.CommitAsync();
+        });
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+    }
+
+    [Theory]
+    [InlineData(TransactionScopeAsyncFlowOption.Enabled, false)]
+    [InlineData(TransactionScopeAsyncFlowOption.Enabled, true)]
+    [InlineData(TransactionScopeAsyncFlowOption.Suppress, true)]
+    public async Task The_messages_share_the_end_of_a_TransactionScope(TransactionScopeAsyncFlowOption flow, bool isSynchronous)
+    {
+        await _shop.StartAsync();
+
+        await _shop.UseAsync(async db =>
+        {
+            using (new TransactionScope(flow))
+            {
+                await SaveAsync(Place(db, "mate"), isSynchronous);
+            }
+
+            using var scope = new TransactionScope(flow);
+            await SaveAsync(Place(db, "tea"), isSynchronous);
+            db.Publish(Shop.Placed, "alone", Shop.InOrder);
+            await SaveAsync(db, isSynchronous);
+            scope.Complete();
+        });
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea", "alone"]);
+    }
+
+    [Fact]
+    public async Task A_failed_save_keeps_its_messages_for_the_next_one()
+    {
+        await _shop.StartAsync();
+        await _shop.ExecuteAsync("""insert into "Orders" ("Item") values ('tea')""");
+
+        await _shop.UseAsync(async db =>
+        {
+            await Assert.ThrowsAsync<DbUpdateException>(() => Place(db, "tea").SaveChangesAsync());
+            await _shop.AssertAsync(orders: ["tea"], messages: []);
+            db.Orders.Local.Single().Item = "mate";
+            await db.SaveChangesAsync();
+        });
+
+        await _shop.AssertAsync(orders: ["mate", "tea"], messages: ["tea"]);
+    }
+
+    [Theory]
+    [InlineData("none", false)]
+    [InlineData("none", true)]
+    [InlineData("never", false)]
+    [InlineData("transaction", false)]
+    [InlineData("transaction", true)]
+    public async Task A_refused_message_undoes_the_rows_and_the_save_can_be_repeated(string around, bool isSynchronous)
+    {
+        await _shop.StartAsync();
+        await _shop.UseAsync(static db => Place(db, "mate").SaveChangesAsync());
+        await _shop.ExecuteAsync($"create sequence calls; alter table {Pending} add check (nextval('calls') > 1) not valid");
+
+        await _shop.UseAsync(async db =>
+        {
+            db.Database.AutoTransactionBehavior = around == "never" ? AutoTransactionBehavior.Never : AutoTransactionBehavior.WhenNeeded;
+            await using var transaction = around == "transaction" ? await db.Database.BeginTransactionAsync() : null;
+            await Assert.ThrowsAsync<PostgresException>(() => SaveAsync(Place(db, "tea"), isSynchronous));
+            Assert.Equal(1, await db.Orders.CountAsync());
+            Assert.Equal(0, db.Orders.Local.Single().Id);
+            await SaveAsync(db, isSynchronous);
+            await (transaction?.CommitAsync() ?? Task.CompletedTask);
+        });
+
+        await _shop.AssertAsync(orders: ["mate", "tea"], messages: ["mate", "tea"]);
+    }
+
+    [Fact]
+    public async Task Clearing_the_tracker_drops_the_unsaved_messages()
+    {
+        await _shop.StartAsync();
+
+        await _shop.UseAsync(static async db =>
+        {
+            Place(db, "mate").ChangeTracker.Clear();
+            Assert.False(db.ChangeTracker.HasChanges());
+            await Place(db, "tea").SaveChangesAsync();
+        });
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+    }
+
+    [Fact]
+    public async Task The_next_user_of_a_pooled_context_does_not_save_the_messages_of_the_last_one()
+    {
+        _shop.IsPooled = true;
+        await _shop.StartAsync();
+        ShopDb? first = null;
+
+        await _shop.UseAsync(db => Task.FromResult(first = Place(db, "mate")));
+        await _shop.UseAsync(async db =>
+        {
+            Assert.Same(first, db);
+            await Place(db, "tea").SaveChangesAsync();
+        });
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+    }
+
+    private static ShopDb Place(ShopDb db, string item)
+    {
+        db.Orders.Add(new Order(item));
+        db.Publish(Shop.Placed, item, Shop.InOrder);
+        return db;
+    }
+
+    private static Task<int> SaveAsync(ShopDb db, bool isSynchronous) => isSynchronous ? Task.FromResult(db.SaveChanges()) : db.SaveChangesAsync();
+}

@@ -1,0 +1,154 @@
+using Chirps.EntityFrameworkCore;
+using Chirps.Tests.Postgres;
+using Microsoft.EntityFrameworkCore;
+
+namespace Chirps.Tests.EntityFrameworkCore;
+
+/// <summary>With <c>EnableRetryOnFailure</c>, a retry publishes once.</summary>
+[Collection(ShopServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class RetryTests(ShopServer server) : IAsyncLifetime
+{
+    private readonly Shop _shop = new(server) { Retries = true };
+    private int _attempts;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _shop.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task A_save_that_is_repeated_writes_its_rows_and_messages_once()
+    {
+        await _shop.StartAsync();
+        _shop.Commits.FailNext();
+
+        await _shop.UseAsync(static async db =>
+        {
+            db.Orders.Add(new Order("tea"));
+            db.Publish(Shop.Placed, "tea");
+            await db.SaveChangesAsync();
+        });
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+    }
+
+    [Fact]
+    public async Task A_save_whose_commit_got_no_answer_publishes_once()
+    {
+        await _shop.StartAsync();
+        _shop.Commits.LoseNextAnswer();
+
+        await _shop.UseAsync(static async db =>
+        {
+            db.Publish(Shop.Placed, "tea");
+            await db.SaveChangesAsync();
+        });
+
+        await _shop.AssertAsync(orders: [], messages: ["tea"]);
+    }
+
+    [Fact]
+    public async Task A_block_that_publishes_again_replaces_its_messages_but_not_earlier_ones()
+    {
+        await _shop.StartAsync();
+        _shop.Commits.FailNext();
+
+        await _shop.UseAsync(async db =>
+        {
+            db.Publish(Shop.Placed, "before", Shop.InOrder);
+            await RunAsync(db, async () =>
+            {
+                db.Publish(Shop.Placed, $"first of {_attempts}", Shop.InOrder);
+                db.Publish(Shop.Placed, $"second of {_attempts}", Shop.InOrder);
+                await db.SaveChangesAsync();
+            });
+        });
+
+        await _shop.AssertAsync(orders: [], messages: ["before", "first of 2", "second of 2"]);
+    }
+
+    [Fact]
+    public async Task A_block_that_finds_its_changes_still_tracked_saves_their_messages_too()
+    {
+        await _shop.StartAsync();
+        _shop.Commits.FailNext();
+
+        await _shop.UseAsync(db => RunAsync(db, async () =>
+        {
+            if (db.Orders.Local.Count == 0)
+            {
+                db.Orders.Add(new Order("tea"));
+                db.Publish(Shop.Placed, "tea");
+            }
+
+            await db.SaveChangesAsync();
+        }));
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+        Assert.Equal(2, _attempts);
+    }
+
+    [Fact]
+    public async Task A_generated_key_that_was_rolled_back_is_not_published()
+    {
+        await _shop.StartAsync();
+
+        await _shop.UseAsync(db => RunAsync(db, async () =>
+        {
+            await using var transaction = await db.Database.BeginTransactionAsync();
+            var order = db.Orders.Add(new Order("tea")).Entity;
+            await db.SaveChangesAsync();
+            db.Publish(Shop.Placed, $"order {order.Id}");
+            _ = _attempts == 1 ? throw Commits.Transient() : await db.SaveChangesAsync();
+            await transaction.CommitAsync();
+        }));
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["order 2"]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_block_whose_commit_got_no_answer_publishes_each_message_once(bool hasTransaction)
+    {
+        await _shop.StartAsync();
+        _shop.Commits.LoseNextAnswer();
+
+        await _shop.UseAsync(db => RunAsync(db, async () =>
+        {
+            db.ChangeTracker.Clear();
+            await using var transaction = hasTransaction ? await db.Database.BeginTransactionAsync() : null;
+            db.Publish(Shop.Placed, "tea", Shop.InOrder);
+            db.Publish(Shop.Placed, "tea", Shop.InOrder);
+            db.Publish(Shop.Placed, $"only of {_attempts}", Shop.InOrder);
+            await db.SaveChangesAsync();
+            await (transaction?.CommitAsync() ?? Task.CompletedTask);
+        }));
+
+        await _shop.AssertAsync(orders: [], messages: ["tea", "tea", "only of 1", "only of 2"]);
+    }
+
+    [Fact]
+    public async Task A_save_that_does_not_accept_its_changes_keeps_the_messages_for_a_retry()
+    {
+        await _shop.StartAsync();
+        _shop.Commits.FailNext();
+
+        await _shop.UseAsync(static async db =>
+        {
+            db.Publish(Shop.Placed, "tea");
+            await db.Database.CreateExecutionStrategy().ExecuteInTransactionAsync(() => db.SaveChangesAsync(acceptAllChangesOnSuccess: false), static () => Task.FromResult(false));
+            db.ChangeTracker.AcceptAllChanges();
+            Assert.False(db.ChangeTracker.HasChanges());
+        });
+
+        await _shop.AssertAsync(orders: [], messages: ["tea"]);
+    }
+
+    private Task RunAsync(ShopDb db, Func<Task> block) => db.Database.CreateExecutionStrategy().ExecuteAsync(() =>
+    {
+        _attempts++;
+        return block();
+    });
+}

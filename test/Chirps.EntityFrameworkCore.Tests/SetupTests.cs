@@ -1,0 +1,61 @@
+using Chirps.EntityFrameworkCore;
+using Chirps.Testing;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.Tests.EntityFrameworkCore;
+
+/// <summary>A setup that cannot publish in a transaction says so. These tests open no connection.</summary>
+public sealed class SetupTests
+{
+    [Fact]
+    public void A_context_has_its_usual_tables_and_does_not_ask_for_the_node()
+    {
+        var services = new ServiceCollection().AddSingleton<IMesh>(static _ => throw new InvalidOperationException("The node was started."));
+        using var provider = AddShop(services).BuildServiceProvider();
+        using var plain = new ShopDb(new DbContextOptionsBuilder<ShopDb>().UseNpgsql().Options);
+
+        var db = provider.GetRequiredService<ShopDb>();
+
+        Assert.Equal(plain.Database.GenerateCreateScript(), db.Database.GenerateCreateScript());
+        Assert.Equal(0, db.SaveChanges());
+    }
+
+    [Fact]
+    public void A_context_without_UseChirps_does_not_publish_in_another_way()
+    {
+        using var db = new ShopDb(new DbContextOptionsBuilder<ShopDb>().UseNpgsql().Options);
+
+        var failure = Assert.Throws<InvalidOperationException>(() => db.Publish("orders", "tea"));
+
+        Assert.Contains("UseChirps", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task With_another_store_Publish_throws()
+    {
+        await using var mesh = await TestMesh.StartAsync(1, static (builder, _) => AddShop(builder.Services));
+        var db = mesh.Services(0).GetRequiredService<ShopDb>();
+
+        var failure = Assert.Throws<InvalidOperationException>(() => db.Publish("orders", "tea"));
+
+        Assert.Contains("AddChirpsPostgres", failure.Message, StringComparison.Ordinal);
+        Assert.False(db.ChangeTracker.HasChanges());
+    }
+
+    [Fact]
+    public async Task With_another_store_a_transactional_consumer_stops_the_start()
+    {
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(
+            static () => TestMesh.StartAsync(1, static (builder, _) => AddShop(builder.Services).AddTransactionalConsumer<string, Billing, ShopDb>("orders", "billing")));
+
+        Assert.Contains("AddChirpsPostgres", failure.Message, StringComparison.Ordinal);
+    }
+
+    private static IServiceCollection AddShop(IServiceCollection services) => services.AddDbContext<ShopDb>(static (provider, db) => db.UseChirps(provider).UseNpgsql());
+
+    private sealed class Billing : IMeshHandler<string>
+    {
+        public ValueTask HandleAsync(string value, MeshMessage<string> message, CancellationToken cancellationToken) => default;
+    }
+}
