@@ -21,6 +21,7 @@ public sealed class TransfersSampleTests : IDisposable
     private readonly HttpClient _http = new();
     private readonly long[] _balances = [1000, 1000, 1000];
     private int _confirmed;
+    private volatile int _confirmedMax;
     private volatile bool _isStopped;
 
     public void Dispose()
@@ -43,6 +44,7 @@ public sealed class TransfersSampleTests : IDisposable
         {
             // Only a consumer that is at work has messages to repeat.
             var credited = await server.ScalarAsync<long>("""select count(*) from "Entries" where "Amount" < 0""") + TransfersBetweenKills;
+            _confirmedMax = (int)credited + TransfersBetweenKills;
             await server.UntilAsync($"select count(*) >= {credited} from chirps.handled");
             await _instances[kill % 2]!.KillAsync(CancellationToken.None);
             await server.ExecuteAsync("select pg_terminate_backend(pid) from pg_stat_activity where client_addr is not null");
@@ -60,6 +62,13 @@ public sealed class TransfersSampleTests : IDisposable
         using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(40));
         while (!_isStopped)
         {
+            // On a busy machine, the clients would outrun the consumers, and each backlog would be larger than the last.
+            if (Volatile.Read(ref _confirmed) >= _confirmedMax)
+            {
+                await pace.WaitForNextTickAsync();
+                continue;
+            }
+
             var (from, to, amount) = (random.Next(3), random.Next(3), random.Next(1, 100));
             var transfer = new { Id = Guid.NewGuid(), From = _accounts[from], To = _accounts[to], Amount = amount };
             do
