@@ -7,7 +7,7 @@ namespace Chirps.Testing;
 public static class TestServicesExtensions
 {
     /// <summary>Waits until the consumers of a host have handled everything that was published to their channels, including what the handlers publish.</summary>
-    /// <remarks>It does not wait for open transactions, schedules, subscribers or streams.</remarks>
+    /// <remarks>It does not wait for open transactions, delayed messages, schedules, subscribers or streams.</remarks>
     /// <param name="services">The services of a started host, such as <c>factory.Services</c>.</param>
     /// <param name="timeout">How long to wait; 30 seconds by default.</param>
     /// <param name="cancellationToken">Stops waiting.</param>

@@ -33,7 +33,7 @@ internal sealed partial class Mesh
         _usage.PublishingAtOnce(channel);
         try
         {
-            var receipt = (await _durable.OwnChannels.SendAsync(channel, encoded.Bytes, PublishSettingsOf(options), cancellationToken).ConfigureAwait(false)).ToReceipt();
+            var receipt = (await _durable.OwnChannels.SendAsync(channel, encoded.Bytes, PublishSettingsOf(options, HeadersOf(options)), cancellationToken).ConfigureAwait(false)).ToReceipt();
             if (receipt.Outcome == SendOutcome.Persisted)
             {
                 _usage.Published(channel);
@@ -48,10 +48,11 @@ internal sealed partial class Mesh
     }
 
     /// <summary>Returns the message that <see cref="PublishAsync"/> would store, for a caller that stores it in another way.</summary>
-    internal OutgoingMessage Prepare<T>(string channel, T message, SendOptions? options)
+    internal OutgoingMessage Prepare<T>(string channel, T message, SendOptions? options, bool isOfApplication = true)
     {
         using var encoded = _values.Write(channel, message);
-        var prepared = _durable.OwnChannels.Prepare(channel, encoded.Bytes, PublishSettingsOf(options));
+        var headers = isOfApplication ? HeadersOf(options) : options?.Headers;
+        var prepared = _durable.OwnChannels.Prepare(channel, encoded.Bytes, PublishSettingsOf(options, headers));
         _usage.Published(channel);
         return prepared;
     }
@@ -217,11 +218,12 @@ internal sealed partial class Mesh
         }
     }
 
-    private PublishSettings PublishSettingsOf(SendOptions? options)
+    private MessageHeaders? HeadersOf(SendOptions? options) => _ambient is null ? options?.Headers : _ambient.AddTo(options?.Headers);
+
+    private PublishSettings PublishSettingsOf(SendOptions? options, MessageHeaders? headers)
     {
         // Without a key, all messages of a channel would go to one partition, and so to a single consumer.
         var id = StoreLink.MessageIdFor(options?.MessageId ?? Guid.Empty);
-        var headers = _ambient is null ? options?.Headers : _ambient.AddTo(options?.Headers);
         return new PublishSettings(options?.OrderingKey ?? DurableChannels.SingleKey(id), MessageId: id, Deadline: options?.Deadline) { Headers = headers.ToBlock() };
     }
 

@@ -34,7 +34,7 @@ internal sealed partial class Mesh
     internal OutgoingMessage PrepareDelayed<T>(string channel, T message, DateTimeOffset dueAt, SendOptions? options)
     {
         using var encoded = _values.Write(channel, message);
-        var settings = new PublishSettings(options?.OrderingKey, MessageId: options?.MessageId) { Headers = options?.Headers.ToBlock() };
+        var settings = new PublishSettings(options?.OrderingKey, MessageId: options?.MessageId) { Headers = HeadersOf(options).ToBlock() };
         return _durable.OwnChannels.PrepareDelayed(channel, encoded.Bytes, dueAt, settings);
     }
 
@@ -54,6 +54,6 @@ internal sealed partial class Mesh
         return new RecurringPublisher(rule, () => _durable.Backend, PrepareOccurrence, _logger);
 
         OutgoingMessage PrepareOccurrence(DateTimeOffset dueAt)
-            => Prepare(rule.Name, new RecurringMessage(rule.Name, dueAt), new SendOptions(MessageId: rule.IdOf(dueAt), OrderingKey: rule.Name));
+            => Prepare(rule.Name, new RecurringMessage(rule.Name, dueAt), new SendOptions(MessageId: rule.IdOf(dueAt), OrderingKey: rule.Name), isOfApplication: false);
     }
 }
