@@ -41,6 +41,7 @@ public sealed class WaitUntilIdleTests : IAsyncLifetime
     {
         var (services, mesh) = await StartAsync();
         await mesh.PublishAsync("ping", Hops);
+        await services.WaitUntilIdleAsync(MeshFixture.WaitTimeout);
         await using var late = mesh.Consume<int>("ping", "late", static (_, _, stop) => new(Task.Delay(Timeout.Infinite, stop)), new ConsumeOptions { Start = ConsumeStart.End });
 
         await services.WaitUntilIdleAsync(MeshFixture.WaitTimeout);
@@ -68,8 +69,9 @@ public sealed class WaitUntilIdleTests : IAsyncLifetime
     {
         var (services, mesh) = await StartAsync();
         var mayFinish = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var billing = mesh.Consume<int>("orders", "billing", (_, _, stop) => new(mayFinish.Task.WaitAsync(stop)));
         await mesh.PublishAsync("orders", 1);
+        await services.WaitUntilIdleAsync(MeshFixture.WaitTimeout);
+        using var billing = mesh.Consume<int>("orders", "billing", (_, _, stop) => new(mayFinish.Task.WaitAsync(stop)));
 
         var timeout = await Assert.ThrowsAsync<TimeoutException>(() => services.WaitUntilIdleAsync(TimeSpan.Zero));
 

@@ -150,6 +150,9 @@ public sealed class SharedDatabaseTests(SharedServer shared) : IAsyncLifetime
         var send = Assert.Single(spans, span => span.OperationName == "chirps.send" && span.ParentSpanId == request.SpanId);
         Assert.Equal(("orders", id.ToString()), (send.GetTagItem("messaging.destination.name"), send.GetTagItem("messaging.message.id")));
         await MeshFixture.Eventually("the handler continues it", () => spans.Any(span => span.ParentSpanId == send.SpanId));
+
+        var prepared = mesh.Prepare("orders", 2);
+        Assert.Single(spans, span => span.OperationName == "chirps.send" && Equals(span.GetTagItem("messaging.message.id"), prepared.Id.ToString()));
     }
 
     [Fact]

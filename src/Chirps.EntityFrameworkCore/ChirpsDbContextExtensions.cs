@@ -42,6 +42,6 @@ public static class ChirpsDbContextExtensions
             ?? throw new InvalidOperationException($"{context.GetType().Name} cannot publish. Add UseChirps(services) to its options.");
         var services = context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider;
         var mesh = services?.GetService<IMesh>() ?? throw new InvalidOperationException("Publish needs a mesh node. Call AddChirps, too.");
-        return unsaved.Add(mesh.Prepare(channel, message, options), hasChosenId: options?.MessageId is not null);
+        return unsaved.Add(channel, mesh.Prepare(channel, message, options), hasChosenId: options?.MessageId is not null);
     }
 }

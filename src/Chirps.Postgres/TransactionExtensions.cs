@@ -89,7 +89,10 @@ public static class TransactionExtensions
     public static PreparedMessage Prepare<T>(this IMesh mesh, string channel, T message, SendOptions? options = null)
     {
         var (own, link) = StoreOf(mesh);
-        return new PreparedMessage(own, link, own.Prepare(channel, message, options), options?.OrderingKey);
+        using var span = MeshTracing.StartSend(own.Node.Membership.Self.Id.ToString(), target: null, Profile.Durable, channel);
+        var outgoing = own.Prepare(channel, message, options);
+        span.Activity?.SetTag("messaging.message.id", outgoing.Id.ToString());
+        return new PreparedMessage(own, link, outgoing, options?.OrderingKey);
     }
 
     /// <summary>Throws unless the channels of a mesh are in PostgreSQL. Does not use the database.</summary>

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using Chirps.EntityFrameworkCore;
 using Chirps.Hosting;
+using Chirps.Iggy.Durable;
 using Chirps.Tests.Postgres;
+using Chirps.Tests.Quic;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -62,6 +64,54 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
         Assert.Equal([1, 2], _attempts);
     }
 
+    [Fact]
+    public async Task What_is_published_after_the_save_commits_too()
+    {
+        await StartAsync(static (db, _) =>
+        {
+            db.SavedChanges += (_, _) => db.Publish(Shop.Placed, "saved", Shop.InOrder);
+            return Task.CompletedTask;
+        });
+
+        await _shop.Mesh.PublishAsync("carts", "tea");
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea", "saved"]);
+    }
+
+    [Fact]
+    public async Task Queries_are_buffered_as_they_are_elsewhere_with_retries()
+    {
+        var counts = new ConcurrentQueue<int>();
+        await StartAsync(async (db, _) =>
+        {
+            await db.SaveChangesAsync();
+            await foreach (var order in db.Orders.AsAsyncEnumerable())
+            {
+                counts.Enqueue(await db.Orders.CountAsync(other => other.Item == order.Item));
+            }
+        }, new ConsumeOptions { Retry = new RetryOptions { AttemptsMax = 1 } });
+
+        await _shop.Mesh.PublishAsync("carts", "tea");
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+        Assert.Equal([1], counts);
+    }
+
+    [Fact]
+    public async Task A_handler_that_returns_after_a_pause_has_canceled_its_token_still_commits()
+    {
+        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await _shop.StartAsync(services => services
+            .AddTransactionalConsumer<string, Lingering, ShopDb>("carts", "checkout", new ConsumeOptions { HandoverTimeout = TimeSpan.FromMilliseconds(1) })
+            .AddSingleton(begun));
+        await _shop.Mesh.PublishAsync("carts", "tea");
+        await begun.Task.WaitAsync(Expect.WaitTimeout);
+
+        await _shop.Services.GetRequiredService<IDurableChannels>().PauseGroupAsync("carts", "checkout");
+
+        await Expect.Eventually("its work is committed", async () => await _shop.ExecuteAsync("""select count(*) from "Orders" """) is 1L);
+    }
+
     private static async Task FailAsync(ShopDb db, string failure)
     {
         switch (failure)
@@ -84,8 +134,8 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
         }
     }
 
-    private Task StartAsync(Func<ShopDb, int, Task> afterWork) => _shop.StartAsync(services => services
-        .AddTransactionalConsumer<string, Checkout, ShopDb>("carts", "checkout")
+    private Task StartAsync(Func<ShopDb, int, Task> afterWork, ConsumeOptions? options = null) => _shop.StartAsync(services => services
+        .AddTransactionalConsumer<string, Checkout, ShopDb>("carts", "checkout", options)
         .AddMeshFilter<Tenant>()
         .AddMeshHeaders(static () => Tenant.Current.Value is { } tenant ? new() { ["tenant"] = tenant } : null)
         .AddSingleton(_attempts)
@@ -103,13 +153,23 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
         }
     }
 
+    private sealed class Lingering(ShopDb db, TaskCompletionSource begun) : IMeshHandler<string>
+    {
+        public async ValueTask HandleAsync(string value, MeshMessage<string> message, CancellationToken cancellationToken)
+        {
+            db.Orders.Add(new Order(value));
+            begun.TrySetResult();
+            await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     private sealed class Checkout(ShopDb db, ConcurrentQueue<int> attempts, Func<ShopDb, int, Task> afterWork) : IMeshHandler<string>
     {
         public async ValueTask HandleAsync(string value, MeshMessage<string> message, CancellationToken cancellationToken)
         {
             attempts.Enqueue(message.Attempt);
             db.Orders.Add(new Order(value));
-            db.Publish(Shop.Placed, value);
+            db.Publish(Shop.Placed, value, Shop.InOrder);
             await afterWork(db, message.Attempt);
         }
     }

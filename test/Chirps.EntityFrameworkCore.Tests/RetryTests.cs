@@ -90,6 +90,49 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_block_that_publishes_again_to_another_channel_keeps_the_message_of_its_tracked_change()
+    {
+        await _shop.StartAsync();
+        _shop.Commits.FailNext();
+
+        await _shop.UseAsync(db => RunAsync(db, async () =>
+        {
+            if (db.Orders.Local.Count == 0)
+            {
+                db.Orders.Add(new Order("tea"));
+                db.Publish(Shop.Placed, "tea");
+            }
+
+            db.Publish("audit", "saved");
+            await db.SaveChangesAsync();
+        }));
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+    }
+
+    [Fact]
+    public async Task The_message_of_a_statement_that_was_rolled_back_is_not_published()
+    {
+        await _shop.StartAsync();
+
+        await _shop.UseAsync(db => RunAsync(db, async () =>
+        {
+            await using var transaction = await db.Database.BeginTransactionAsync();
+            if (_attempts == 1)
+            {
+                await db.Database.ExecuteSqlAsync($"""insert into "Orders" ("Item") values ('tea')""");
+                db.Publish(Shop.Placed, "tea");
+                throw Commits.Transient();
+            }
+
+            await db.SaveChangesAsync();
+            await transaction.CommitAsync();
+        }));
+
+        await _shop.AssertAsync(orders: [], messages: []);
+    }
+
+    [Fact]
     public async Task A_generated_key_that_was_rolled_back_is_not_published()
     {
         await _shop.StartAsync();

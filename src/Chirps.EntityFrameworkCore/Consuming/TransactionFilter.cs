@@ -29,12 +29,14 @@ internal sealed class TransactionFilter<TContext>(TContext context) : IMeshFilte
                 throw new InvalidOperationException("The handler of a transactional consumer has ended its transaction. Let it return to commit, or throw to roll back.");
             }
 
+            // A handler that has returned counts, even if its token was canceled meanwhile. The mark makes a late commit safe.
             using (new NoSavepoints(context.Database))
             {
-                await context.SaveChangesAsync(cancellationToken).ConfigureAwait(false);
+                await context.SaveChangesAsync(CancellationToken.None).ConfigureAwait(false);
+                await PublishingStateManager.SaveRestAsync(context).ConfigureAwait(false);
             }
 
-            await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
+            await transaction.CommitAsync(CancellationToken.None).ConfigureAwait(false);
         }
     }
 }

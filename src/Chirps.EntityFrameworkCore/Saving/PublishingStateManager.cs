@@ -42,6 +42,10 @@ internal sealed class PublishingStateManager : StateManager
     /// <returns><see langword="null"/> if the context lacks <c>UseChirps</c>.</returns>
     public static UnsavedMessages? MessagesOf(DbContext context) => (context.GetService<IStateManager>() as PublishingStateManager)?._messages;
 
+    /// <summary>Saves what was published after the last save, as by its interceptors, without calling those again.</summary>
+    public static Task SaveRestAsync(DbContext context)
+        => context.GetService<IStateManager>() is PublishingStateManager { _messages.Count: > 0 } manager ? manager.SaveChangesAsync(acceptAllChangesOnSuccess: true) : Task.CompletedTask;
+
     public override int SaveChanges(bool acceptAllChangesOnSuccess)
     {
         BeginSave();
@@ -109,7 +113,7 @@ internal sealed class PublishingStateManager : StateManager
     private void BeginSave()
     {
         _written = null;
-        _messages.BeginSave();
+        _messages.BeginSave(hasChanges: base.ChangedCount > 0);
     }
 
     private void EndSave(bool accepts)

@@ -24,29 +24,30 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     public PreparedMessage this[int index] => _unsaved[index].Message;
 
     /// <returns>The id that the message will have.</returns>
-    public Guid Add(PreparedMessage message, bool hasChosenId)
+    public Guid Add(string channel, PreparedMessage message, bool hasChosenId)
     {
-        // A repeated block that publishes again replaces what it has published before.
+        // A repeated block that publishes again replaces what it has published to that channel. Other messages may belong to changes that it finds still tracked.
         var attempt = StrategyAttempt.Current;
-        while (_unsaved is [.., var last] && attempt.Repeats(last.Attempt))
+        if (attempt.Failures > 0)
         {
-            _unsaved.RemoveAt(Count - 1);
+            _unsaved.RemoveAll(entry => entry.Channel == channel && attempt.Repeats(entry.Attempt));
         }
 
         var kept = hasChosenId ? message : FindInDoubt(message, attempt) ?? message;
-        _unsaved.Add(new Entry(kept, attempt, FollowsSave: HasSavedInTransaction));
+        _unsaved.Add(new Entry(channel, kept, attempt, IsInTransaction: currentTransaction() is not null, FollowsSave: HasSavedInTransaction));
         return kept.Id;
     }
 
     /// <summary>
     /// Drops the messages of a failed attempt that can name rows of its transaction, such as a generated key. Other messages stay with the changes that are still tracked.
     /// </summary>
-    public void BeginSave()
+    /// <param name="hasChanges">Whether there are such changes. Otherwise a message of the transaction can only be about its statements.</param>
+    public void BeginSave(bool hasChanges)
     {
         if (Count > 0)
         {
             var attempt = StrategyAttempt.Current;
-            _unsaved.RemoveAll(entry => entry.FollowsSave && attempt.Repeats(entry.Attempt));
+            _unsaved.RemoveAll(entry => (entry.FollowsSave || (entry.IsInTransaction && !hasChanges)) && attempt.Repeats(entry.Attempt));
         }
     }
 
@@ -96,8 +97,10 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
         return _inDoubt[index].Message;
     }
 
+    /// <param name="Channel">The channel.</param>
     /// <param name="Message">The message.</param>
     /// <param name="Attempt">The attempt that has published it.</param>
+    /// <param name="IsInTransaction">Whether it was published while the context had a transaction.</param>
     /// <param name="FollowsSave">Whether it was published after a save, in the same transaction.</param>
-    private readonly record struct Entry(PreparedMessage Message, StrategyAttempt Attempt, bool FollowsSave);
+    private readonly record struct Entry(string Channel, PreparedMessage Message, StrategyAttempt Attempt, bool IsInTransaction, bool FollowsSave);
 }
