@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Chirps.Channels.Publishing;
+using Chirps.Channels.Timed.Core;
 using Chirps.Hosting;
 
 namespace Chirps.Postgres;
@@ -7,6 +8,9 @@ namespace Chirps.Postgres;
 /// <summary>A message whose value, headers and id are fixed, for a transaction that begins later. It is stored once, however often it is published. Immutable.</summary>
 public sealed class PreparedMessage
 {
+    /// <summary>A repeated block computes a due time again, from a later present.</summary>
+    private static readonly TimeSpan _sameTime = TimeSpan.FromMinutes(2);
+
     private readonly Mesh _mesh;
     private readonly PostgresLink _link;
     private readonly OutgoingMessage _outgoing;
@@ -23,11 +27,14 @@ public sealed class PreparedMessage
     /// <summary>The id of the message.</summary>
     public Guid Id => _outgoing.Id;
 
-    /// <summary>Returns whether another message has the same channel, ordering key and payload.</summary>
+    /// <summary>The channel of a delayed message; <see langword="null"/> for others.</summary>
+    internal string? DelayedFor { get; init; }
+
+    /// <summary>Returns whether another message has the same channel, ordering key and payload. Delayed messages must also be due within two minutes of each other.</summary>
     public bool HasSameContent(PreparedMessage other)
     {
         ArgumentNullException.ThrowIfNull(other);
-        return _outgoing.Channel == other._outgoing.Channel
+        return HasSameDestination(other)
             && _key == other._key
             && _outgoing.Encoded.Payload.Span.SequenceEqual(other._outgoing.Encoded.Payload.Span);
     }
@@ -41,6 +48,10 @@ public sealed class PreparedMessage
     /// <summary>The same in the transaction that a connection is in, such as that of a <c>TransactionScope</c>.</summary>
     public async Task PublishAsync(DbConnection connection, CancellationToken cancellationToken = default)
         => await InsertAsync(UserTransaction.Of(connection), cancellationToken).ConfigureAwait(false);
+
+    private bool HasSameDestination(PreparedMessage other) => DelayedFor is null
+        ? other.DelayedFor is null && _outgoing.Channel == other._outgoing.Channel
+        : DelayedFor == other.DelayedFor && (DelayedId.DueAt(Id) - DelayedId.DueAt(other.Id)).Duration() <= _sameTime;
 
     private Task InsertAsync(UserTransaction transaction, CancellationToken cancellationToken)
         => TransactionExtensions.InsertAsync(_mesh, _link, transaction, _outgoing.Channel, _outgoing, cancellationToken);

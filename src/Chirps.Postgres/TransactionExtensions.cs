@@ -95,6 +95,24 @@ public static class TransactionExtensions
         return new PreparedMessage(own, link, outgoing, options?.OrderingKey);
     }
 
+    /// <summary>The same for a delayed message. Its <see cref="PreparedMessage.Id"/> is that of its handle.</summary>
+    /// <exception cref="ArgumentException">A name is not valid, the message is too large, or the time is too far ahead.</exception>
+    /// <exception cref="InvalidOperationException">The channels of the mesh are not in PostgreSQL.</exception>
+    public static PreparedMessage PrepareAt<T>(this IMesh mesh, string channel, T message, DateTimeOffset dueAt, SendOptions? options = null)
+    {
+        var (own, link) = StoreOf(mesh);
+        return new PreparedMessage(own, link, own.PrepareDelayed(channel, message, dueAt, options), options?.OrderingKey) { DelayedFor = channel };
+    }
+
+    /// <summary>The same for the cancellation of a delayed message.</summary>
+    /// <exception cref="ArgumentException">The id is not that of a delayed message.</exception>
+    /// <exception cref="InvalidOperationException">The channels of the mesh are not in PostgreSQL.</exception>
+    public static PreparedMessage PrepareCancellation(this IMesh mesh, DelayedMessage message)
+    {
+        var (own, link) = StoreOf(mesh);
+        return new PreparedMessage(own, link, own.PrepareCancellation(message), key: null);
+    }
+
     /// <summary>Throws unless the channels of a mesh are in PostgreSQL. Does not use the database.</summary>
     /// <exception cref="InvalidOperationException">They are in another store. The message names the remedy.</exception>
     public static void EnsurePostgres(this IMesh mesh) => StoreOf(mesh);

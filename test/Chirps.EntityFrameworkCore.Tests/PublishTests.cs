@@ -2,6 +2,8 @@ using System.Transactions;
 using Chirps.EntityFrameworkCore;
 using Chirps.Hosting;
 using Chirps.Node;
+using Chirps.Postgres;
+using Chirps.Testing;
 using Chirps.Tests.Postgres;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
@@ -62,6 +64,43 @@ public sealed class PublishTests(ShopServer server) : IAsyncLifetime
 
         await _shop.AssertAsync(orders: [], messages: ["tea"]);
         Assert.Equal((id, "ada"), _shop.Received.Select(static message => (message.MessageId, message.Headers["tenant"])).Single());
+    }
+
+    [Fact]
+    public async Task Only_a_save_delays_or_cancels_a_message_and_it_keeps_the_headers_of_its_call()
+    {
+        await _shop.StartAsync(static services => services.AddMeshHeaders(static () => new() { ["tenant"] = "ada" }));
+        var dueAt = DateTimeOffset.UtcNow.AddDays(3);
+        DelayedMessage[] saved = [];
+        await _shop.UseAsync(async db =>
+        {
+            saved = [db.PublishAt(Shop.Placed, "kept", dueAt, Shop.InOrder), db.PublishAt(Shop.Placed, "canceled", dueAt, Shop.InOrder)];
+            await db.SaveChangesAsync();
+        });
+
+        await _shop.UseAsync(async db =>
+        {
+            db.CancelDelayed(saved[1]);
+            await db.SaveChangesAsync();
+            db.CancelDelayed(saved[0]);
+            db.PublishAt(Shop.Placed, "unsaved", dueAt, Shop.InOrder);
+        });
+
+        Assert.Equal(1, await _shop.Services.GetRequiredService<IMesh>().MakeDelayedDueAsync());
+        await _shop.AssertAsync(orders: [], messages: ["kept"]);
+        Assert.Equal((saved[0].Id, "ada"), _shop.Received.Select(static message => (message.MessageId, message.Headers["tenant"])).Single());
+    }
+
+    [Fact]
+    public async Task A_delayed_message_repeats_another_only_with_its_channel_and_about_its_time()
+    {
+        await _shop.StartAsync();
+        var (mesh, dueAt) = (_shop.Services.GetRequiredService<IMesh>(), DateTimeOffset.UtcNow.AddDays(3));
+        var first = mesh.PrepareAt("a", 7, dueAt);
+
+        PreparedMessage[] others = [mesh.PrepareAt("a", 7, dueAt.AddSeconds(5)), mesh.PrepareAt("b", 7, dueAt), mesh.PrepareAt("a", 7, dueAt.AddHours(1)), mesh.Prepare("a", 7)];
+
+        Assert.Equal([true, false, false, false], others.Select(first.HasSameContent));
     }
 
     [Fact]
