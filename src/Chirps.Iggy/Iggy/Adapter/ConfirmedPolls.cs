@@ -26,7 +26,7 @@ internal static class ConfirmedPolls
         PartitionInfo? record = null;
         for (var repeats = 0; ; repeats++)
         {
-            var polled = await client.PollAsync(Reader, stream, channel, partition, strategy, count, false, cancellationToken).ConfigureAwait(false);
+            var polled = await client.PollAscendingAsync(stream, channel, partition, strategy, count, cancellationToken).ConfigureAwait(false);
             try
             {
                 if (await (polled.Count > 0 ? IsCompleteAsync(polled, repeats) : IsConfirmedAsync(polled.CurrentOffset, repeats)).ConfigureAwait(false))
@@ -101,7 +101,7 @@ internal static class ConfirmedPolls
             }
 
             // The record has no times.
-            using var polled = await client.PollAsync(Reader, stream, channel, partition, PollingStrategy.FromOffset(newest), 1, false, cancellationToken).ConfigureAwait(false);
+            using var polled = await client.PollAscendingAsync(stream, channel, partition, PollingStrategy.FromOffset(newest), 1, cancellationToken).ConfigureAwait(false);
             return polled.TryGetFirst(out var last) && last.BrokerMicroseconds < strategy.Value;
         }
     }

@@ -43,7 +43,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
     /// <exception cref="IggyException">The server cannot be reached, refused the request, or can read nothing from the offset to the end; see <see cref="DamageFinder.IsDamage"/>.</exception>
     public async Task<PartitionAnswer> PollAsync(ulong from, int count, PolledMessages? held, CancellationToken cancellationToken)
     {
-        if (held is not null && IsChecked && Client.DoubtfulSkips(held, from) == 0)
+        if (held is not null && IsChecked && !Client.HasRepeats(held, from) && Client.DoubtfulSkips(held, from) == 0)
         {
             // In a cluster, the client repeats a held poll at another server, whose partition may have replaced the one that was read.
             if (!Client.IsEmbedded)
@@ -65,7 +65,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
         {
             try
             {
-                var polled = await Client.PollAsync(ConfirmedPolls.Reader, store.Stream, history.Channel, history.Partition, PollingStrategy.FromOffset(from), count, false, cancellationToken)
+                var polled = await Client.PollAscendingAsync(store.Stream, history.Channel, history.Partition, PollingStrategy.FromOffset(from), count, cancellationToken)
                     .ConfigureAwait(false);
                 if (polled.Count == 0 ? NeedsConfirmation(from, polled.CurrentOffset) : Client.DoubtfulSkips(polled, from) > 0)
                 {
