@@ -5,6 +5,7 @@ using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Hosting;
+using Chirps.Iggy.Protocol;
 using Chirps.Node;
 using Chirps.Tests.Node;
 
@@ -63,6 +64,13 @@ internal sealed class DurableMesh(bool onTestServer = false) : IAsyncDisposable
     }
 
     public IggyStoreLink Link(MeshNode node) => (IggyStoreLink)Backend(node).Link;
+
+    /// <summary>Checks the offsets in the receipts of a node. On a configured server of Iggy 0.8, they may all be missing.</summary>
+    public void AssertOffsets(MeshNode node, IEnumerable<int> expected, IEnumerable<ulong?> reported)
+    {
+        var areMissing = _server is not null && Link(node).Client!.Dialect == IggyDialect.Classic && reported.All(static offset => offset is null);
+        Assert.Equal(expected.Select(offset => areMissing ? null : (ulong?)offset), reported);
+    }
 
     public ChannelBackend Backend(MeshNode node) => _backends[node].Backend!;
 

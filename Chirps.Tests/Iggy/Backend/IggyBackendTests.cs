@@ -25,7 +25,8 @@ public sealed class IggyBackendTests : IAsyncLifetime
         var second = await nodes[2].BroadcastAsync("two"u8.ToArray(), Profile.Durable, "t");
 
         Assert.Empty(first.Members);
-        Assert.Equal([(Outcome.Persisted, 0ul), (Outcome.Persisted, 1ul)], new[] { first, second }.Select(one => (one.Stored!.Value.Outcome, one.Stored.Value.Offset!.Value)));
+        Assert.Equal((Outcome.Persisted, Outcome.Persisted), (first.Stored!.Value.Outcome, second.Stored!.Value.Outcome));
+        _mesh.AssertOffsets(nodes[1], [0, 1], [first.Stored.Value.Offset, second.Stored.Value.Offset]);
         foreach (var subscription in subscriptions)
         {
             Assert.Equal(["one", "two"], await DurableMesh.TakeAsync(subscription, 2));
@@ -41,7 +42,8 @@ public sealed class IggyBackendTests : IAsyncLifetime
         var result = await nodes[0].SendAsync(MemberId.Parse("b"), "to b"u8.ToArray(), Profile.Durable, "t");
         await nodes[0].BroadcastAsync("to all"u8.ToArray(), Profile.Durable, "t");
 
-        Assert.Equal((Outcome.Persisted, 0ul), (result.Outcome, result.Offset));
+        Assert.Equal(Outcome.Persisted, result.Outcome);
+        _mesh.AssertOffsets(nodes[0], [0], [result.Offset]);
         Assert.Equal(["to all", "to b"], (await DurableMesh.TakeAsync(subscriptions[1], 2)).Order());
         Assert.Equal(["to all"], await DurableMesh.TakeAsync(subscriptions[0], 1));
         Assert.Equal(["to all"], await DurableMesh.TakeAsync(subscriptions[2], 1));
@@ -166,7 +168,7 @@ public sealed class IggyBackendTests : IAsyncLifetime
             texts.Select(text => nodes[0].BroadcastAsync(Encoding.UTF8.GetBytes(text), Profile.Durable, "t", new SendSettings(Deadline: MeshFixture.WaitTimeout)).AsTask()));
 
         Assert.All(results, result => Assert.Equal(Outcome.Persisted, result.Stored!.Value.Outcome));
-        Assert.Equal(Enumerable.Range(0, 2000).Select(number => (ulong?)number), results.Select(result => result.Stored!.Value.Offset));
+        _mesh.AssertOffsets(nodes[0], Enumerable.Range(0, 2000), results.Select(result => result.Stored!.Value.Offset));
         Assert.Equal(texts, await DurableMesh.TakeAsync(subscription, texts.Length));
     }
 

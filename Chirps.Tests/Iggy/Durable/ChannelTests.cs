@@ -32,7 +32,7 @@ public sealed class ChannelTests : IAsyncLifetime
         var receipts = await Publish("orders", "k", 0, 5);
 
         Assert.All(receipts, receipt => Assert.Equal((Outcome.Persisted, receipts[0].Partition), (receipt.Outcome, receipt.Partition)));
-        Assert.Equal([0ul, 1, 2, 3, 4], receipts.Select(receipt => receipt.Offset!.Value));
+        _mesh.AssertOffsets(_node, [0, 1, 2, 3, 4], receipts.Select(receipt => receipt.Offset));
         // In a cluster, the list has the counts of one server, which can be behind for a moment.
         await MeshFixture.Eventually("the list has the messages", async () => (await _channels.ListAsync())[^1].Messages >= 5);
         var listed = await _channels.ListAsync();
@@ -88,7 +88,7 @@ public sealed class ChannelTests : IAsyncLifetime
     {
         var receipts = await Publish("new", "k", 0, 500);
 
-        Assert.Equal(Enumerable.Range(0, 500).Select(number => (ulong)number), receipts.Select(receipt => receipt.Offset!.Value));
+        _mesh.AssertOffsets(_node, Enumerable.Range(0, 500), receipts.Select(receipt => receipt.Offset));
         Assert.Equal(Texts(0, 500), await Replay("new", new ReplaySettings()));
     }
 
@@ -145,7 +145,8 @@ public sealed class ChannelTests : IAsyncLifetime
 
         var item = Assert.Single(await Items("orders", new ReplaySettings()));
 
-        Assert.Equal((receipt.Partition, receipt.Offset), (item.Partition, item.Offset));
+        Assert.Equal(receipt.Partition, item.Partition);
+        _mesh.AssertOffsets(_node, [(int)item.Offset], [receipt.Offset]);
         Assert.Equal((id, "a", "t", "k"), (item.Header!.Value.MessageId, item.Header.Value.Sender.ToString(), item.Header.Value.Topic, item.Header.Value.OrderingKey));
     }
 

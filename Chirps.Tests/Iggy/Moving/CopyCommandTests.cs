@@ -185,7 +185,7 @@ public sealed class CopyCommandTests : IAsyncLifetime
     {
         await SendAsync(_source, "orders", 0, 0, 3);
         await AssertCopiedAsync(SourceUrl, _target.Url);
-        await _source.PurgeTopicAsync(Stream, "orders");
+        await new IggyStore(_source, Stream).EmptyAsync("orders", default);
         await SendAsync(_source, "orders", 0, 10, 5);
 
         Assert.Equal(ExitCode.Negative, (await CopyAsync(SourceUrl, _target.Url)).Code);

@@ -13,6 +13,8 @@ Commands on standard input, one a line. Each is answered by one line, "ok ..." o
   fail COMMAND STATUS [COUNT]     the next requests with this command code get this status, and have no effect
   blank TOPIC COUNT [COMMAND]     the next polls (or 120, reads of an offset) fail inside the server: 0.9 answers as if there were nothing, 0.10 with 11001
   omit TOPIC OFFSET COUNT         the next polls that reach this message leave it out
+  damage TOPIC [FIRST LAST]       polls end before these messages, as before a batch with a wrong checksum. Without offsets, all can be read again
+  repeat TOPIC AFTER FIRST LAST   the messages FIRST to LAST are stored again after the offset AFTER. A poll of the next offset begins with them
   behind SERVER                   this backup gets no more messages of the existing partitions. With 0.9, it still answers polls
   mute on|off                     sends are neither stored nor answered
   backdate SECONDS                messages count as stored this long ago, from now on
@@ -22,11 +24,12 @@ Commands on standard input, one a line. Each is answered by one line, "ok ..." o
   quit
 
 With 0.9, two deletions of one offset at the same time crash the primary, as on 0.9.0-edge.5; stats counts that as the answer "122:crash".
+It also answers a purge before it applies it, and a write to a missing stream, topic or partition with 20.
 
 Unlike a real cluster: nothing confirmed is ever lost; all servers see a change of metadata at once; without a majority requests get 58 at once (really they
 hang for up to 8 s first); a group hands partitions over at once, and all its members get a new owner generation; no permissions; 0.12.0 and 0.12.1 are let in."""
 
-import argparse, asyncio, bisect, collections, json, os, struct, sys, threading, time, traceback
+import argparse, asyncio, bisect, collections, itertools, json, os, struct, sys, threading, time, traceback
 
 sys.dont_write_bytecode = True
 import server as base
@@ -49,6 +52,7 @@ parser.add_argument(
     help="seconds from accepting a write to its answer; meanwhile other writes of that client to that partition get 58",
 )
 parser.add_argument("--change", type=float, default=0.2, help="seconds that a view change takes")
+parser.add_argument("--purge", type=float, default=0.05, help="seconds from the answer to a purge until polls show it; counts do at once")
 parser.add_argument("--election", type=float, default=5, help="seconds until a silent server is replaced")
 parser.add_argument("--lease", type=float, default=30, help="seconds that a session, and its place in groups, outlives its last request")
 parser.add_argument(
@@ -160,6 +164,20 @@ class Partition(base.Part):
         super().__init__()
         s.replicas, s.pending, s.receipts, s.producers = None, {}, {}, {}
         s.behind = {}  # server -> the number of messages at which it stays
+        s.damaged, s.repeated, s.is_purging = set(), None, False
+
+    def purge(s):
+        s.msgs, s.coff, s.goff, s.closed, s.first, s.size = [], {}, {}, [], 0, 0
+        s.damaged, s.repeated, s.is_purging = set(), None, False
+
+    def as_stored(s, messages, offset, count):
+        """What a poll returns instead of these messages."""
+        start = messages[0][1] if messages else offset
+        if s.repeated and start is not None and start <= s.repeated[0] + 1:
+            after, first, last = s.repeated
+            place = after + 1 - start
+            messages = (messages[:place] + s.msgs[first : last + 1] + messages[place:])[:count]
+        return list(itertools.takewhile(lambda message: message[1] not in s.damaged, messages))
 
 
 base.Part = Partition
@@ -436,7 +454,7 @@ class Connection(base.Conn):
         group = s.group_of(topic, name)
         return bool(group) and number in group.members.get(s.sess.cid, (0, ()))[1]
 
-    def read(s, topic, number, kind, consumer, *rest):
+    def read(s, topic, number, kind, consumer, strategy, value, count, *rest):
         """Every poll, fetch and wake-up of a held one comes through here."""
         if kind == 3:
             raise Err(5)
@@ -444,7 +462,8 @@ class Connection(base.Conn):
             raise Err(NOT_OWNED)
         if s.node.is_up:  # a frozen server notices nothing
             s.admit_read(base.part(topic, number))
-        partition, messages, owner = super().read(topic, number, kind, consumer, *rest)
+        partition, messages, owner = super().read(topic, number, kind, consumer, strategy, value, count, *rest)
+        messages = partition.as_stored(messages, value if strategy == 1 else None, count)
         omitted = {(topic.name, message[1]) for message in messages if OMITTED[topic.name, message[1]]}
         OMITTED.subtract(omitted)
         return partition, [message for message in messages if (topic.name, message[1]) not in omitted], owner
@@ -663,6 +682,15 @@ class Connection09(Connection):
     def failed_read(s, request):
         return u32(request.target()[1]) + bytes(12) if request.code == 100 else b""
 
+    def known(s, partition):
+        return 0 if partition.is_purging else super().known(partition)
+
+    async def write(s, request):
+        try:
+            return await super().write(request)
+        except Err as refusal:
+            raise Err(20) if refusal.code in (1009, 2010, 3007) else refusal
+
     def r_node(s, node):
         return super().r_node(node)[1:]
 
@@ -706,7 +734,8 @@ class Connection09(Connection):
         topic = base.topic(r.ident(), r.ident())
         if code == 305:
             for p in topic.parts:
-                p.msgs, p.coff, p.goff, p.closed, p.first, p.size = [], {}, {}, [], 0, 0
+                p.is_purging = True
+                later(ARGS.purge, p.purge)
             return b""
         name, options = r.name(), base.opts_in(r.rest())
         if options.keys() - {"compression_algorithm", "message_expiry", "max_topic_size"}:
@@ -811,6 +840,15 @@ async def obey(words, background=set()):
             BLANKS[name, int(*code or [100])] = int(count)
         case ["omit", name, offset, count]:
             OMITTED[name, int(offset)] = int(count)
+        case ["damage", name]:
+            for partition in (p for t in topics(name) for p in t.parts):
+                partition.damaged.clear()
+        case ["damage", name, first, last]:
+            for partition in (p for t in topics(name) for p in t.parts):
+                partition.damaged.update(range(int(first), int(last) + 1))
+        case ["repeat", name, after, first, last]:
+            for partition in (p for t in topics(name) for p in t.parts):
+                partition.repeated = int(after), int(first), int(last)
         case ["behind", server]:
             for partition in (p for t in topics() for p in t.parts):
                 partition.behind[running(server).number] = len(partition.msgs)

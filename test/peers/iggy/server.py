@@ -535,7 +535,7 @@ class Conn:
         i = 0
         while i < len(out):
             j = i
-            while j < len(out) and out[j][2] == out[i][2]:
+            while j < len(out) and out[j][2] == out[i][2] and out[j][1] == out[i][1] + j - i:
                 j += 1
             run = out[i:j]
             org = min(m[3] for m in run)

@@ -4,7 +4,7 @@ namespace Chirps.Channels.Stores;
 
 /// <summary>The result of <see cref="IChannelStore.AppendAsync"/>.</summary>
 /// <param name="Count">How many messages are stored, from the first one on.</param>
-/// <param name="Place">Where they are, if the store reports it.</param>
+/// <param name="Place">Where they are, if the store reports it. Iggy 0.8 and earlier do not.</param>
 /// <param name="IsExact">Whether the place is right for each message even if the store has left out some as duplicates.</param>
 internal readonly record struct Appended(int Count, SendPlace? Place, bool IsExact = true);
 

@@ -71,6 +71,7 @@ internal interface IChannelStore
     Task AddPartitionsAsync(string channel, int count, CancellationToken cancellationToken);
 
     /// <summary>Deletes all messages and all progress of a channel. Its offsets start at 0 again.</summary>
+    /// <remarks>Iggy 0.9 applies that shortly after its answer. The call waits for the partitions that had messages; in the others, it cannot be observed.</remarks>
     Task EmptyAsync(string channel, CancellationToken cancellationToken);
 
     /// <summary>Deletes a channel with its messages and readers.</summary>

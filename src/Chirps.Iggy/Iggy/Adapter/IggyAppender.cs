@@ -33,9 +33,9 @@ internal sealed class IggyAppender(IggyClient original, string stream, Action<st
     [AsyncMethodBuilder(typeof(SharedPoolBuilder<>))]
     public async ValueTask<Appended> AppendAsync(IggyClient unlimited, string channel, uint partition, ReadOnlyMemory<IggyMessage> messages, AppendWait wait, CancellationToken cancellationToken)
     {
+        var client = wait.Timeout is { } timeout ? Limited(timeout, wait.AwaitsConnection) : unlimited;
         try
         {
-            var client = wait.Timeout is { } timeout ? Limited(timeout, wait.AwaitsConnection) : unlimited;
             if (!client.IsConnected && (wait.Timeout is null || wait.AwaitsConnection))
             {
                 await client.ConnectAsync(cancellationToken).ConfigureAwait(false);
@@ -66,6 +66,12 @@ internal sealed class IggyAppender(IggyClient original, string stream, Action<st
             // In the answer to a poll, the same status means damage.
             throw new StoreException(StoreFault.MessageRejected, exception.Message, exception);
         }
+        catch (IggyException exception) when (exception is { Status: IggyStatus.ResourceNotFound, MayHaveTakenEffect: false })
+        {
+            // Iggy 0.9 has one status for a missing stream, topic and partition.
+            var isPartition = await LacksPartitionAsync(client, channel, partition, cancellationToken).ConfigureAwait(false);
+            throw new StoreException(isPartition ? StoreFault.NoPartition : StoreFault.NoChannel, exception.Message, exception);
+        }
         catch (Exception exception) when (IggyErrors.Is(exception))
         {
             throw IggyErrors.Translate(exception);
@@ -77,6 +83,19 @@ internal sealed class IggyAppender(IggyClient original, string stream, Action<st
         var wanted = original.IsCluster && timeout < _failoverTimeout ? _failoverTimeout : timeout;
         return _limited.GetOrAdd(
             (wanted, awaitsConnection), static (key, client) => key.AwaitsConnection ? client.WithTimeout(key.Timeout) : client.WithTimeout(key.Timeout).FailingAtOnce(), original);
+    }
+
+    /// <returns><see langword="false"/> also if the server fails, because that error would say that the refused send may have taken effect.</returns>
+    private async Task<bool> LacksPartitionAsync(IggyClient client, string channel, uint partition, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await client.GetTopicAsync(stream, channel, cancellationToken).ConfigureAwait(false))?.Partitions.Count <= partition;
+        }
+        catch (Exception exception) when (IggyErrors.Is(exception))
+        {
+            return false;
+        }
     }
 
     private void RecordWrite(string channel, uint partition, long login)

@@ -57,7 +57,7 @@ internal sealed partial class IggyStore
     public Task AddPartitionsAsync(string channel, int count, CancellationToken cancellationToken)
         => Client.CreatePartitionsAsync(Stream, channel, count, cancellationToken).AsTask().WithStoreErrors();
 
-    public Task EmptyAsync(string channel, CancellationToken cancellationToken) => PurgeAsync(channel, cancellationToken).WithStoreErrors();
+    public Task EmptyAsync(string channel, CancellationToken cancellationToken) => new ChannelPurge(Client, Stream, channel).RunAsync(cancellationToken).WithStoreErrors();
 
     public Task DeleteAsync(string channel, CancellationToken cancellationToken) => Client.DeleteTopicAsync(Stream, channel, cancellationToken).AsTask().WithStoreErrors();
 
@@ -75,19 +75,4 @@ internal sealed partial class IggyStore
         {
             MayBeBehind = Client.IsCluster,
         };
-
-    private async Task PurgeAsync(string channel, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await Client.PurgeTopicAsync(Stream, channel, cancellationToken).ConfigureAwait(false);
-        }
-        catch (IggyException exception) when (exception.Status == IggyStatus.FeatureUnavailable)
-        {
-            // Servers of version 0.10 cannot purge a topic.
-            var topic = await Client.GetTopicAsync(Stream, channel, cancellationToken).ConfigureAwait(false) ?? throw IggyException.Refused(IggyCommand.PurgeTopic, IggyStatus.TopicNotFound);
-            await Client.DeleteTopicAsync(Stream, channel, cancellationToken).ConfigureAwait(false);
-            await Client.CreateTopicAsync(Stream, channel, topic.Partitions.Count, topic.Topic.Settings, cancellationToken).ConfigureAwait(false);
-        }
-    }
 }
