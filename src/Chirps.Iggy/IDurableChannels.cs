@@ -123,6 +123,16 @@ public interface IDurableChannels
     /// <exception cref="ChannelException">The server or the channel is not available, or the server refused the request.</exception>
     Task<bool> RemoveReaderAsync(string channel, string reader, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
+    /// <summary>Gives up the messages around an offset that an Iggy server does not return. All readers then report a gap there, and continue.</summary>
+    /// <param name="channel">The channel, which can be one of Chirps itself.</param>
+    /// <param name="partition">The partition.</param>
+    /// <param name="offset">An offset that cannot be read, as event 3255 or 3276 names it.</param>
+    /// <param name="isPreview">Only finds the messages, and changes nothing.</param>
+    /// <param name="cancellationToken">Stops waiting. The messages may still be given up.</param>
+    /// <exception cref="ChannelException">The server failed, the partition does not exist, or the offset has no damaged message.</exception>
+    Task<DamagedMessages> SkipDamagedAsync(string channel, int partition, ulong offset, bool isPreview = false, CancellationToken cancellationToken = default)
+        => throw new NotSupportedException();
+
     /// <summary>Counts the waiting dead letters. Channels without any are left out.</summary>
     /// <exception cref="ChannelException">No server is available, or it refused the request.</exception>
     Task<IReadOnlyList<DeadLetterCount>> CountDeadLettersAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();

@@ -25,15 +25,20 @@ internal static class ChannelsCommand
         var resend = new Option<bool>("--resend") { Description = "Resend each dead letter, once, to the consumer that failed to process it" };
         var limit = StreamOptions.Count("resent messages");
         var reader = new Option<string?>("--remove-reader") { Description = "Delete the progress of a group or reader that no longer runs", HelpName = "name" };
+        var skip = new Option<string?>("--skip-damaged")
+        {
+            Description = "Give up the messages that an Iggy server cannot read at this place, after a confirmation",
+            HelpName = "partition:offset",
+        };
         var accept = new Option<bool>("--accept-server") { Description = "Accept an Iggy server that was replaced by another version and has no messages of this mesh" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation" };
         var command = new Command("channels", "Show the durable channels, the server and the outbox")
         {
-            name, retain, partitions, force, resend, limit, reader, empty, delete, accept, yes, CopyCommand.Make(),
+            name, retain, partitions, force, resend, limit, reader, skip, empty, delete, accept, yes, CopyCommand.Make(),
         };
         return access.Serve(command, async (call, cancellationToken) =>
         {
-            Option[] byPrecedence = [accept, partitions, retain, resend, reader, delete, empty];
+            Option[] byPrecedence = [accept, partitions, retain, resend, reader, skip, delete, empty];
             var actions = Array.FindAll(byPrecedence, call.IsGiven);
             foreach (var ignored in actions.Skip(1))
             {
@@ -71,6 +76,12 @@ internal static class ChannelsCommand
             if (call.Get(reader) is { } retired)
             {
                 await RemoveReaderAsync(call, wanted ?? throw new CommandException(ExitCode.Usage, "specify the channel"), retired, cancellationToken);
+                return ExitCode.Ok;
+            }
+
+            if (call.Get(skip) is { } place)
+            {
+                await SkipDamagedAsync(call, wanted ?? throw new CommandException(ExitCode.Usage, "specify the channel"), place, call.Get(yes), cancellationToken);
                 return ExitCode.Ok;
             }
 
@@ -123,6 +134,30 @@ internal static class ChannelsCommand
         {
             call.WriteLine($"Removed the reader {DisplayFormat.Line(reader)} from {DisplayFormat.Line(channel)}.");
         }
+    }
+
+    private static async Task SkipDamagedAsync(NodeCall call, string channel, string place, bool isConfirmed, CancellationToken cancellationToken)
+    {
+        if (place.Split(':') is not [var first, var second]
+            || !int.TryParse(first, NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
+            || !ulong.TryParse(second, NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
+        {
+            throw new CommandException(ExitCode.Usage, "--skip-damaged takes the partition and the offset that the warning names, such as 2:1500");
+        }
+
+        var path = $"/api/channels/skip-damaged?name={Uri.EscapeDataString(channel)}&partition={partition}&offset={offset}";
+        if (!isConfirmed)
+        {
+            var preview = await call.Node.GetAsync<DamagedMessages>(path, cancellationToken);
+            await call.ConfirmAsync($"This gives up {Describe(preview)}", cancellationToken);
+        }
+
+        var skipped = await call.Node.PostAsync<DamagedMessages>(path, null, cancellationToken);
+        call.WriteResult(skipped, $"Gave up {Describe(skipped)}");
+
+        string Describe(DamagedMessages damaged)
+            => $"{DisplayFormat.Count((long)(damaged.Last - damaged.First) + 1, "message")} of {DisplayFormat.Line(channel)}: "
+                + $"offsets {damaged.First} to {damaged.Last} in partition {partition}. {damaged.Loss}";
     }
 
     private static async Task ShowAsync(NodeCall call, string? channel, CancellationToken cancellationToken)

@@ -37,6 +37,10 @@ internal static class ChannelEndpoints
     {
         routes.MapPost("/channels/partitions", (string name, int count, IDurableChannels channels, CancellationToken cancellationToken, bool force = false)
             => channels.SetPartitionsAsync(name, count, force, cancellationToken));
+        routes.MapGet("/channels/skip-damaged", (string name, int partition, ulong offset, IDurableChannels channels, CancellationToken cancellationToken)
+            => channels.SkipDamagedAsync(name, partition, offset, isPreview: true, cancellationToken));
+        routes.MapPost("/channels/skip-damaged", (string name, int partition, ulong offset, IDurableChannels channels, CancellationToken cancellationToken)
+            => channels.SkipDamagedAsync(name, partition, offset, isPreview: false, cancellationToken));
         routes.MapGet("/subscriptions", (string channel, IDurableChannels channels, CancellationToken cancellationToken, string stream = "", int limit = 100)
             => channels.SubscriptionsAsync(channel, stream, limit, cancellationToken));
         routes.MapPost("/subscriptions/retire", async (string channel, string @class, IDurableChannels channels, CancellationToken cancellationToken)

@@ -41,10 +41,24 @@ internal static class ConfirmedPolls
             }
 
             polled.Dispose();
+
+            // Iggy 0.9 answers like this for a damaged message.
+            var withheld = polled.Count == 0 && !client.IsEmbedded && record is { Messages: > 0 } ? WantedOf(strategy, count, record) : null;
+            if (withheld is { } offset && repeats == 0)
+            {
+                await new GivenUpRanges(client, stream, channel, partition).ThrowIfGivenUpAsync(offset, cancellationToken).ConfigureAwait(false);
+            }
+
             if (repeats == Repeats)
             {
                 record ??= await RecordAsync().ConfigureAwait(false);
-                throw client.Doubt(stream, channel, partition, strategy.Kind == PollingKind.Offset ? strategy.Value : FirstOf(record), record?.CurrentOffset ?? 0);
+                if (strategy.Kind == PollingKind.Timestamp && record is { Messages: > 0 })
+                {
+                    return await new TimeSearch(client, stream, channel, record).PollAsync(strategy.Value, count, cancellationToken).ConfigureAwait(false);
+                }
+
+                var first = strategy.Kind == PollingKind.Offset ? strategy.Value : FirstOf(record);
+                throw client.Doubt(stream, channel, partition, first, record?.CurrentOffset ?? 0, withheld);
             }
 
             if (strategy.Kind == PollingKind.Offset && polled.Count == 0 && record is { Messages: > 0 } && strategy.Value < FirstOf(record))
@@ -124,14 +138,29 @@ internal static class ConfirmedPolls
         return skipped;
     }
 
-    /// <summary>Returns the error after which a reader keeps its position, and tries again later.</summary>
-    public static IggyException Doubt(this IggyClient client, string stream, string channel, uint partition, ulong first, ulong last)
+    /// <summary>Returns the error after which a reader keeps its position, and tries again later. It names the remedy for an offset that may be damaged.</summary>
+    public static IggyException Doubt(this IggyClient client, string stream, string channel, uint partition, ulong first, ulong last, ulong? withheld = null)
     {
         var server = client.LastPrimaryOf(stream, channel, partition) is { } primary ? $"{primary.Host}:{primary.Port}" : client.Address;
         var messages = first <= last ? $"messages from offset {first} to {last}" : $"messages up to offset {last}";
-        return IggyException.NotConnected($"The server at {server} counts {messages} in partition {partition} of channel {channel}, but does not return them. Its reads fail, or it may be behind.");
+        var remedy = withheld is null ? "" : $" If its log reports damage, give those messages up with: chirps channels {Quoted(channel)} --skip-damaged {partition}:{withheld}";
+        return IggyException.NotConnected(
+            $"The server at {server} counts {messages} in partition {partition} of channel {channel}, but does not return them. Its reads fail, or it may be behind.{remedy}");
     }
 
+    /// <summary>Returns a name as a word of a shell.</summary>
+    private static string Quoted(string name)
+        => name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_' or '/') ? name : $"'{name.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+
+    /// <summary>Returns the first counted offset that a poll asks for; <see langword="null"/> if there is none, or the record cannot tell.</summary>
+    private static ulong? WantedOf(PollingStrategy strategy, int count, PartitionInfo record) => strategy.Kind switch
+    {
+        PollingKind.Offset when strategy.Value <= record.CurrentOffset => Math.Max(strategy.Value, FirstOf(record)),
+        PollingKind.First => FirstOf(record),
+        PollingKind.Last => Math.Max(FirstOf(record), ChannelStart.EndOf(record) - Math.Min(ChannelStart.EndOf(record), (ulong)count)),
+        _ => null,
+    };
+
     /// <summary>Returns the oldest offset that a record counts.</summary>
-    private static ulong FirstOf(PartitionInfo? record) => record is null ? 0 : ChannelStart.EndOf(record) - Math.Min(ChannelStart.EndOf(record), record.Messages);
+    public static ulong FirstOf(PartitionInfo? record) => record is null ? 0 : ChannelStart.EndOf(record) - Math.Min(ChannelStart.EndOf(record), record.Messages);
 }

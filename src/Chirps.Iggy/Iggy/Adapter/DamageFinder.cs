@@ -19,7 +19,30 @@ internal sealed class DamageFinder(string channel, uint partition)
     public static bool IsCorrupt(IggyException exception)
         => exception.Status is IggyStatus.InvalidMessageChecksum or IggyStatus.InvalidBatchChecksum or IggyStatus.InvalidMessagesSize or IggyStatus.TooSmallMessage or IggyStatus.InvalidOffset;
 
-    /// <summary>Searches with steps that first double and then halve, so that few requests are needed for any size. Readable messages between damaged ones can be skipped.</summary>
+    /// <summary>
+    /// Returns how far the next readable message is from an unreadable one. The steps first double and then halve, so that few requests are needed for any size.
+    /// Readable messages between damaged ones can be passed.
+    /// </summary>
+    /// <param name="isReadable">Tries the message at a distance.</param>
+    public static async Task<ulong> DistanceAsync(Func<ulong, Task<bool>> isReadable)
+    {
+        // Invariant: bad cannot be read, good can.
+        var (bad, good) = (0ul, 1ul);
+        while (!await isReadable(good).ConfigureAwait(false))
+        {
+            (bad, good) = (good, (2 * good) + 1);
+        }
+
+        while (good - bad > 1)
+        {
+            var middle = bad + ((good - bad) / 2);
+            (bad, good) = await isReadable(middle).ConfigureAwait(false) ? (bad, middle) : (middle, good);
+        }
+
+        return good;
+    }
+
+    /// <summary>Searches with <see cref="DistanceAsync"/>, and makes sure that the error has lasted.</summary>
     /// <param name="client">The client of the server.</param>
     /// <param name="stream">The Iggy stream.</param>
     /// <param name="damaged">An offset that cannot be read.</param>
@@ -30,23 +53,15 @@ internal sealed class DamageFinder(string channel, uint partition)
     /// <exception cref="IggyException"><paramref name="why"/>, if not even the end can be read, or the error has not lasted.</exception>
     public async Task<ulong> BehindAsync(IggyClient client, string stream, ulong damaged, ulong end, IggyException why, CancellationToken cancellationToken)
     {
-        // Invariant: bad cannot be read, good can.
-        var (bad, stride) = (damaged, 1ul);
-        while (!await IsReadableAsync(client, stream, bad + stride, cancellationToken).ConfigureAwait(false))
+        var good = damaged + await DistanceAsync(async distance =>
         {
-            (bad, stride) = bad + stride < end ? (bad + stride, stride * 2) : throw why;
-        }
-
-        var good = bad + stride;
-        while (good - bad > 1)
-        {
-            var middle = bad + ((good - bad) / 2);
-            (bad, good) = await IsReadableAsync(client, stream, middle, cancellationToken).ConfigureAwait(false) ? (bad, middle) : (middle, good);
-        }
+            var isReadable = await IsReadableAsync(client, stream, damaged + distance, cancellationToken).ConfigureAwait(false);
+            return isReadable || damaged + distance < end ? isReadable : throw why;
+        }).ConfigureAwait(false);
 
         // If the fault has ended during the search, these messages are not damaged.
         var hasPassed = await IsReadableAsync(client, stream, damaged, cancellationToken).ConfigureAwait(false)
-            || await IsReadableAsync(client, stream, bad, cancellationToken).ConfigureAwait(false);
+            || await IsReadableAsync(client, stream, good - 1, cancellationToken).ConfigureAwait(false);
         return hasPassed ? throw why : good;
     }
 

@@ -57,7 +57,12 @@ internal sealed partial class IggyStore
     public Task AddPartitionsAsync(string channel, int count, CancellationToken cancellationToken)
         => Client.CreatePartitionsAsync(Stream, channel, count, cancellationToken).AsTask().WithStoreErrors();
 
-    public Task EmptyAsync(string channel, CancellationToken cancellationToken) => new ChannelPurge(Client, Stream, channel).RunAsync(cancellationToken).WithStoreErrors();
+    public async Task EmptyAsync(string channel, CancellationToken cancellationToken)
+    {
+        // The offsets that were given up get other messages.
+        await this.RemoveReadersAsync(channel, GivenUpRanges.Prefix, cancellationToken).ConfigureAwait(false);
+        await new ChannelPurge(Client, Stream, channel).RunAsync(cancellationToken).WithStoreErrors().ConfigureAwait(false);
+    }
 
     public Task DeleteAsync(string channel, CancellationToken cancellationToken) => Client.DeleteTopicAsync(Stream, channel, cancellationToken).AsTask().WithStoreErrors();
 

@@ -90,6 +90,11 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
 
                 await Task.Delay(_lostPause, cancellationToken).ConfigureAwait(false);
             }
+            catch (IggyException exception) when (GivenUpRanges.EndOf(exception) is { } next)
+            {
+                await FetchEndAsync(cancellationToken).ConfigureAwait(false);
+                return new PartitionAnswer(null, IsChecked ? next : from);
+            }
             catch (IggyException exception) when (DamageFinder.IsDamage(exception) && count > 1)
             {
                 // Read the messages before the damaged one first.

@@ -1,0 +1,152 @@
+using System.Collections.Concurrent;
+using System.Text.RegularExpressions;
+using Chirps.Channels.Steering;
+using Chirps.Channels.Stores;
+using Chirps.Iggy.Adapter;
+using Chirps.Iggy.Backend;
+using Chirps.Iggy.Client;
+using Chirps.Iggy.Durable;
+using Chirps.Silo.Commands;
+using Chirps.Tests.Iggy.Client;
+using Chirps.Tests.Node;
+using Chirps.Tests.Silo;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Chirps.Tests.Iggy.Backend;
+
+/// <summary>Iggy 0.9 answers a poll of a damaged batch with no message and no error.</summary>
+[Trait("Group", "processes")]
+public sealed partial class DamagedMessageTests : IAsyncLifetime
+{
+    private const string OneServer = "--release 0.9-edge --servers 1";
+
+    private readonly ImitatedMesh _mesh = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _mesh.DisposeAsync().AsTask();
+
+    [IndependentServerTheory]
+    [InlineData(OneServer, 0, 0)]
+    [InlineData(OneServer, 7, 9)]
+    [InlineData("--release 0.9", 3, 6)]
+    public async Task A_replay_passes_damage_only_after_it_was_given_up(string servers, ulong first, ulong last)
+    {
+        await StartAsync(servers, $"{first} {last}");
+
+        var preview = await _mesh.Channels.SkipDamagedAsync("orders", 0, last, isPreview: true);
+        var stuck = await Assert.ThrowsAsync<ChannelException>(_mesh.ReplayAsync);
+        var skipped = await _mesh.Channels.SkipDamagedAsync("orders", 0, first);
+        var items = await _mesh.ReplayAsync();
+
+        Assert.Contains($"chirps channels orders --skip-damaged 0:{first}", stuck.Message, StringComparison.Ordinal);
+        Assert.Equal((first, last, preview), (skipped.First, skipped.Last, skipped));
+        var gap = Assert.Single(items, static item => item.Gap is not null).Gap!;
+        Assert.Equal((first, last + 1, 10 - (last + 1 - first)), (gap.Wanted, gap.First, (ulong)items.Length - 1));
+    }
+
+    [IndependentServerFact]
+    public async Task Nothing_is_given_up_that_can_be_read_or_while_all_reads_fail()
+    {
+        await StartAsync(OneServer, "3 4");
+
+        var readable = await Assert.ThrowsAsync<ChannelException>(() => _mesh.Channels.SkipDamagedAsync("orders", 0, 2));
+        var absent = await Assert.ThrowsAsync<ChannelException>(() => _mesh.Channels.SkipDamagedAsync("orders", 0, 10));
+        var noPartition = await Assert.ThrowsAsync<ChannelException>(() => _mesh.Channels.SkipDamagedAsync("orders", 1, 3));
+        await _mesh.Cluster.RunAsync("blank orders 1000000");
+        var failing = await Assert.ThrowsAsync<ChannelException>(() => _mesh.Channels.SkipDamagedAsync("orders", 0, 3));
+
+        Assert.Equal(
+            [ChannelFault.Conflict, ChannelFault.Conflict, ChannelFault.UnknownPartition, ChannelFault.Unavailable],
+            [readable.Fault, absent.Fault, noPartition.Fault, failing.Fault]);
+        Assert.Empty(await _mesh.Store.ListReadersAsync("orders", default));
+    }
+
+    [IndependentServerFact]
+    public async Task Messages_that_were_given_up_are_read_if_the_server_returns_them_again()
+    {
+        await StartAsync(OneServer, "3 4");
+        await _mesh.Channels.SkipDamagedAsync("orders", 0, 3);
+
+        await _mesh.Cluster.RunAsync("damage orders");
+
+        Assert.Equal(10, (await _mesh.ReplayAsync()).Count(static item => item.Gap is null));
+    }
+
+    [IndependentServerFact]
+    public async Task Later_messages_at_the_same_offsets_are_not_given_up()
+    {
+        await StartAsync(OneServer, "3 4");
+        await _mesh.Channels.SkipDamagedAsync("orders", 0, 3);
+
+        await _mesh.Channels.EmptyAsync("orders");
+        await _mesh.PublishAsync(10);
+        await _mesh.Cluster.RunAsync("damage orders 3 4");
+
+        await Assert.ThrowsAsync<ChannelException>(_mesh.ReplayAsync);
+    }
+
+    [IndependentServerFact]
+    public async Task A_search_by_time_names_the_damaged_offset_and_then_finds_the_next_message()
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.PublishAsync(10);
+        var time = Seek.Time((await _mesh.Store.FindOneAsync("orders", 0, Seek.Offset(4), default))!.Value.StoredAt);
+        await _mesh.Cluster.RunAsync("damage orders 4 4");
+
+        var stuck = await Assert.ThrowsAsync<StoreException>(() => _mesh.Store.FindOneAsync("orders", 0, time, default));
+        await _mesh.Channels.SkipDamagedAsync("orders", 0, 4);
+
+        Assert.EndsWith("--skip-damaged 0:4", stuck.Message, StringComparison.Ordinal);
+        Assert.Equal(5ul, (await _mesh.Store.FindOneAsync("orders", 0, time, default))?.Offset);
+    }
+
+    [IndependentServerTheory]
+    [InlineData("orders", "No reader gets them", new[] { 2 })]
+    [InlineData(DurableChannels.Steering, "pause", new[] { 1, 2 })]
+    [Expects(LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp, LogEvent.PartitionGap)]
+    public async Task The_command_in_the_warning_says_what_it_gives_up_and_lets_a_group_continue(string channel, string loss, int[] expected)
+    {
+        await using var cluster = await ImitatedCluster.StartAsync(OneServer.Split(' '));
+        await using var silo = new RunningSilo();
+        await silo.StartAsync($"--Chirps:Backends:Iggy:Url={cluster.Url}", "--Chirps:Backends:Iggy:Partitions=1");
+        var (mesh, channels) = (silo.Services.GetRequiredService<IMesh>(), silo.Services.GetRequiredService<IDurableChannels>());
+        await mesh.PublishAsync("orders", 1);
+        await mesh.PublishAsync("orders", 2);
+        await MeshFixture.Eventually("the outbox is empty", () => channels.Status.Outbox.Messages == 0);
+        await using (var client = new IggyClient(cluster.Options))
+        {
+            var paused = new SteeringRecord("others", "audit") { Revision = 1, Paused = true };
+            await SteeringLog.AppendAsync(new IggyStore(client, ImitatedMesh.Stream), paused, default);
+        }
+
+        await cluster.RunAsync($"damage {channel} 0 0");
+        var handled = new ConcurrentQueue<int>();
+        await using var group = mesh.Consume<int>("orders", "billing", (order, _, _) =>
+        {
+            handled.Enqueue(order);
+            return default;
+        });
+        await MeshFixture.Eventually("the problem names a command", () => Command().IsMatch(channels.Status.Problem ?? ""));
+        var command = Command().Match(channels.Status.Problem!).Groups[1].Value.Split(' ');
+        Assert.Empty(handled);
+
+        var skipped = await silo.RunAsync([.. command, "--yes"]);
+
+        Assert.Equal(ExitCode.Ok, skipped.Code);
+        Assert.Contains($"1 message of {channel}", skipped.Output, StringComparison.Ordinal);
+        Assert.Contains(loss, skipped.Output, StringComparison.Ordinal);
+        await MeshFixture.Eventually("the group has the rest", () => handled.Contains(2));
+        Assert.Equal(expected, handled.Order());
+    }
+
+    [GeneratedRegex(@"chirps (channels \S+ --skip-damaged \d+:\d+)")]
+    private static partial Regex Command();
+
+    private async Task StartAsync(string servers, string damaged)
+    {
+        await _mesh.StartAsync(servers);
+        await _mesh.PublishAsync(10);
+        await _mesh.Cluster.RunAsync($"damage orders {damaged}");
+    }
+}
