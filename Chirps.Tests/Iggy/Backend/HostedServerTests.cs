@@ -9,6 +9,7 @@ using Chirps.Quic;
 using Chirps.Tests.Credentials;
 using Chirps.Tests.Node;
 using DemoTools;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Chirps.Tests.Iggy.Backend;
@@ -116,12 +117,15 @@ public sealed class HostedServerTests : IAsyncLifetime
 
     [Fact]
     [Trait("Group", "waits")]
-    public async Task A_client_without_a_certificate_is_refused()
+    public async Task A_client_without_a_certificate_is_refused_and_logged_once()
     {
+        _mesh.Warnings.Level = LogLevel.Information;
         await using var client = new IggyClient(Settings() with { Tls = () => new() { TargetHost = "a", RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null } });
 
         await Assert.ThrowsAsync<IggyException>(() => client.WithTimeout(TimeSpan.FromSeconds(2)).ConnectAsync().AsTask());
         Assert.Equal(0, client.Logins);
+        await MeshFixture.Eventually("the host logs it", () => _mesh.Warnings.Count(LogEvent.StoreClientRefused) > 0);
+        Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("chirps iggy serve", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -8,6 +8,9 @@ internal sealed class WarningLog : ILoggerFactory, ILogger
 {
     private readonly ConcurrentQueue<(int Event, string Text)> _entries = new();
 
+    /// <summary>The lowest level that is kept.</summary>
+    public LogLevel Level { get; set; } = LogLevel.Warning;
+
     public IReadOnlyList<string> Texts => [.. _entries.Select(entry => entry.Text)];
 
     /// <summary>Returns how often an event was logged.</summary>
@@ -21,7 +24,7 @@ internal sealed class WarningLog : ILoggerFactory, ILogger
         where TState : notnull
         => null;
 
-    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= Level;
 
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {

@@ -26,4 +26,8 @@ public sealed partial class EmbeddedIggyServer
 
     [LoggerMessage(3127, LogLevel.Warning, "Denied {Node} access to topic {Topic}: only {Owner} may change its inbox and read position")]
     private static partial void LogTrespassed(ILogger logger, string node, string topic, string owner);
+
+    [LoggerMessage(3133, LogLevel.Information, "The TLS handshake of the client {Client} has failed: {Reason}. This store accepts only nodes of its mesh. "
+        + "Other programs need a separate server: chirps iggy serve, or Iggy")]
+    private static partial void LogStranger(ILogger logger, IPEndPoint client, string reason);
 }

@@ -22,6 +22,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
 
     private static readonly TimeSpan _closeInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _acceptPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _strangerInterval = TimeSpan.FromMinutes(1);
 
     private readonly EmbeddedIggyOptions _options;
     private readonly TimeProvider _time;
@@ -39,6 +40,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
     private readonly ConcurrentDictionary<string, long> _cutOff = new(StringComparer.Ordinal);
     private readonly Task[] _loops;
     private uint _lastClient;
+    private long? _strangerLoggedAt;
     private bool _isStopped;
 
     private EmbeddedIggyServer(EmbeddedIggyOptions options, Storage storage, IServerPort port, TimeProvider time, ILogger log)
@@ -269,7 +271,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
             _server.Clients[id] = session;
             if (secured is not null)
             {
-                await HandshakeAsync(secured, session.Aborted).ConfigureAwait(false);
+                await HandshakeAsync(secured, remote, session.Aborted).ConfigureAwait(false);
                 session.Node = _options.Ownership?.NodeOf(secured.RemoteCertificate);
                 if (session.Node is { } node && _cutOff.TryGetValue(node, out var since) && begun <= since)
                 {
@@ -297,11 +299,35 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
         }
     }
 
-    private async Task HandshakeAsync(SslStream stream, CancellationToken aborted)
+    private async Task HandshakeAsync(SslStream stream, IPEndPoint client, CancellationToken aborted)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, aborted);
         timeout.CancelAfter(_options.LoginTimeout);
-        await stream.AuthenticateAsServerAsync(_options.Tls!(), timeout.Token).ConfigureAwait(false);
+        try
+        {
+            await stream.AuthenticateAsServerAsync(_options.Tls!(), timeout.Token).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is AuthenticationException or IOException && _options.Ownership is not null)
+        {
+            ReportStranger(client, exception);
+            throw;
+        }
+    }
+
+    /// <summary>Logs a client that the store of a mesh has refused. Clients repeat their attempts, so the rate is limited.</summary>
+    private void ReportStranger(IPEndPoint client, Exception failure)
+    {
+        lock (_gate)
+        {
+            if (_strangerLoggedAt is { } last && _time.GetElapsedTime(last) < _strangerInterval)
+            {
+                return;
+            }
+
+            _strangerLoggedAt = _time.GetTimestamp();
+        }
+
+        LogStranger(_log, client, failure.GetBaseException().Message.TrimEnd('.'));
     }
 
     /// <summary>Repeats work at an interval.</summary>

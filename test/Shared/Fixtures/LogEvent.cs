@@ -85,6 +85,7 @@ internal static class LogEvent
     public const int StoreRequestFailed = 3130;
     public const int StoreFileLost = 3131;
     public const int ReadMessagesLost = 3132;
+    public const int StoreClientRefused = 3133;
     public const int NoDurableServer = 3201;
     public const int ServerStreamMissing = 3204;
     public const int ChannelAcceptsNothing = 3206;
@@ -138,6 +139,7 @@ internal static class LogEvent
     public const int GroupMembersOutside = 3308;
     public const int SchemaComesFirst = 3310;
     public const int RetentionDiffers = 3311;
+    public const int InvalidHeader = 3320;
     public const int StreamSubscriberTooSlow = 4010;
     public const int StreamMessageGivenUp = 4011;
     public const int StreamsNotDrained = 4012;
