@@ -37,9 +37,9 @@ public sealed class StoredHeadersTests
     }
 
     [Theory]
-    [InlineData("a b", 1)]
-    [InlineData("a", HeaderBlock.CountMax + 1)]
-    public void A_message_whose_headers_another_program_has_made_invalid_is_read_without_them(string name, int count)
+    [InlineData("a b", 1, 1)]
+    [InlineData("a", HeaderBlock.CountMax, HeaderBlock.CountMax)]
+    public void Only_the_headers_that_break_a_rule_are_left_out(string name, int count, int kept)
     {
         var added = new UserHeadersBuilder();
         for (var number = 0; number < count; number++)
@@ -47,9 +47,10 @@ public sealed class StoredHeadersTests
             added.Add($"chirps.header.{name}{number}", "1");
         }
 
-        Assert.True(DurableCodec.TryRead([.. Store(), .. added.ToArray()], out var read, out _));
+        Assert.True(DurableCodec.TryRead([.. Store(KeyValuePair.Create("tenant", "t")), .. added.ToArray()], out var read, out _));
 
-        Assert.Equal(_plain, read);
+        var headers = HeaderBlock.Decode(read.Headers);
+        Assert.Equal((_plain, kept, "tenant"), (read with { Headers = null }, headers.Length, headers[0].Key));
     }
 
     private static byte[] Store(params KeyValuePair<string, string>[] headers) => DurableCodec.ToIggy(_plain with { Headers = HeaderBlock.Encode(headers) }, default).UserHeaders.ToArray();

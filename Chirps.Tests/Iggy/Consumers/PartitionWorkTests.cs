@@ -2,6 +2,8 @@ using Chirps.Channels.Groups;
 using Chirps.Channels.Groups.Core;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backend;
+using Chirps.Iggy.Client;
+using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Tests.Iggy.Consumers;
 
@@ -147,6 +149,62 @@ public sealed class PartitionWorkTests
         work.IsLeaving = isLeaving;
 
         Assert.Equal(crashes, Assert.Single(work.Progress(0)!.Keys).Crashes);
+    }
+
+    [Fact]
+    public void The_next_owner_repeats_no_finished_message_of_another_program()
+    {
+        var saved = WorkProgress.Parse(ProgressAfterForeignFailure())!;
+
+        Assert.Equal([0ul, 2], ContinueForeign(saved));
+    }
+
+    /// <summary>It gives all such messages the empty key, and would take the failed one for processed.</summary>
+    [Fact]
+    public void Version_0_6_ignores_progress_with_unfinished_messages_of_another_program()
+    {
+        var entries = ProgressAfterForeignFailure().Split(' ').Skip(2);
+
+        Assert.Contains(entries, static entry => entry.Split(':').Length < 5);
+    }
+
+    [Fact]
+    public void Messages_of_another_program_that_version_0_6_has_left_unfinished_are_handled()
+    {
+        var saved = new WorkProgress(1, 0, [new KeyProgress(PartitionWork.KeyOf(null), 0, Attempts: 1)]);
+
+        Assert.Equal([0ul, 1, 2], ContinueForeign(WorkProgress.Parse(saved.ToString())!));
+    }
+
+    private static string ProgressAfterForeignFailure()
+    {
+        var work = new PartitionWork(static () => { });
+        work.Begin(0, 0);
+        work.Add(0, 0, Foreign("a", "b", "a"), 3);
+        work.Retry(work.TryStart(0, isOutage: false)!, 100);
+        Run(work, now: 0);
+        return work.Progress(0)!.ToString();
+    }
+
+    private static List<ulong> ContinueForeign(WorkProgress saved)
+    {
+        var work = new PartitionWork(static () => { });
+        work.Begin(0, 0, saved);
+        work.Add(0, 0, Foreign("a", "b", "a"), 3);
+        return Run(work, now: 0);
+    }
+
+    /// <summary>Returns messages whose only header is their key.</summary>
+    private static List<ConsumedMessage> Foreign(params string[] keys)
+    {
+        using var builder = new PolledMessagesBuilder(0, (ulong)keys.Length);
+        foreach (var (offset, key) in keys.Index())
+        {
+            builder.Add(new MessageView { Offset = (ulong)offset, Payload = "1"u8, UserHeaders = new UserHeadersBuilder().Add("chirps.key", key).ToArray() });
+        }
+
+        using var polled = builder.Build();
+        return ConsumedMessage.AllOf(0, polled);
     }
 
     private static PartitionWork Begun(params (ulong Offset, string Key)[] messages)

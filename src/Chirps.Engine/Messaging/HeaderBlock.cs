@@ -82,7 +82,7 @@ public static class HeaderBlock
                 return false;
             }
 
-            if (name.Length is 0 or > NameBytesMax || name.ContainsAnyExcept(_nameBytes) || !Utf8.IsValid(value) || Contains(earlier, name))
+            if (!IsName(name) || !Utf8.IsValid(value) || Contains(earlier, name))
             {
                 return false;
             }
@@ -113,6 +113,9 @@ public static class HeaderBlock
         block = block[end..];
         return true;
     }
+
+    /// <summary>Returns whether a header may have a name.</summary>
+    public static bool IsName(ReadOnlySpan<byte> name) => name.Length is > 0 and <= NameBytesMax && !name.ContainsAnyExcept(_nameBytes);
 
     private static bool Contains(ReadOnlySpan<byte> block, ReadOnlySpan<byte> name)
     {

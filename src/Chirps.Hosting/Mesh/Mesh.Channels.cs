@@ -121,7 +121,7 @@ internal sealed partial class Mesh
         }
 
         MeshMessage Raw(ConsumedMessage message)
-            => new(message.Header?.Sender.ToNodeId() ?? default, channel, MessageProfile.Durable, message.Header?.MessageId ?? default, message.Payload)
+            => new(SenderOf(message.Header), channel, MessageProfile.Durable, message.Header?.MessageId ?? default, message.Payload)
             {
                 To = _node.Membership.Self.Id.ToNodeId(),
                 Headers = (message.Header?.Headers).ToHeaders(),
@@ -240,8 +240,10 @@ internal sealed partial class Mesh
         }
     }
 
+    private static NodeId SenderOf(DurableHeader? header) => header?.Sender is { IsDefault: false } sender ? sender.ToNodeId() : default;
+
     private static MeshMessage<T> ToMessage<T>(string channel, DurableHeader? header, T value, int partition, ulong offset, DateTimeOffset storedAt)
-        => new(header?.Sender.ToNodeId() ?? default, header?.Topic ?? channel, MessageProfile.Durable, header?.MessageId ?? default, value, IsBroadcast: false)
+        => new(SenderOf(header), header?.Topic is { Length: > 0 } topic ? topic : channel, MessageProfile.Durable, header?.MessageId ?? default, value, IsBroadcast: false)
         {
             Key = header?.ChosenKey,
             Partition = partition,

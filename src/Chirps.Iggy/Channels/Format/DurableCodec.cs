@@ -104,50 +104,48 @@ public static class DurableCodec
     /// <param name="fault">The reason if the headers are not valid.</param>
     public static bool TryRead(ReadOnlySpan<byte> userHeaders, out DurableHeader header, out DurableFault fault)
     {
-        header = default;
+        var read = ReadEach(userHeaders, out fault, out _);
+        header = fault == DurableFault.None ? read : default;
+        return fault == DurableFault.None;
+    }
+
+    /// <summary>Reads each valid header. One that is missing or invalid has its default value, and the topic is then empty.</summary>
+    /// <param name="userHeaders">The user headers of the Iggy message.</param>
+    /// <param name="fault">Why Chirps cannot have written them.</param>
+    /// <param name="invalid">One of a few texts that names the first invalid header; <see langword="null"/> if there is none.</param>
+    internal static DurableHeader ReadEach(ReadOnlySpan<byte> userHeaders, out DurableFault fault, out string? invalid)
+    {
         var known = new KnownHeaders(userHeaders);
-        if (!known.AreValid)
+        invalid = known.AreValid ? null : "at the end of the list";
+        var hasId = Check(known.Id, IdKey, known.Id.Value.Length == IdBytes, ref invalid);
+        Check(known.Sender, SenderKey, MemberId.TryParse(known.Sender.Value, out var from), ref invalid);
+        Check(known.Topic, TopicKey, TryReadText(known.Topic, out var topic), ref invalid);
+        var hasTime = Check(known.Timestamp, TimestampKey, known.Timestamp.ValueKind == HeaderKind.Unsigned64, ref invalid);
+        Check(known.Target, TargetKey, MemberId.TryParse(known.Target.Value, out var target), ref invalid);
+        Check(known.OrderingKey, OrderingKeyKey, TryReadText(known.OrderingKey, out var key), ref invalid);
+        var isMissing = known.Id.Value.IsEmpty || known.Sender.Value.IsEmpty || known.Topic.Value.IsEmpty || known.Timestamp.Value.IsEmpty;
+        fault = invalid switch
         {
-            fault = DurableFault.Malformed;
-            return false;
-        }
+            _ when isMissing && known.AreValid => DurableFault.Foreign,
+            null => DurableFault.None,
+            _ => DurableFault.Malformed,
+        };
 
-        if (known.Id.Value.IsEmpty || known.Sender.Value.IsEmpty || known.Topic.Value.IsEmpty || known.Timestamp.Value.IsEmpty)
-        {
-            fault = DurableFault.Foreign;
-            return false;
-        }
-
-        var target = default(MemberId);
-        fault = DurableFault.Malformed;
-        if (known.Id.Value.Length != IdBytes
-            || !MemberId.TryParse(known.Sender.Value, out var from)
-            || !TryReadText(known.Topic, out var name)
-            || known.Timestamp.ValueKind != HeaderKind.Unsigned64
-            || (!known.Target.Value.IsEmpty && !MemberId.TryParse(known.Target.Value, out target)))
-        {
-            return false;
-        }
-
-        if (!TryReadText(known.OrderingKey, out var key) && !known.OrderingKey.Value.IsEmpty)
-        {
-            return false;
-        }
-
+        // A message of Chirps is valid without the remaining ones.
         var trace = TryReadText(known.Trace, out var text) ? MeshTracing.FromText(text) : default;
-        fault = DurableFault.None;
-        header = new DurableHeader(new Guid(known.Id.Value, bigEndian: true), from, name, new HybridTimestamp(known.Timestamp.Unsigned64), target, key, trace)
+        Check(known.Trace, TraceKey, trace.IsPresent, ref invalid);
+        Check(known.Group, GroupKey, TryReadText(known.Group, out var only), ref invalid);
+        var id = hasId ? new Guid(known.Id.Value, bigEndian: true) : Guid.Empty;
+        var header = new DurableHeader(id, from, topic ?? "", new HybridTimestamp(hasTime ? known.Timestamp.Unsigned64 : 0), target, key, trace)
         {
             // A resent message that fails again keeps this header in its dead letter, which is for every reader of the dead letters.
-            Group = TryReadText(known.Group, out var only) && !UserHeaders.TryFind(userHeaders, "chirps.dead.reason"u8, out _) ? only : null,
-            Headers = StoredHeaders.Read(userHeaders),
+            Group = only is not null && !UserHeaders.TryFind(userHeaders, "chirps.dead.reason"u8, out _) ? only : null,
+            Headers = StoredHeaders.Read(userHeaders, ref invalid),
+            IsForeign = fault != DurableFault.None,
         };
-        if (known.OriginalId is { Value.Length: IdBytes } original && original.Value.ContainsAnyExcept((byte)0))
-        {
-            header = header with { MessageId = new Guid(original.Value, bigEndian: true), ResentId = header.MessageId, Original = OriginalOf(userHeaders) };
-        }
-
-        return true;
+        return hasId && known.OriginalId is { Value.Length: IdBytes } original && original.Value.ContainsAnyExcept((byte)0)
+            ? header with { MessageId = new Guid(original.Value, bigEndian: true), ResentId = id, Original = OriginalOf(userHeaders) }
+            : header;
     }
 
     /// <summary>Converts the id of an Iggy message to a message id.</summary>
@@ -173,6 +171,17 @@ public static class DurableCodec
             && !UserHeaders.TryFind(headers, "chirps.copied"u8, out _)
             ? new MessagePlace(partition.Signed32, offset.Unsigned64)
             : null;
+
+    /// <summary>Returns whether a header is valid. If it is present and is not, records its key unless another one was recorded.</summary>
+    private static bool Check(in UserHeader header, string key, bool isValid, ref string? invalid)
+    {
+        if (!isValid && !header.Value.IsEmpty)
+        {
+            invalid ??= key;
+        }
+
+        return isValid;
+    }
 
     /// <summary>Reads UTF-8 text. Chirps only writes valid UTF-8, so another program wrote anything else.</summary>
     private static bool TryReadText(in UserHeader header, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out string? text)

@@ -31,6 +31,9 @@ public readonly record struct DurableHeader(
     /// <summary>In a resent dead letter, where the message was that failed; <see langword="null"/> if that is unknown.</summary>
     internal MessagePlace? Original { get; init; }
 
+    /// <summary>Whether another program has stored the message, so that any value may be missing; see <see cref="DurableCodec.ReadEach"/>.</summary>
+    internal bool IsForeign { get; init; }
+
     /// <summary>The id by which the server detects duplicates.</summary>
     internal Guid StoredId => ResentId ?? MessageId;
 

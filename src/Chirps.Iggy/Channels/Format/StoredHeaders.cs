@@ -42,8 +42,10 @@ internal static class StoredHeaders
         }
     }
 
-    /// <summary>Returns the headers as a <see cref="HeaderBlock"/>; <see langword="null"/> if there are none, or another program has written some that break its rules.</summary>
-    public static byte[]? Read(ReadOnlySpan<byte> stored)
+    /// <summary>Returns the headers as a <see cref="HeaderBlock"/>; <see langword="null"/> if there are none.</summary>
+    /// <param name="stored">The user headers.</param>
+    /// <param name="invalid">Unless it has a value, gets one if another program has written headers that break the rules of a block. Those are left out.</param>
+    public static byte[]? Read(ReadOnlySpan<byte> stored, ref string? invalid)
     {
         if (stored.IndexOf(Utf8Prefix) < 0)
         {
@@ -59,14 +61,23 @@ internal static class StoredHeaders
                 continue;
             }
 
-            var name = Encoding.UTF8.GetString(header.Key[Utf8Prefix.Length..]);
-            var value = header.ValueKind == HeaderKind.Text ? ReadText(stored, Prefix + name, header.Value, HeaderBlock.TextBytesMax) : "";
-            bytesLeft -= value.Length;
-            if (headers.Count == HeaderBlock.CountMax || bytesLeft < 0)
+            var utf8Name = header.Key[Utf8Prefix.Length..];
+            var name = Encoding.UTF8.GetString(utf8Name);
+            var value = header switch
             {
-                return null;
+                _ when headers.Count == HeaderBlock.CountMax || !HeaderBlock.IsName(utf8Name) => null,
+                { ValueKind: HeaderKind.Text } => ReadText(stored, Prefix + name, header.Value, bytesLeft),
+                { ValueKind: HeaderKind.Raw, Value: [0] } => "",
+                _ => null,
+            };
+            var bytes = utf8Name.Length + Encoding.UTF8.GetByteCount(value ?? "");
+            if (value is null || bytes > bytesLeft || Contains(headers, name))
+            {
+                invalid ??= Prefix + "NAME";
+                continue;
             }
 
+            bytesLeft -= bytes;
             headers.Add(new(name, value));
         }
 
@@ -86,6 +97,8 @@ internal static class StoredHeaders
 
         return value;
     }
+
+    private static bool Contains(List<KeyValuePair<string, string>> headers, string name) => headers.Exists(one => one.Key == name);
 
     private static string KeyOf(string key, int part) => part == 1 ? key : string.Create(CultureInfo.InvariantCulture, $"{key}{PartSeparator}{part}");
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Chirps.Channels.Backend;
 using Chirps.Channels.DeadLetters;
 using Chirps.Channels.Retries;
@@ -8,9 +9,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Chirps.Channels.Groups;
 
-/// <summary>Logs the retries of a group, and stores its dead letters. Thread-safe.</summary>
+/// <summary>Logs the retries and invalid headers of a group, and stores its dead letters. Thread-safe.</summary>
 internal sealed partial class FailureReports(ChannelBackend backend, string channel, string group, ILogger log)
 {
+    private readonly ConcurrentDictionary<string, bool> _invalidHeaders = new();
+
     public static Exception CauseOf(Exception failure) => failure is UnreadableMessageException ? failure.InnerException! : failure;
 
     public static string ReasonOf(Exception failure) => failure switch
@@ -23,6 +26,15 @@ internal sealed partial class FailureReports(ChannelBackend backend, string chan
     public void Retry(ConsumedMessage message, int attempts, TimeSpan pause, Exception failure)
         => LogRetry(log, channel, group, message.Partition, message.Offset, message.Header?.OrderingKey, attempts, pause, failure);
 
+    /// <summary>Logs an invalid header of a message, unless that header was logged before.</summary>
+    public void CheckHeaders(ConsumedMessage message)
+    {
+        if (message.InvalidHeader is { } header && _invalidHeaders.TryAdd(header, true))
+        {
+            LogInvalidHeader(log, group, channel, header, message.Partition, message.Offset);
+        }
+    }
+
     /// <summary>Stores a message as a dead letter.</summary>
     /// <returns><see langword="false"/> if that was abandoned first, or the node has stopped.</returns>
     public async Task<bool> GiveUpAsync(ConsumedMessage message, int attempts, Exception failure, Func<bool> isAbandoned, SteeringRecord? origin = null)
@@ -33,7 +45,7 @@ internal sealed partial class FailureReports(ChannelBackend backend, string chan
             Consumer = backend.Self.ToString(),
             Attempts = attempts,
         }.With(cause);
-        var header = message.Header ?? new DurableHeader(DurableCodec.MessageIdOf(message.Id == 0 ? 1 : message.Id), backend.Self, channel, default);
+        var header = CompleteHeaderOf(message);
         header = origin?.ForDeadLetter(header) ?? header;
         var outcome = DeadLetterWriter.WhyNone(channel) ?? (await backend.DeadLetterAsync(header, message.Payload, dead, log, isAbandoned).ConfigureAwait(false))?.ToString();
         if (outcome is not null)
@@ -43,6 +55,23 @@ internal sealed partial class FailureReports(ChannelBackend backend, string chan
 
         return outcome is not null;
     }
+
+    /// <summary>Adds what a dead letter needs, and another program may have left out.</summary>
+    private DurableHeader CompleteHeaderOf(ConsumedMessage message)
+    {
+        var header = message.Header ?? default;
+        var storedId = DurableCodec.MessageIdOf(message.Id == 0 ? 1 : message.Id);
+        return header with
+        {
+            MessageId = header.MessageId == Guid.Empty ? storedId : header.MessageId,
+            Sender = header.Sender.IsDefault ? backend.Self : header.Sender,
+            Topic = string.IsNullOrEmpty(header.Topic) ? channel : header.Topic,
+        };
+    }
+
+    [LoggerMessage(3320, LogLevel.Warning, "Group {Group} of channel {Channel} ignores the invalid header {Header} of the message at partition {Partition}, "
+        + "offset {Offset}. Further messages with this fault are not logged")]
+    private static partial void LogInvalidHeader(ILogger logger, string group, string channel, string header, int partition, ulong offset);
 
     [LoggerMessage(3270, LogLevel.Warning, "A consumer of channel {Channel}, group {Group}, failed with the message at partition {Partition}, "
         + "offset {Offset}, key {Key}, attempt {Attempt}; it will be retried in {Pause}")]

@@ -107,6 +107,7 @@ internal sealed partial class GroupConsumer
             return default;
         }
 
+        _failures.CheckHeaders(message);
         using var span = MeshTracing.StartHandling(_node.Self.ToString(), _settings.Channel, header?.Trace ?? default);
         span.Activity?.SetTag("chirps.source", header?.Sender.ToString()).SetTag("messaging.message.id", header?.MessageId.ToString())
             .SetTag("messaging.consumer.group.name", _settings.Group).SetTag("chirps.attempt", attempt.Number);

@@ -28,7 +28,8 @@ internal sealed partial class GroupConsumer
     private RunningMessage Describe(Attempt attempt)
     {
         var message = attempt.Message;
-        return new RunningMessage(message.Offset, message.Header?.ChosenKey, message.Header?.MessageId, TimeSpan.FromMilliseconds(_services.Now - attempt.StartedAt));
+        var id = message.Header?.MessageId == Guid.Empty ? null : message.Header?.MessageId;
+        return new RunningMessage(message.Offset, message.Header?.ChosenKey, id, TimeSpan.FromMilliseconds(_services.Now - attempt.StartedAt));
     }
 
     private void OnTimer()

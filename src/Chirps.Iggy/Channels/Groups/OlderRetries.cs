@@ -38,8 +38,10 @@ internal sealed class OlderRetries(IChannelStore store, string channel, string g
                 return null;
             }
 
+            // That version has not read the keys of another program.
+            var key = PartitionWork.KeyOf(message.IsForeign ? null : message.Header);
             keys.Add(new KeyProgress(
-                PartitionWork.KeyOf(message.Header), offset, (int)Math.Min(attempts, int.MaxValue), FailingFor: attempts == 0 ? null : (long)Math.Min(milliseconds, long.MaxValue / 2)));
+                key, offset, (int)Math.Min(attempts, int.MaxValue), FailingFor: attempts == 0 ? null : (long)Math.Min(milliseconds, long.MaxValue / 2)));
         }
 
         var last = await FindAsync(next - 1, cancellationToken).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Chirps.Channels.Groups.Core;
 
 namespace Chirps.Channels.Groups;
 
@@ -8,8 +9,19 @@ namespace Chirps.Channels.Groups;
 /// <param name="Keys">The keys with unprocessed messages.</param>
 internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<KeyProgress> Keys)
 {
+    private const string ForeignMark = "foreign";
+
     /// <summary>All earlier messages are processed.</summary>
     public ulong Done => Keys.Select(static key => key.From).Append(Next).Min();
+
+    /// <summary>
+    /// Whether the keys may include those of another program's messages. Version 0.6 gives all such messages the empty key, and would take them for processed.
+    /// So the text then has a mark that 0.6 cannot parse, and it continues at the stored offset.
+    /// </summary>
+    public bool HasForeignKeys { get; init; }
+
+    /// <summary>The reverse case: the empty key stands for messages that may have any key, so only <see cref="Done"/> can be used.</summary>
+    public bool HidesForeignKeys => !HasForeignKeys && Keys.Any(static key => key.Key == PartitionWork.KeyOf(null));
 
     /// <summary>Parses the result of <see cref="ToString"/>.</summary>
     /// <returns><see langword="null"/> if the text is not valid.</returns>
@@ -21,7 +33,7 @@ internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<Ke
         }
 
         var keys = new List<KeyProgress>(entries.Length);
-        foreach (var entry in entries)
+        foreach (var entry in entries.Where(static entry => entry != ForeignMark))
         {
             if (entry.Split(':') is not [var hash, var offset, var attempts, var crashes, var failing, .. var rest]
                 || !ulong.TryParse(hash, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var key) || !TryRead(offset, out var from) || from >= next)
@@ -35,11 +47,15 @@ internal sealed record WorkProgress(ulong Next, ulong StoredAt, IReadOnlyList<Ke
             });
         }
 
-        return new WorkProgress(next, storedAt, keys);
+        return new WorkProgress(next, storedAt, keys) { HasForeignKeys = entries.Contains(ForeignMark) };
     }
 
     /// <inheritdoc/>
-    public override string ToString() => string.Join(' ', Keys.Select(Format).Prepend(string.Create(CultureInfo.InvariantCulture, $"{Next} {StoredAt}")));
+    public override string ToString()
+    {
+        var text = string.Join(' ', Keys.Select(Format).Prepend(string.Create(CultureInfo.InvariantCulture, $"{Next} {StoredAt}")));
+        return HasForeignKeys ? $"{text} {ForeignMark}" : text;
+    }
 
     /// <summary>Returns the pause between two saves of a progress with some keys. It grows with them, which limits the growth of the log.</summary>
     public static long SaveInterval(int keys) => 200L * (keys / 32);

@@ -91,6 +91,11 @@ internal sealed partial class PartitionWork
             _keys[hash] = key = new KeyQueue(hash);
         }
 
+        if (isNew && message.IsForeign)
+        {
+            _foreignEnd = message.Offset + 1;
+        }
+
         if (isNew)
         {
             key!.End = message.Offset + 1;

@@ -36,6 +36,9 @@ internal sealed partial class PartitionWork(Action wantsRead)
     private ulong _recordBefore;
     private int _recorded;
 
+    /// <summary>No message of another program was read from this offset on.</summary>
+    private ulong _foreignEnd;
+
     /// <summary>The first offset that was never read.</summary>
     public ulong Next { get; private set; }
 
@@ -57,8 +60,12 @@ internal sealed partial class PartitionWork(Action wantsRead)
     /// <summary>Whether the member stops. If its process is then killed, as after a grace period, the running messages are not to blame.</summary>
     public bool IsLeaving { get; set; }
 
-    /// <summary>Returns the hash of the key of a message.</summary>
-    public static ulong KeyOf(DurableHeader? header) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(header?.OrderingKey ?? header?.Topic ?? ""));
+    /// <summary>Returns the hash of the key of a message. Those of another program share one key if they have none, because their sender relies on the order of the partition.</summary>
+    public static ulong KeyOf(DurableHeader? header)
+    {
+        var topic = header is { IsForeign: false } own ? own.Topic : null;
+        return XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(header?.OrderingKey ?? topic ?? ""));
+    }
 
     /// <summary>Starts, or starts again after the partition has changed.</summary>
     /// <param name="now">The time.</param>
@@ -80,11 +87,13 @@ internal sealed partial class PartitionWork(Action wantsRead)
         _retries.Clear();
         _delayed.Clear();
         (Next, FailingKeys, _started, _cached, _recordBefore) = (done, 0, default, default, recordBefore);
-        if (progress is null || progress.Next <= done)
+        _foreignEnd = 0;
+        if (progress is null || progress.Next <= done || progress.HidesForeignKeys)
         {
             return;
         }
 
+        _foreignEnd = progress.HasForeignKeys ? progress.Next : 0;
         (Next, _started) = (progress.Next, (progress.Next, progress.StoredAt));
         foreach (var saved in progress.Keys.DistinctBy(static key => key.Key))
         {
@@ -230,7 +239,15 @@ internal sealed partial class PartitionWork(Action wantsRead)
 
     /// <summary>Returns the progress; <see langword="null"/> if no message was started.</summary>
     public WorkProgress? Progress(long now)
-        => _started.Next == 0 ? null : new WorkProgress(_started.Next, _started.StoredAt, [.. _keys.Values.Where(key => key.First < _started.Next).Select(key => ProgressOf(key, now))]);
+    {
+        if (_started.Next == 0)
+        {
+            return null;
+        }
+
+        var keys = _keys.Values.Where(key => key.First < _started.Next).Select(key => ProgressOf(key, now)).ToArray();
+        return new WorkProgress(_started.Next, _started.StoredAt, keys) { HasForeignKeys = Array.Exists(keys, key => key.From < _foreignEnd) };
+    }
 
     private KeyProgress ProgressOf(KeyQueue key, long now)
     {
