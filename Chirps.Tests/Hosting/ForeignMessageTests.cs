@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Chirps.Iggy.Durable;
 using Chirps.Iggy.Protocol;
@@ -89,28 +87,6 @@ public sealed class ForeignMessageTests : IAsyncLifetime
         await MeshFixture.Eventually("the outbox is empty", () => _channels.Status.Outbox.Messages == 0);
         var letter = Assert.Single(await _channels.ListDeadLettersAsync("jobs.dead").ToArrayAsync());
         Assert.Equal(("k", "t"), (letter.Key, Assert.Single(letter.Headers).Value));
-    }
-
-    [Fact]
-    public async Task A_client_without_TLS_at_the_port_of_the_mesh_is_logged_once()
-    {
-        _log.Level = LogLevel.Information;
-
-        await BeRefusedAsync();
-        await BeRefusedAsync();
-
-        Assert.Single(_log.Texts, static text => text.Contains("only for nodes", StringComparison.Ordinal));
-
-        async Task BeRefusedAsync()
-        {
-            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
-            await socket.ConnectAsync(IPEndPoint.Parse(_mesh.Self.Address), timeout.Token);
-            await socket.SendAsync(new byte[256], timeout.Token);
-
-            // The close arrives as the end of the stream or as a reset.
-            await Record.ExceptionAsync(async () => await socket.ReceiveAsync(new byte[1], timeout.Token));
-        }
     }
 
     private async Task SendAsync(int number, params (string Key, string Value)[] headers)

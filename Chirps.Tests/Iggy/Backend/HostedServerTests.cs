@@ -115,12 +115,20 @@ public sealed class HostedServerTests : IAsyncLifetime
     public async Task A_node_of_another_cluster_with_the_same_authority_is_refused()
         => await Refused(_store.Issue("other", "c"));
 
-    [Fact]
+    [Theory]
+    [InlineData(true, IggyDialect.Classic)]
+    [InlineData(false, IggyDialect.Classic)]
+    [InlineData(false, IggyDialect.Vsr)]
     [Trait("Group", "waits")]
-    public async Task A_client_without_a_certificate_is_refused_and_logged_once()
+    public async Task A_client_without_a_certificate_is_refused_and_logged_once(bool useTls, IggyDialect dialect)
     {
         _mesh.Warnings.Level = LogLevel.Information;
-        await using var client = new IggyClient(Settings() with { Tls = () => new() { TargetHost = "a", RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null } });
+        await using var client = new IggyClient(Settings() with
+        {
+            UseTls = useTls,
+            Dialect = dialect,
+            Tls = useTls ? () => new() { TargetHost = "a", RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null } : null,
+        });
 
         await Assert.ThrowsAsync<IggyException>(() => client.WithTimeout(TimeSpan.FromSeconds(2)).ConnectAsync().AsTask());
         Assert.Equal(0, client.Logins);

@@ -158,7 +158,6 @@ internal sealed partial class TcpConnection
 
         if (IsOutgoing ? !_endpoint.Preamble.SequenceEqual(word) : !TcpPreamble.First.SequenceEqual(word) && !TcpPreamble.Second.SequenceEqual(word))
         {
-            _endpoint.LogStranger(this);
             EndBy(new IOException("the peer does not use the protocol of a mesh"));
         }
         else if (!IsOutgoing && _endpoint.TryHandOver(this, word))

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using Microsoft.Extensions.Logging;
 
@@ -7,21 +6,6 @@ namespace Chirps.Quic.Tcp;
 /// <content>Log messages; event ids 2570-2589.</content>
 internal sealed partial class TcpEndpoint
 {
-    private static readonly TimeSpan _strangerInterval = TimeSpan.FromMinutes(1);
-
-    private long? _strangerLoggedAt;
-
-    /// <summary>Logs an incoming connection of another protocol. Clients repeat their attempts, so the rate is limited. Call it on the endpoint's thread.</summary>
-    public void LogStranger(ManagedConnection connection)
-    {
-        var isRecent = _strangerLoggedAt is { } last && Stopwatch.GetElapsedTime(last) < _strangerInterval;
-        if (!connection.IsOutgoing && !isRecent)
-        {
-            _strangerLoggedAt = Stopwatch.GetTimestamp();
-            LogStranger(_logger, connection.RemoteEndPoint);
-        }
-    }
-
     public void LogConnected(ManagedConnection connection) => LogConnected(_logger, connection.Id, connection.IsOutgoing, connection.RemoteEndPoint, connection.Peer);
 
     public void LogHandlerFailed(ManagedConnection connection, Exception exception) => LogHandlerFailed(_logger, exception, connection.Id, connection.RemoteEndPoint);
@@ -65,7 +49,4 @@ internal sealed partial class TcpEndpoint
 
     [LoggerMessage(2578, LogLevel.Debug, "An incoming connection could not be accepted: {Reason}")]
     private static partial void LogAcceptFailed(ILogger logger, string reason);
-
-    [LoggerMessage(2579, LogLevel.Information, "Refused the client {Remote}, which uses another protocol. This port is only for nodes of the mesh, and not for clients of Iggy or HTTP")]
-    private static partial void LogStranger(ILogger logger, IPEndPoint remote);
 }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Threading.Channels;
 using Chirps.Iggy.Embedded;
 using Chirps.Node;
+using Chirps.Node.Credentials;
 
 namespace Chirps.Iggy.Hosting;
 
@@ -12,8 +13,8 @@ internal sealed class MeshPort : IServerPort
     /// <summary>Maximum number of connections waiting to be accepted, like the backlog of a listening socket.</summary>
     private const int Backlog = 512;
 
-    /// <summary>The first byte of a TLS connection.</summary>
-    private const byte Tls = 22;
+    /// <summary>The first bytes of all protocols except those of the mesh. Only TLS can succeed, but the server logs the clients that it refuses.</summary>
+    private static readonly byte[] _firstBytes = [.. Enumerable.Range(0, 256).Select(static first => (byte)first).Where(static first => first != InvitationProtocol.Preamble[0])];
 
     private readonly INodeContext _node;
     private readonly Channel<Socket> _waiting = Channel.CreateBounded<Socket>(new BoundedChannelOptions(Backlog) { SingleReader = true });
@@ -26,14 +27,14 @@ internal sealed class MeshPort : IServerPort
     public static MeshPort? TryOpen(INodeContext node)
     {
         var port = new MeshPort(node);
-        return node.TryShareTcpPort(Tls, port.Take) ? port : null;
+        return Array.TrueForAll(_firstBytes, first => node.TryShareTcpPort(first, port.Take)) ? port : null;
     }
 
     public ValueTask<Socket> AcceptAsync(CancellationToken cancellationToken) => _waiting.Reader.ReadAsync(cancellationToken);
 
     public void Dispose()
     {
-        _node.TryShareTcpPort(Tls, null);
+        Array.ForEach(_firstBytes, first => _node.TryShareTcpPort(first, null));
         _waiting.Writer.Complete();
         while (_waiting.Reader.TryRead(out var socket))
         {
