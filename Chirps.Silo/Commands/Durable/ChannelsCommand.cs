@@ -27,8 +27,8 @@ internal static class ChannelsCommand
         var reader = new Option<string?>("--remove-reader") { Description = "Delete the progress of a group or reader that no longer runs", HelpName = "name" };
         var skip = new Option<string?>("--skip-damaged")
         {
-            Description = "Give up the messages that an Iggy server cannot read at this place, after a confirmation",
-            HelpName = "partition:offset",
+            Description = "Give up the messages that an Iggy server cannot read at PARTITION:OFFSET, after a confirmation",
+            HelpName = "place",
         };
         var accept = new Option<bool>("--accept-server") { Description = "Accept an Iggy server that was replaced by another version and has no messages of this mesh" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Skip the confirmation" };

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
+using Chirps.Channels.Copying;
 using Chirps.Channels.Steering;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Adapter;
@@ -19,6 +20,9 @@ namespace Chirps.Tests.Iggy.Backend;
 public sealed partial class DamagedMessageTests : IAsyncLifetime
 {
     private const string OneServer = "--release 0.9-edge --servers 1";
+
+    /// <summary>The silo has the grain of other tests that subscribes to every channel, and has no observer for this one.</summary>
+    private const string GapOfListener = "Orleans.Streams.StreamConsumerExtension.103403";
 
     private readonly ImitatedMesh _mesh = new();
 
@@ -101,18 +105,30 @@ public sealed partial class DamagedMessageTests : IAsyncLifetime
         Assert.Equal(5ul, (await _mesh.Store.FindOneAsync("orders", 0, time, default))?.Offset);
     }
 
+    [IndependentServerFact]
+    public async Task A_copy_gets_past_the_only_message_of_a_partition_after_it_was_given_up()
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.PublishAsync(1);
+        await _mesh.Cluster.RunAsync("damage orders 0 0");
+
+        await _mesh.Channels.SkipDamagedAsync("orders", 0, 0);
+
+        Assert.Equal(1ul, await new SourcePartition(_mesh.Store, "orders", 0).SkipDamageAsync(0, default));
+    }
+
     [IndependentServerTheory]
-    [InlineData("orders", "No reader gets them", new[] { 2 })]
+    [InlineData("invoices", "No reader gets them", new[] { 2 })]
     [InlineData(DurableChannels.Steering, "pause", new[] { 1, 2 })]
-    [Expects(LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp, LogEvent.PartitionGap)]
+    [Expects(LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp, LogEvent.PartitionGap, GapOfListener)]
     public async Task The_command_in_the_warning_says_what_it_gives_up_and_lets_a_group_continue(string channel, string loss, int[] expected)
     {
         await using var cluster = await ImitatedCluster.StartAsync(OneServer.Split(' '));
         await using var silo = new RunningSilo();
         await silo.StartAsync($"--Chirps:Backends:Iggy:Url={cluster.Url}", "--Chirps:Backends:Iggy:Partitions=1");
         var (mesh, channels) = (silo.Services.GetRequiredService<IMesh>(), silo.Services.GetRequiredService<IDurableChannels>());
-        await mesh.PublishAsync("orders", 1);
-        await mesh.PublishAsync("orders", 2);
+        await mesh.PublishAsync("invoices", 1);
+        await mesh.PublishAsync("invoices", 2);
         await MeshFixture.Eventually("the outbox is empty", () => channels.Status.Outbox.Messages == 0);
         await using (var client = new IggyClient(cluster.Options))
         {
@@ -122,16 +138,20 @@ public sealed partial class DamagedMessageTests : IAsyncLifetime
 
         await cluster.RunAsync($"damage {channel} 0 0");
         var handled = new ConcurrentQueue<int>();
-        await using var group = mesh.Consume<int>("orders", "billing", (order, _, _) =>
+        await using var group = mesh.Consume<int>("invoices", "billing", (order, _, _) =>
         {
             handled.Enqueue(order);
             return default;
         });
-        await MeshFixture.Eventually("the problem names a command", () => Command().IsMatch(channels.Status.Problem ?? ""));
-        var command = Command().Match(channels.Status.Problem!).Groups[1].Value.Split(' ');
+        var named = Match.Empty;
+        await MeshFixture.Eventually("the problem names a command", () =>
+        {
+            named = Command().Match(channels.Status.Problem ?? "");
+            return named.Success;
+        });
         Assert.Empty(handled);
 
-        var skipped = await silo.RunAsync([.. command, "--yes"]);
+        var skipped = await silo.RunAsync([.. named.Groups[1].Value.Split(' '), "--yes"]);
 
         Assert.Equal(ExitCode.Ok, skipped.Code);
         Assert.Contains($"1 message of {channel}", skipped.Output, StringComparison.Ordinal);

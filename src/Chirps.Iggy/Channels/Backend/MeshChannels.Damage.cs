@@ -35,7 +35,8 @@ internal sealed partial class MeshChannels
 
     private static string LossOf(string channel) => channel switch
     {
-        DurableChannels.Steering => "Each was a pause, resume, move or start of a group, which returns to its state before that. Check the groups with chirps lag, and repeat your command.",
+        DurableChannels.Steering
+            => "Each was a pause, resume, move or start of a group, which returns to its state before that. Check the groups with chirps lag, and repeat your command.",
         DurableChannels.GroupLog => "All groups claim their partitions again, forget their attempts, and repeat the messages after their oldest unfinished one.",
         _ when DurableChannels.IsOfSubscriptions(channel) => "The stream subscriptions that they began are lost, and those that they ended return.",
         _ when DurableChannels.IsOfSettled(channel) => "The dead letters that they marked as resent or discarded can wait again.",

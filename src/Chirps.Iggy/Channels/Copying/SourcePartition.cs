@@ -65,7 +65,7 @@ internal sealed class SourcePartition(IChannelStore store, string channel, uint 
     /// <summary>Returns the first offset after damaged messages.</summary>
     public async Task<ulong> SkipDamageAsync(ulong damaged, CancellationToken cancellationToken)
     {
-        var history = new ReadHistory(channel, partition);
+        var history = new ReadHistory(channel, partition) { End = damaged + 1 };
         await store.CheckAsync(history, cancellationToken).ConfigureAwait(false);
         var answer = await store.ReadAsync(history, damaged, 1, awaited: null, cancellationToken).ConfigureAwait(false);
         answer.Messages?.Dispose();

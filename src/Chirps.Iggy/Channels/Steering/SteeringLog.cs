@@ -111,6 +111,7 @@ internal sealed class SteeringLog(ReadServices services)
     {
         using var cursor = new PartitionCursor(services, DurableChannels.Steering, 0);
         cursor.Begin();
+        cursor.Expect(end);
         while (_next < end)
         {
             var answer = await cursor.ReadAsync(store, _next, BatchRecords, cancellationToken).ConfigureAwait(false);

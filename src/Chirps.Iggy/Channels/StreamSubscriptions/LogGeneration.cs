@@ -44,6 +44,7 @@ internal sealed class LogGeneration(ReadServices services, ChannelSummary channe
             return false;
         }
 
+        _cursor.Expect(end.Value);
         while (Next < end)
         {
             var answer = await _cursor.ReadExistingAsync(store, Next, BatchMessages, cancellationToken).ConfigureAwait(false);

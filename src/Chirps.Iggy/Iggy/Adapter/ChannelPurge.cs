@@ -4,6 +4,7 @@ using Chirps.Iggy.Protocol;
 namespace Chirps.Iggy.Adapter;
 
 /// <summary>Empties a channel. Iggy 0.9 answers and resets its counts before the partitions have applied that, so only polls show when they have.</summary>
+/// <remarks>A failed read looks like an empty partition, so a poll without a message is made twice.</remarks>
 internal sealed class ChannelPurge(IggyClient client, string stream, string channel)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(10);
@@ -28,7 +29,6 @@ internal sealed class ChannelPurge(IggyClient client, string stream, string chan
         var deadline = TimeProvider.System.DeadlineIn(_timeout);
         foreach (var newest in former)
         {
-            // A failed read looks like an empty partition, so one answer is not enough.
             while (await ExistsAsync(newest, cancellationToken).ConfigureAwait(false) || await ExistsAsync(newest, cancellationToken).ConfigureAwait(false))
             {
                 if (TimeProvider.System.GetTimestamp() > deadline)
@@ -48,11 +48,17 @@ internal sealed class ChannelPurge(IggyClient client, string stream, string chan
         foreach (var partition in topic?.Partitions.Where(static partition => partition.Messages > 0) ?? [])
         {
             var newest = new Newest(partition.Id, partition.CurrentOffset, StoredAt: null);
-            using var polled = await PollAsync(newest, cancellationToken).ConfigureAwait(false);
-            found.Add(polled.TryGetFirst(out var message) ? newest with { StoredAt = message.BrokerMicroseconds } : newest);
+            var storedAt = await TimeOfAsync(newest, cancellationToken).ConfigureAwait(false) ?? await TimeOfAsync(newest, cancellationToken).ConfigureAwait(false);
+            found.Add(newest with { StoredAt = storedAt });
         }
 
         return [.. found];
+    }
+
+    private async Task<ulong?> TimeOfAsync(Newest newest, CancellationToken cancellationToken)
+    {
+        using var polled = await PollAsync(newest, cancellationToken).ConfigureAwait(false);
+        return polled.TryGetFirst(out var message) ? message.BrokerMicroseconds : null;
     }
 
     private async Task<bool> ExistsAsync(Newest newest, CancellationToken cancellationToken)

@@ -18,7 +18,8 @@ internal readonly struct GivenUpRanges(IggyClient client, string stream, string 
 
     public async Task AddAsync(OffsetRange range, CancellationToken cancellationToken)
     {
-        var name = string.Create(CultureInfo.InvariantCulture, $"{await OwnPrefixAsync(cancellationToken).ConfigureAwait(false)}{range.First}/{range.Last}");
+        var prefix = await OwnPrefixAsync(cancellationToken).ConfigureAwait(false);
+        var name = string.Create(CultureInfo.InvariantCulture, $"{prefix}{range.First}/{range.Last}");
         await ReaderRecords.AddAsync(client, stream, channel, new ReaderRecord(ReaderKind.Unlisted, name), cancellationToken).ConfigureAwait(false);
     }
 

@@ -1,6 +1,5 @@
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Channels;
-using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Records;
 

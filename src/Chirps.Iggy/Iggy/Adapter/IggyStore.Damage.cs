@@ -45,7 +45,7 @@ internal sealed partial class IggyStore : ISkippingStore
 
         if (!hasEnd)
         {
-            throw IggyException.NotConnected($"All reads of partition {counted.Id} of channel {channel} fail, or the server is behind. That is no damage.");
+            throw IggyException.NotConnected($"All reads of partition {counted.Id} of channel {channel} fail, or the server is behind. Nothing was given up.");
         }
 
         return false;

@@ -88,8 +88,14 @@ internal sealed partial class PartitionWork(Action wantsRead)
         _delayed.Clear();
         (Next, FailingKeys, _started, _cached, _recordBefore) = (done, 0, default, default, recordBefore);
         _foreignEnd = 0;
-        if (progress is null || progress.Next <= done || progress.HidesForeignKeys)
+        if (progress is null || progress.Next <= done)
         {
+            return;
+        }
+
+        if (progress.HidesForeignKeys)
+        {
+            Next = Math.Max(done, progress.Done);
             return;
         }
 
