@@ -247,6 +247,9 @@ public sealed class DoubtfulAnswerTests : IAsyncLifetime
     public async Task A_dead_letter_that_was_stored_twice_is_resent_once()
     {
         await _mesh.StartAsync(OneServer);
+        await _mesh.Backend.Link.PartitionsAsync("orders");
+        await _mesh.Store.RegisterAsync("orders", new ReaderRecord(ReaderKind.Group, "billing"), default);
+        await _mesh.Store.RegisterAsync("orders", new ReaderRecord(ReaderKind.Group, "shipping"), default);
         var dead = new DeadLetterHeaders("refused", "orders", 0, 7, "billing") { Consumer = "a" };
         var header = new DurableHeader(Guid.NewGuid(), MemberId.Parse("a"), "orders", default) { Dead = dead };
         await StoreAsync(header);
