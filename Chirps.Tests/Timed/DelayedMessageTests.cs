@@ -100,12 +100,28 @@ public abstract class DelayedMessageTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_repeated_call_with_a_chosen_id_returns_the_same_handle_so_one_cancellation_is_enough()
+    {
+        var (dueAt, options) = (DateTimeOffset.UtcNow.AddHours(1), Key with { MessageId = Guid.NewGuid() });
+        var first = await Mesh.PublishAtAsync(Channel, "canceled", dueAt, options);
+        var repeated = await Mesh.PublishAtAsync(Channel, "canceled", dueAt, options);
+        await Mesh.PublishAtAsync("others", "canceled", dueAt, options);
+
+        await Mesh.CancelDelayedAsync(repeated);
+        await Mesh.PublishAtAsync(Channel, "changed", dueAt, options);
+
+        Assert.Equal(2, await Mesh.MakeDelayedDueAsync());
+        Assert.Equal(["changed"], await StoredAsync());
+        Assert.Equal(first, repeated);
+    }
+
+    [Fact]
     public async Task Empty_and_large_messages_and_more_than_one_batch_arrive()
     {
         var dueAt = DateTimeOffset.UtcNow.AddHours(1);
         int[] sizes = [0, Backend.PayloadBytesMax, .. Enumerable.Repeat(3, 5000)];
 
-        await Task.WhenAll(sizes.Select(size => Mesh.PublishAtAsync(Channel, new byte[size], dueAt)));
+        await Task.WhenAll(sizes.Select(size => Mesh.PublishAtAsync(Channel, new byte[size], dueAt, new SendOptions(Deadline: MeshFixture.WaitTimeout))));
         await Mesh.MakeDelayedDueAsync();
 
         Assert.Equal(sizes.Order(), (await Mesh.ReplayAsync<byte[]>(Channel).ToListAsync()).Select(static message => message.Value.Length).Order());
@@ -146,6 +162,7 @@ public abstract class DelayedMessageTests : IAsyncLifetime
     [Fact]
     public async Task A_node_that_starts_forwards_overdue_days_in_order_without_canceled_messages_and_deletes_those_days()
     {
+        await Backend.Delayed.DisposeAsync();
         var now = DateTimeOffset.UtcNow;
         await StoreAsync("third", now.AddDays(-2));
         await StoreAsync("first", now.AddDays(-9));
@@ -167,7 +184,7 @@ public abstract class DelayedMessageTests : IAsyncLifetime
         var ahead = await Hosts.StartHostAsync("b", services => services.AddSingleton<TimeProvider>(clock));
         await MeshFixture.Eventually("it has reached the store", () => BackendOf(ahead).Link.IsConnected);
         await Backend.Delayed.DisposeAsync();
-        await StoreAsync("in an hour", DateTimeOffset.UtcNow.AddHours(1));
+        await StoreAsync("later", DateTimeOffset.UtcNow.AddMinutes(5));
         await StoreAsync("now", DateTimeOffset.UtcNow);
 
         clock.Shift = TimeSpan.FromHours(2);

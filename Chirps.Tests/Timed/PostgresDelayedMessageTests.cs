@@ -49,6 +49,21 @@ public sealed class PostgresDelayedMessageTests(SharedServer shared) : DelayedMe
     }
 
     [Fact]
+    public async Task A_transaction_that_is_repeated_after_its_commit_delays_one_message()
+    {
+        var (dueAt, options) = (DateTimeOffset.UtcNow.AddDays(3), Key with { MessageId = Guid.NewGuid() });
+        await using var connection = await _server.OpenAsync();
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            await using var transaction = await connection.BeginTransactionAsync();
+            await Mesh.PublishAtAsync(transaction, Channel, "once", dueAt, options);
+            await transaction.CommitAsync();
+        }
+
+        Assert.Single(await WaitingAsync());
+    }
+
+    [Fact]
     public async Task A_channel_that_refuses_its_message_delays_no_other_and_shows_as_overdue_until_it_accepts_it()
     {
         await Backend.Delayed.DisposeAsync();

@@ -36,6 +36,25 @@ public sealed class RecurringRuleTests
         Assert.Equal(_midnight.AddHours(6), Assert.IsType<ScheduleStep.Begin>(step).Progress.Next);
     }
 
+    [Theory]
+    [InlineData("0 3 * * *")]
+    [InlineData("0 23 * * *")]
+    public void One_message_makes_up_for_the_time_in_which_a_node_with_another_expression_has_published(string other)
+    {
+        var (oldStart, otherStart, now) = (_midnight.AddDays(-1), _midnight.AddMinutes(-30), _midnight.AddHours(10.5));
+        var stored = _hourly.ProgressSince(_midnight);
+        stored = (_hourly with { Schedule = other }).Decide(now, otherStart, stored) switch
+        {
+            ScheduleStep.Run run => RecurringRule.ToStored(run.Progress, run.DueAt),
+            ScheduleStep.Begin begin => RecurringRule.ToStored(begin.Progress, lastDueAt: null),
+            _ => stored,
+        };
+
+        var step = _hourly.Decide(now, oldStart, stored);
+
+        Assert.Equal(_midnight.AddHours(10), Assert.IsType<ScheduleStep.Run>(step).DueAt);
+    }
+
     /// <summary>Nodes of different versions must agree on it.</summary>
     [Fact]
     public void The_id_of_an_occurrence_depends_only_on_name_and_instant()

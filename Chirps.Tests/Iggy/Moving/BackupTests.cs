@@ -36,6 +36,7 @@ public sealed class BackupTests : IDisposable
             Assert.Contains("has used durable messages", (await silo.RunAsync("iggy", "backup", Archive)).ErrorLine, StringComparison.Ordinal);
             Assert.Empty(Directory.GetFiles(_directory));
             await silo.RunAsync("publish", "orders", "saved");
+            await silo.RunAsync("publish", "reminders", "waiting", "--delay", "1h");
             Assert.Equal(ExitCode.Ok, (await silo.RunAsync("iggy", "backup", Archive)).Code);
             await silo.RunAsync("publish", "orders", "too late");
             Assert.Contains("not another live member", (await silo.RunAsync("iggy", "move", "unknown")).ErrorLine, StringComparison.Ordinal);
@@ -49,6 +50,8 @@ public sealed class BackupTests : IDisposable
         var replayed = await RunningSilo.TypeAsync(CancellationToken.None, "replay", "orders", "--json", "--node", again.Address.ToString());
         Assert.Contains("saved", replayed.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("too late", replayed.Output, StringComparison.Ordinal);
+        var waiting = await RunningSilo.TypeAsync(CancellationToken.None, "delayed", "list", "--json", "--node", again.Address.ToString());
+        Assert.Contains("reminders", waiting.Output, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Negative, (await RestoreAsync()).Code);
         Assert.Equal(ExitCode.Usage, (await RestoreAsync("--replace")).Code);
     }

@@ -63,10 +63,12 @@ public sealed class CopyCommandTests : IAsyncLifetime
         Assert.Equal(headers, HeaderBlock.Decode(Assert.Single(await ReadAsync(_target.Client, "orders", 0)).Header.Headers));
     }
 
-    [Fact]
-    public async Task Another_run_removes_a_day_of_delayed_messages_that_the_source_has_finished()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task Another_run_removes_a_day_of_delayed_messages_that_the_source_has_finished(int finished)
     {
-        string[] days = ["chirps.delayed/2030-01-01", "chirps.delayed/2030-01-02"];
+        string[] days = ["chirps.delayed/2030-01-01", "chirps.delayed/2030-01-02", "chirps.delayed/2030-01-03"];
         foreach (var day in days)
         {
             await _source.CreateTopicAsync(Stream, day, 1, new TopicSettings { ExpiryMicroseconds = IggyLimits.Unlimited });
@@ -74,12 +76,12 @@ public sealed class CopyCommandTests : IAsyncLifetime
         }
 
         await AssertCopiedAsync(SourceUrl, _target.Url);
-        await _source.DeleteTopicAsync(Stream, days[0]);
+        await _source.DeleteTopicAsync(Stream, days[finished]);
         await AssertCopiedAsync(SourceUrl, _target.Url);
 
-        Assert.Null(await _target.Client.GetTopicAsync(Stream, days[0]));
-        Assert.Equal(2, (await ReadAsync(_target.Client, days[1], 0)).Count);
-        Assert.Equal(IggyLimits.Unlimited, (await _target.Client.GetTopicAsync(Stream, days[1]))!.Topic.Settings.ExpiryMicroseconds);
+        Assert.Null(await _target.Client.GetTopicAsync(Stream, days[finished]));
+        Assert.Equal(2, (await ReadAsync(_target.Client, days[1 - finished], 0)).Count);
+        Assert.Equal(IggyLimits.Unlimited, (await _target.Client.GetTopicAsync(Stream, days[2]))!.Topic.Settings.ExpiryMicroseconds);
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using System.Text;
+using Chirps.Channels.Backend;
 using Chirps.Engine.Membership;
 using Chirps.Iggy.Backup;
 using Chirps.Iggy.Durable;
@@ -46,6 +48,33 @@ public sealed class HostCommandTests : IAsyncLifetime
             Assert.False(IggyHost.HasStoreOf(from));
             Assert.Equal(Enumerable.Range(0, sent).Select(number => $"{number}"), await _mesh.ReadAsync(nodes[1], sent));
             Assert.Equal(0ul, (await _mesh.Link(nodes[1]).Client!.GetOffsetAsync(_billing, "chirps", "orders", partition))?.StoredOffset);
+        }
+    }
+
+    [Fact]
+    [Trait("Group", "waits")]
+    [Expects(LogEvent.ServerConnectionLost, LogEvent.ServerConnectFailed)]
+    public async Task A_move_keeps_waiting_messages_and_cancellations_and_forwarding_continues()
+    {
+        var nodes = await _mesh.StartAsync("a", "b");
+        var channels = (MeshChannels)_mesh.Channels(nodes[1]);
+        await _mesh.PublishAsync(nodes[1], 0);
+        await DelayAsync("2", TimeSpan.FromHours(1));
+        await channels.CancelWaitingAsync(await DelayAsync("canceled", TimeSpan.FromHours(1)), default);
+
+        await MoveAsync(nodes[0], "b");
+        await _mesh.AllUseAsync("b", nodes);
+        await DelayAsync("1", TimeSpan.Zero);
+
+        await MeshFixture.Eventually("one message waits", async () => (await channels.ListDelayedAsync(null, 10, default)).Count == 1);
+        Assert.Equal(1, await channels.ForwardDelayedAsync(within: null, default));
+        Assert.Equal(["0", "1", "2"], (await _mesh.ReadAsync(nodes[1], 3)).Order());
+
+        async Task<Guid> DelayAsync(string text, TimeSpan delay)
+        {
+            var record = channels.PrepareDelayed("orders", Encoding.UTF8.GetBytes(text), DateTimeOffset.UtcNow + delay, new PublishSettings("k"));
+            await channels.StoreConfirmedAsync(record, MeshFixture.WaitTimeout, default);
+            return record.Id;
         }
     }
 

@@ -25,9 +25,18 @@ internal sealed record RecurringRule(string Name, string Schedule, TimeZoneInfo 
     public ScheduleStep Decide(DateTimeOffset now, DateTimeOffset startedAt, RecurringProgress stored)
     {
         var cron = new CronSchedule(Schedule, Zone, startedAt);
-        DateTimeOffset[] horizons = [startedAt, cron.NextAfter(stored.DoneUntil)];
+        var progress = new ScheduleProgress(stored.Schedule, stored.DoneUntil, stored.Next);
+        var own = cron.ProgressAt(stored.DoneUntil);
+        if (own.Schedule != stored.Schedule)
+        {
+            // This expression has rested while another one was in use. It is stored at once, so that the other one rests now.
+            var step = cron.Decide(now, progress);
+            return step is ScheduleStep.Wait ? new ScheduleStep.Begin(own) : step;
+        }
+
+        DateTimeOffset[] horizons = [startedAt, own.Next];
         var horizon = horizons.Max();
-        return cron.Decide(horizon < now ? horizon : now, new ScheduleProgress(stored.Schedule, stored.DoneUntil, stored.Next));
+        return cron.Decide(horizon < now ? horizon : now, progress);
     }
 
     /// <summary>Returns the progress with which all occurrences after a time are open.</summary>

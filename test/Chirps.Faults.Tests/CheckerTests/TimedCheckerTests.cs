@@ -1,4 +1,5 @@
 using Chirps.Faults.Checkers;
+using Chirps.Faults.Histories;
 
 namespace Chirps.Faults.CheckerTests;
 
@@ -21,4 +22,13 @@ public sealed class TimedCheckerTests
 
     [Fact]
     public void A_skipped_occurrence_is_rejected() => Assert.Equal(["skipped"], new Story().Add(Story.A, 300, new Occurred(3)).Rules(_checker));
+
+    [Fact]
+    public void A_start_explains_skipped_occurrences_although_the_one_before_it_is_handled_much_later()
+    {
+        var story = new Story().Add(Story.A, 300, new Occurred(2, Late: 60)).Add(Story.A, 300, new Occurred(7));
+        story.History.Processes.Add(new ProcessRecord("n1.2", 250));
+
+        Assert.DoesNotContain("skipped", story.Rules(_checker));
+    }
 }

@@ -45,7 +45,7 @@ internal sealed class TimedChecker() : DeliveryChecker("timed", resumeSeconds: 3
         var firsts = history.Of<Occurred>().OrderBy(static one => one.Number).ThenBy(static one => one.At).DistinctBy(static one => one.Number).ToArray();
         return from pair in firsts.Zip(firsts.Skip(1))
                where pair.Second.Number > pair.First.Number + 1
-               let since = pair.First.At - ResumeSeconds
+               let since = pair.First.At - pair.First.Late - ResumeSeconds
                where !history.Processes.Exists(process => process.Started >= since && process.Started <= pair.Second.At)
                where !history.FaultsDuring(since, pair.Second.At).Any(static fault => fault.Kind is FaultKind.DiskLost or FaultKind.DiskDamaged)
                select new Finding("skipped", pair.Second.At, $"the recurring message has skipped {pair.Second.Number - pair.First.Number - 1} occurrences");

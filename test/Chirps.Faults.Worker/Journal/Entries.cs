@@ -113,8 +113,8 @@ public sealed record Sent(Flow Flow, long Number, string To, double Began, Outco
 /// <summary>A handler has returned. <paramref name="Sender"/> is a process.</summary>
 public sealed record Handled(Flow Flow, string Sender, long Number, string Key, double Began) : Entry;
 
-/// <summary>The handler of the recurring message has run. Successive occurrences have successive numbers.</summary>
-public sealed record Occurred(long Number) : Entry
+/// <summary>The handler of the recurring message has run. Successive occurrences have successive numbers. <paramref name="Late"/> is the seconds since it was due.</summary>
+public sealed record Occurred(long Number, double Late = 0) : Entry
 {
     public const int PeriodSeconds = 2;
 }

@@ -45,7 +45,7 @@ public sealed class TimedWorkload(Worker worker, IMesh mesh) : Workload(worker, 
     private ValueTask TickAsync(RecurringMessage tick, MeshMessage<RecurringMessage> message, CancellationToken cancellationToken)
     {
         RecordIfEarly(tick.DueAt, message.StoredAt);
-        Worker.Record(new Occurred(tick.DueAt.ToUnixTimeSeconds() / Occurred.PeriodSeconds));
+        Worker.Record(new Occurred(tick.DueAt.ToUnixTimeSeconds() / Occurred.PeriodSeconds, (DateTimeOffset.UtcNow - tick.DueAt).TotalSeconds));
         return ValueTask.CompletedTask;
     }
 

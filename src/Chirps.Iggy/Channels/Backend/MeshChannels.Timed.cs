@@ -16,7 +16,13 @@ internal sealed partial class MeshChannels
     {
         var delayed = (find() ?? throw NoRoute()).Delayed;
         var id = delayed.NewId(dueAt);
-        var messageId = settings.MessageId is { } chosen && chosen != Guid.Empty ? chosen : id;
+        var messageId = id;
+        if (settings.MessageId is { } chosen && chosen != Guid.Empty)
+        {
+            messageId = chosen;
+            id = DelayedId.Derive(id, channel, chosen, payload.Span);
+        }
+
         var key = settings.Key ?? (settings.Topic is null ? DurableChannels.SingleKey(messageId) : null);
         return delayed.Delay(id, Prepare(channel, payload, settings with { MessageId = messageId, Key = key }));
     }

@@ -25,7 +25,9 @@ internal static class DelayedCopy
     {
         var copied = TimedChannels.DaysAmong(await target.ListAsync(cancellationToken).ConfigureAwait(false));
         var remaining = copied.Length == 0 ? [] : TimedChannels.DaysAmong(await source.ListAsync(cancellationToken).ConfigureAwait(false));
-        foreach (var channel in copied.Where(day => remaining is [var first, ..] && day < first).Select(TimedChannels.Of))
+
+        // A store that has finished a day has begun a later one.
+        foreach (var channel in copied.Except(remaining).Where(day => remaining is [.., var last] && day < last).Select(TimedChannels.Of))
         {
             // A day that nodes have written to in the target stays.
             if (await new TargetPartition(target, channel, 0).FindLastAsync(cancellationToken).ConfigureAwait(false) is { SourceOffset: not null })
