@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Chirps.Node.Credentials;
 
 namespace Chirps.Silo.Configuration;
 
@@ -8,8 +9,8 @@ internal static partial class UrlSecrets
     /// <summary>What is shown instead of a secret.</summary>
     public const string Stars = "***";
 
-    /// <summary>Hides the password and the query of a text with <c>user:password@</c>. The same for all after <c>password=</c>. Returns any other text unchanged.</summary>
-    public static string Hide(string text) => PasswordSetting().Replace(HideUserInfo(text), Stars);
+    /// <summary>Hides the password and the query of a text with <c>user:password@</c>. The same for all after <c>password=</c>, and for an exported authority.</summary>
+    public static string Hide(string text) => PasswordSetting().Replace(HideUserInfo(AuthoritySecret.Hide(text)), Stars);
 
     /// <summary>Hides the value of a secret option. Only the user and the servers of a URL remain.</summary>
     public static string HideSecret(string value)

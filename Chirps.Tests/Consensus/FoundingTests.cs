@@ -19,7 +19,7 @@ public sealed class FoundingTests : IAsyncLifetime
         _mesh.LoseDisks("a");
 
         await _mesh.StartAsync("a");
-        await _mesh.WaitsAsync('a', "2 of the 3 seeds have answered that they know of none. This node reaches no other member");
+        await _mesh.WaitsAsync('a', "2 of the 3 seeds have answered that they know of none. This node reaches no other member", staysReady: true);
 
         Assert.Contains(_mesh.Log, static entry => entry.Contains("[6024] Leases and agreed values are not available yet: waiting for 127.0.0.1:", StringComparison.Ordinal));
         await _mesh.StartAsync("bc");
@@ -67,7 +67,7 @@ public sealed class FoundingTests : IAsyncLifetime
 
         await _mesh.StartAsync("d");
         await _mesh.StartAsync("ab");
-        await _mesh.WaitsAsync('a', "run chirps leases bootstrap");
+        await _mesh.WaitsAsync('a', "run chirps leases bootstrap", staysReady: true);
 
         Assert.Null(await _mesh.FoundAsync('d'));
         Assert.True(await _mesh.WriteAsync('a', "new") > version);

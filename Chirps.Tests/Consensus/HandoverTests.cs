@@ -87,7 +87,7 @@ public sealed class HandoverTests : IAsyncLifetime
         await _mesh.StopAsync("c");
 
         await _mesh.StartAsync("ab");
-        await _mesh.WaitsAsync('a', "Waiting for c. If their disks are lost, run chirps leases recover");
+        await _mesh.WaitsAsync('a', "Waiting for c. If their disks are lost, run chirps leases recover", staysReady: true);
         await _mesh.StartAsync("c");
 
         await _mesh.VoteAsync("abc");

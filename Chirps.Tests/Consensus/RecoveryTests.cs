@@ -59,10 +59,8 @@ public sealed class RecoveryTests : IAsyncLifetime
 
         await _mesh.CrashAsync("bc");
 
-        await _mesh.WaitsAsync('a', "run chirps leases recover on a");
-        var check = _mesh.Health('a');
-        Assert.Equal((isReady, isReady), (check.IsGood, check.IsDegraded));
-        Assert.Equal(temporary.Length > 0, check.Text.Contains("before the next rollout deletes the last copy", StringComparison.Ordinal));
+        await _mesh.WaitsAsync('a', "run chirps leases recover on a", staysReady: isReady);
+        Assert.Equal(temporary.Length > 0, _mesh.Health('a').Text.Contains("before the next rollout deletes the last copy", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -77,7 +75,6 @@ public sealed class RecoveryTests : IAsyncLifetime
         await _mesh.CrashAsync("bc");
 
         await _mesh.WaitsAsync('a', "run chirps leases recover on a");
-        Assert.False(_mesh.Health('a').IsGood);
         _mesh.AreSilos = false;
         await _mesh.StartAsync("bc"); // the silo records its stop
     }

@@ -102,14 +102,14 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
 
     public async Task<string> ReadAsync(char name) => Encoding.UTF8.GetString((await Get<IAgreedValues>(name).ReadAsync("key").WaitAsync(MeshFixture.WaitTimeout)).Value.Span);
 
-    /// <summary>Waits until a node that uses the voters is degraded or not ready, for a reason that contains a text.</summary>
-    public Task WaitsAsync(char name, string reason)
+    /// <summary>Waits until a node that uses the voters is not ready, or else only degraded, for a reason that contains a text.</summary>
+    public Task WaitsAsync(char name, string reason, bool staysReady = false)
     {
         Voter(name).MarkWanted();
         Voter(name).MarkUsed();
         return MeshFixture.Eventually($"{name} says '{reason}'", () => Says(Health(name)));
 
-        bool Says(HealthCheck check) => (!check.IsGood || check.IsDegraded) && check.Text.Contains(reason, StringComparison.Ordinal);
+        bool Says(HealthCheck check) => check.IsGood == staysReady && check.IsDegraded == staysReady && check.Text.Contains(reason, StringComparison.Ordinal);
     }
 
     public async ValueTask DisposeAsync()

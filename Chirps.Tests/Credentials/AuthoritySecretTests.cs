@@ -105,6 +105,9 @@ public sealed class AuthoritySecretTests : IAsyncLifetime
     [InlineData("Chirps:Tls:CaSecret", "!", "entry 1 is not a complete line")]
     [InlineData("Chirps:Tls:CaSecret:0", "\ufffd", "save the file as UTF-8")]
     [InlineData("Chirps:CaSecret", "", "Did you mean Chirps:Tls:CaSecret?")]
+    [InlineData("Chirps:Tls:CaKeyPath", "", "belongs in Chirps:Tls:CaSecret")]
+    [InlineData("Chirps:Mesh:Seeds:From", "", "belongs in Chirps:Tls:CaSecret")]
+    [InlineData("Chirps:Mesh:Seeds:Nodes:0", "", "***")]
     public void An_error_does_not_quote_the_secret(string key, string damage, string problem)
     {
         var refusal = Assert.Throws<MeshConfigurationException>(() => Read($"{key}={_secret}{damage}"));
@@ -133,6 +136,26 @@ public sealed class AuthoritySecretTests : IAsyncLifetime
 
         Assert.Matches(@"CaSecret:0 .*\*\*\*", shown.Output);
         Assert.DoesNotContain(KeyPart, shown.Output + shown.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("show", "--Chirps:Tls:CaSecret=OLD")]
+    [InlineData("check", "--Chirps:Tls:CaKeyPath")]
+    [InlineData("check", "--Chirps:Mesh:Seeds:Nodes:0")]
+    public async Task The_command_config_does_not_print_a_misplaced_secret(string command, string before)
+    {
+        var typed = await TypeAsync("config", command, before, _secret);
+
+        Assert.Matches(@"\*\*\*|belongs in Chirps:Tls:CaSecret", typed.Output + typed.Error);
+        Assert.DoesNotContain(KeyPart, typed.Output + typed.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_variable_is_not_appended_to_the_list_of_a_file_whose_secret_would_still_sign()
+    {
+        var refusal = Assert.Throws<MeshConfigurationException>(() => Read($"Chirps:Tls:CaSecret:0={_secret}", $"Chirps:Tls:CaSecret={Secrets.Create()}"));
+
+        Assert.Contains("both as a list and as text", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

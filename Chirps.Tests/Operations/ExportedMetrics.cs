@@ -17,7 +17,7 @@ public sealed class ExportedMetrics : IAsyncLifetime
         await using var raft = new Chirps.Node.Raft.RaftTransport(node);
         _ = new Chirps.Hosting.Http.StreamLimit(1, node);
         _ = new Chirps.Grains.Federation.CallMetrics(node);
-        _ = new Chirps.Consensus.ConsensusMetrics(node.Metrics, static () => true, new Chirps.Consensus.RequestQuotas(requests: 16), static () => default);
+        _ = new Chirps.Consensus.ConsensusMetrics(node.Metrics, static () => true, static () => true, new Chirps.Consensus.RequestQuotas(requests: 16), static () => default);
         Text = node.Metrics.ToPrometheusText();
     }
 

@@ -1,3 +1,5 @@
+using Chirps.Consensus;
+using Chirps.Consensus.Voting;
 using Chirps.Node;
 using Chirps.Tests.Credentials;
 using Chirps.Tests.Hosting;
@@ -14,11 +16,17 @@ namespace Chirps.Tests.Seeds;
 public sealed class PostgresSeedTests(SharedServer shared) : StoreSeedSuite
 {
     [Fact]
+    [Expects(LogEvent.SeedsNotExchanged)]
     public async Task A_node_on_a_fresh_clone_of_the_database_dials_no_node_of_another_authority()
     {
         await using var server = await PostgresServer.StartAsync();
         var production = await JoinAsync("production", options => Use(options, server));
         await using var clone = await server.StartCopyAsync();
+        var writer = await JoinAsync("writer", options =>
+        {
+            Use(options, clone);
+            options.Mesh.Seeds.From = SeedSource.Nodes;
+        });
 
         var staging = await JoinAsync("staging", options =>
         {
@@ -26,10 +34,12 @@ public sealed class PostgresSeedTests(SharedServer shared) : StoreSeedSuite
             options.Tls.CaSecret = [Secrets.Create()];
         });
 
-        const string Records = "select count(*) from chirps.messages where position('production' in encode(payload, 'escape')) > 0";
-        Assert.NotEqual(0, await clone.ScalarAsync<long>(Records));
+        // The copied records may have expired by now.
+        await WhileRecordingAsync(writer, NodeOf(production).Membership.Self.Address, "staging has read a recent record", () => SeedsProblem(staging) is not null);
+        Assert.Contains("authority", SeedsProblem(staging), StringComparison.Ordinal);
+        await MeshFixture.Eventually("the records have expired", () => SeedsProblem(staging) is null);
         Assert.Equal((0, 1, 1), (NodeOf(staging).SwimCounters.JoinsSent, AliveIn(staging), AliveIn(production)));
-        await Task.WhenAll(production.StopAsync(), staging.StopAsync());
+        await Task.WhenAll(production.StopAsync(), writer.StopAsync(), staging.StopAsync());
     }
 
     [Fact]
@@ -41,12 +51,13 @@ public sealed class PostgresSeedTests(SharedServer shared) : StoreSeedSuite
         await MeshFixture.Eventually("a is ready", () => NodeOf(joined).Health().IsReady);
 
         await server.StopAsync();
-        var added = Build("b", options => Use(options, server));
+        var added = Build("b", options => Use(options, server), static services => services.AddChirpsConsensus());
         await added.StartAsync();
 
         await MeshFixture.Eventually("a is degraded", () => Check(joined, "iggy").Text.Contains("sends fail, because the outbox is off", StringComparison.Ordinal));
         Assert.True(NodeOf(joined).Health().IsReady);
         Assert.Equal(new HealthCheck("joined", false, "the seeds have not been read from the store yet"), Check(added, "joined"));
+        Assert.StartsWith("this node has not joined", await added.Services.GetRequiredService<VoterNode>().FoundAsync(CancellationToken.None), StringComparison.Ordinal);
 
         await server.RunAsync();
         await MeshFixture.Eventually("both are one mesh", () => AliveIn(joined) == 2 && NodeOf(added).Health().IsReady);
@@ -65,6 +76,7 @@ public sealed class PostgresSeedTests(SharedServer shared) : StoreSeedSuite
             options.Backends.Postgres.ServerTimeout = MeshFixture.WaitTimeout;
         });
         var mesh = host.Services.GetRequiredService<IMesh>();
+        await MeshFixture.Eventually("the store is connected", () => LinkOf(host).IsConnected);
         Assert.Equal(SendOutcome.Persisted, (await mesh.PublishAsync("orders", 1)).Outcome);
         await using var blocker = await server.OpenAsync();
         await using var block = new NpgsqlCommand("begin; lock table chirps.messages in exclusive mode", blocker);

@@ -32,6 +32,21 @@ public sealed class SeedChoiceTests
     }
 
     [Theory]
+    [InlineData("prod", 2, 5, true)]
+    [InlineData("prod", 6, 5, false)] // written before the start
+    [InlineData("prod", 16, 60, false)]
+    [InlineData("other", 2, 5, false)]
+    public void Another_authority_or_name_at_the_own_address_is_a_conflict_while_its_node_runs(string cluster, int age, int firstAge, bool isConflict)
+    {
+        var stranger = Changed(At(2, age), record => record with { Cluster = cluster, Authorities = ["staging"] });
+        var twin = Changed(At(1, age), record => record with { Cluster = cluster, Node = MemberId.Parse("twin") });
+
+        bool Conflicts(AgedRecord record) => SeedChoice.FindConflict([At(1), At(3), record], At(1).Record, ["old"], TimeSpan.FromSeconds(firstAge)) is not null;
+
+        Assert.Equal((isConflict, isConflict), (Conflicts(stranger), Conflicts(twin)));
+    }
+
+    [Theory]
     [InlineData(MemberStatus.Alive, false)]
     [InlineData(MemberStatus.Suspect, false)]
     [InlineData(MemberStatus.Left, false)]

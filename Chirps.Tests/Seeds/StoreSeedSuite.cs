@@ -30,7 +30,8 @@ public abstract class StoreSeedSuite : IAsyncLifetime
     [Fact]
     public async Task Nodes_that_start_at_once_form_one_mesh()
     {
-        IHost[] hosts = [.. Enumerable.Range(1, 8).Select(number => Build($"n{number}"))];
+        static void DeclareNoneDead(MeshOptions options) => options.Swim.SuspicionMin = MeshFixture.WaitTimeout;
+        IHost[] hosts = [.. Enumerable.Range(1, 8).Select(number => Build($"n{number}", DeclareNoneDead))];
 
         await Task.WhenAll(hosts.Select(static host => Task.Run(() => host.StartAsync())));
 
@@ -96,6 +97,18 @@ public abstract class StoreSeedSuite : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.SeedsNotExchanged)]
+    public async Task A_node_is_degraded_while_another_one_records_its_address()
+    {
+        var host = await JoinAsync("a");
+        var writer = await JoinAsync("writer", static options => options.Mesh.Seeds.From = SeedSource.Nodes);
+
+        await WhileRecordingAsync(writer, NodeOf(host).Membership.Self.Address, "a is degraded", () => SeedsProblem(host) is not null);
+
+        Assert.StartsWith("writer announces the address of this node", SeedsProblem(host), StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Expects(LogEvent.VotersFoundedByOperator)]
     public async Task A_node_that_is_alone_founds_voters_only_on_command()
     {
@@ -106,7 +119,9 @@ public abstract class StoreSeedSuite : IAsyncLifetime
 
         await MeshFixture.Eventually("its health says so", () => Check(host, "voter") is { IsGood: true, IsDegraded: true });
         Assert.Contains("founds none by itself", Check(host, "voter").Text, StringComparison.Ordinal);
+        Assert.EndsWith(FoundingPlan.JoinFirst, Check(host, "voter").Text, StringComparison.Ordinal);
         Assert.Empty(group.Voters);
+        Assert.Contains("\nchirps_consensus_used 1\n", NodeOf(host).Metrics.ToPrometheusText(), StringComparison.Ordinal);
 
         Assert.Null(await host.Services.GetRequiredService<VoterNode>().FoundAsync(CancellationToken.None));
         await host.Services.GetRequiredService<IAgreedValues>().WriteAsync("key", new byte[1]).WaitAsync(MeshFixture.WaitTimeout);
@@ -148,7 +163,9 @@ public abstract class StoreSeedSuite : IAsyncLifetime
         return host;
     }
 
-    private static StoreLink LinkOf(IHost host) => host.Services.GetRequiredService<IggyBackendFactory>().Backend!.Link;
+    protected static string? SeedsProblem(IHost host) => NodeOf(host).Health().Checks.FirstOrDefault(static check => check is { Name: "seeds", IsGood: true, IsDegraded: true })?.Text;
+
+    private protected static StoreLink LinkOf(IHost host) => host.Services.GetRequiredService<IggyBackendFactory>().Backend!.Link;
 
     /// <summary>Writes a record with the name and the authority of a node that writes none itself.</summary>
     private static async Task RecordAsync(IHost host, MemberAddress address)
@@ -161,7 +178,7 @@ public abstract class StoreSeedSuite : IAsyncLifetime
     }
 
     /// <summary>Keeps such a record recent until a condition holds.</summary>
-    private static async Task WhileRecordingAsync(IHost host, MemberAddress address, string what, Func<bool> condition)
+    protected static async Task WhileRecordingAsync(IHost host, MemberAddress address, string what, Func<bool> condition)
     {
         await MeshFixture.Eventually("the store is connected", () => LinkOf(host).IsConnected);
         var reached = MeshFixture.Eventually(what, condition);

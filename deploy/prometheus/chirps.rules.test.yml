@@ -40,7 +40,7 @@ tests:
             exp_annotations: {summary: "The authority of second expires in less than 30 days: chirps certs rotate --authority"}
           - exp_labels: {severity: critical, days: "7", cluster: third}
             exp_annotations: {summary: "The authority of third expires in less than 7 days: chirps certs rotate --authority"}
-  - name: Voters that have lost their majority are reported, unlike a mesh that has never had any
+  - name: Voters that have lost their majority or were never founded are reported, unlike a mesh that uses none
     interval: 1m
     input_series:
       - series: 'chirps_consensus_voting{job="chirps",instance="a"}'
@@ -51,12 +51,22 @@ tests:
         values: "0x6"
       - series: 'chirps_node_info{job="chirps",instance="b",cluster="unused",node="b"}'
         values: "1x6"
+      - series: 'chirps_consensus_used{job="chirps",instance="b"}'
+        values: "0x6"
+      - series: 'chirps_consensus_voting{job="chirps",instance="c"}'
+        values: "0x6"
+      - series: 'chirps_consensus_used{job="chirps",instance="c"}'
+        values: "1x6"
+      - series: 'chirps_node_info{job="chirps",instance="c",cluster="new",node="c"}'
+        values: "1x6"
     alert_rule_test:
       - eval_time: 5m
         alertname: ChirpsNoMajority
         exp_alerts:
           - exp_labels: {severity: critical, cluster: lost}
-            exp_annotations: {summary: "The voters of lost have no majority; chirps leases says what to do"}
+            exp_annotations: {summary: "The voters of lost are missing or have no majority; chirps leases says what to do"}
+          - exp_labels: {severity: critical, cluster: new}
+            exp_annotations: {summary: "The voters of new are missing or have no majority; chirps leases says what to do"}
   - name: a node that stops answering
     interval: 30s
     input_series:

@@ -20,15 +20,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not ready; /readyz says why"
-      # Replaceable nodes stay ready without the voters. A mesh that has had none for a day is taken as one that uses none.
+      # Replaceable nodes stay ready without the voters. A mesh needs them if a node uses them, or if it has had some within a day.
       - alert: ChirpsNoMajority
         expr: |
           max by (cluster) (chirps_consensus_voting * on (job, instance) group_left (cluster) chirps_node_info) == 0
-          and max_over_time(max by (cluster) (chirps_consensus_voting * on (job, instance) group_left (cluster) chirps_node_info)[1d:1m]) == 1
+          and (
+            max by (cluster) (chirps_consensus_used * on (job, instance) group_left (cluster) chirps_node_info) == 1
+            or max_over_time(max by (cluster) (chirps_consensus_voting * on (job, instance) group_left (cluster) chirps_node_info)[1d:1m]) == 1
+          )
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The voters of {{ $labels.cluster }} have no majority; chirps leases says what to do"
+          summary: "The voters of {{ $labels.cluster }} are missing or have no majority; chirps leases says what to do"
       # One alert for each member that a majority of the nodes reports as dead. A single node that is cut off reports all others as dead, and is outvoted.
       - alert: ChirpsMemberDead
         expr: |

@@ -97,7 +97,8 @@ public static class ChirpsConsensusExtensions
     private static ConsensusMetrics CreateMetrics(IServiceProvider provider)
     {
         var (mesh, group, replica) = (provider.GetRequiredService<INodeContext>(), provider.GetRequiredService<KnownGroup>(), provider.GetRequiredService<LocalReplica>());
-        return new ConsensusMetrics(mesh.Metrics, () => group.IsVoter && group.HasLeader, provider.GetRequiredService<RequestQuotas>(), () => replica.Running?.Hook.Usage ?? default);
+        var quotas = provider.GetRequiredService<RequestQuotas>();
+        return new ConsensusMetrics(mesh.Metrics, () => group.IsVoter && group.HasLeader, () => group.IsUsed, quotas, () => replica.Running?.Hook.Usage ?? default);
     }
 
     private static string DirectoryOf(ConsensusOptions options, INodeContext mesh)

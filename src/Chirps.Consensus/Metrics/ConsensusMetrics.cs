@@ -20,9 +20,10 @@ internal sealed class ConsensusMetrics
 
     /// <param name="table">The node's metric table.</param>
     /// <param name="isVoting">Whether this node votes and knows a leader.</param>
+    /// <param name="isUsed">Whether this node has used the voters.</param>
     /// <param name="quotas">What this node has in progress.</param>
     /// <param name="stored">What its replica holds.</param>
-    public ConsensusMetrics(MetricTable table, Func<bool> isVoting, RequestQuotas quotas, Func<Usage> stored)
+    public ConsensusMetrics(MetricTable table, Func<bool> isVoting, Func<bool> isUsed, RequestQuotas quotas, Func<Usage> stored)
     {
         _granted = table.Counter("chirps.leases.granted", "{lease}", "Leases granted to this node.");
         _lost = table.Counter("chirps.leases.lost", "{lease}", "Leases that this node lost before it released them.");
@@ -37,6 +38,7 @@ internal sealed class ConsensusMetrics
             () => (long)FailingSchedules.Age.TotalSeconds);
         table.Gauge("chirps.leases.held", "{lease}", "Leases that this node holds.", () => Volatile.Read(ref _held));
         table.Gauge("chirps.consensus.voting", "1", "1 while this node is a voter and can reach a majority of the voters; otherwise 0.", () => isVoting() ? 1 : 0);
+        table.Gauge("chirps.consensus.used", "1", "1 once this node has asked the voters for a lease or a value, as schedules do; otherwise 0.", () => isUsed() ? 1 : 0);
         _refused = table.Counter("chirps.consensus.refused", "{call}", "Calls for leases and values on this node that were refused because of a limit.", MetricLabels.Of<Limit>("limit"));
         _deferred = table.Counter("chirps.consensus.deferred", "{request}", "Requests that this voter was too busy for. Their senders repeat them.");
         _forwarded = table.Counter("chirps.consensus.forwarded", "{request}", "Requests that this voter forwarded to the leader, because their senders did not reach it.");

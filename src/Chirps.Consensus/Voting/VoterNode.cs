@@ -65,7 +65,15 @@ internal sealed class VoterNode : IAsyncDisposable
 
     /// <inheritdoc cref="Recovery.Found" />
     /// <returns>The reason if this is not possible; <see langword="null"/> on success.</returns>
-    public async Task<string?> FoundAsync(CancellationToken cancellationToken) => (await _steps.RunAsync(_core.Recovery.Found, cancellationToken).ConfigureAwait(false)).Refusal;
+    public async Task<string?> FoundAsync(CancellationToken cancellationToken)
+    {
+        if (_mesh.Options.Mesh.Seeds.AreInStore && !_mesh.Joined.IsCompletedSuccessfully)
+        {
+            return "this node has not joined its mesh yet, where a group of voters may exist. See what chirps status says about it";
+        }
+
+        return (await _steps.RunAsync(_core.Recovery.Found, cancellationToken).ConfigureAwait(false)).Refusal;
+    }
 
     /// <inheritdoc cref="Recovery.Recover" />
     /// <returns>The reason if this is not possible; <see langword="null"/> on success.</returns>

@@ -26,7 +26,7 @@ public sealed partial class SwimEngine
     }
 
     /// <summary>Joins through addresses that running nodes have recently recorded elsewhere, and forgets those of the previous call.</summary>
-    /// <remarks>Without any, no other node is known to run. This one then counts as joined, after a moment for its other seeds to answer.</remarks>
+    /// <remarks>Without any, this node counts as joined, after a moment for its former members to answer. It still waits for other seeds, whose nodes may write no records.</remarks>
     /// <param name="now">The current instant.</param>
     /// <param name="recorded">The addresses of other nodes, in the order to try them.</param>
     public void JoinRecorded(MeshInstant now, IReadOnlyList<MemberAddress> recorded)
@@ -41,7 +41,11 @@ public sealed partial class SwimEngine
         _seeds.ReplaceRecorded(recorded, _self.Address);
         if (recorded.Count == 0)
         {
-            _aloneFrom ??= now + _rejoinTime;
+            if (_seeds.HasOnlyFormer)
+            {
+                _aloneFrom ??= now + _rejoinTime;
+            }
+
             return;
         }
 

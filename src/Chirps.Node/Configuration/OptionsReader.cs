@@ -54,7 +54,8 @@ public static class OptionsReader
         Fill(section, target, problems, others);
         CheckLimits(target, section.Path, problems);
         problems.AddRange(validate(target));
-        return [.. problems.DistinctBy(problem => problem.Key.StartsWith($"{MeshOptions.Section}:Routes", StringComparison.Ordinal) ? problem.ToString() : problem.Key)];
+        var shown = problems.Select(static one => (Key: AuthoritySecret.Hide(one.Key), Problem: AuthoritySecret.Hide(one.Problem)));
+        return [.. shown.DistinctBy(problem => problem.Key.StartsWith($"{MeshOptions.Section}:Routes", StringComparison.Ordinal) ? problem.ToString() : problem.Key)];
     }
 
     private static void ThrowIfAny(IReadOnlyList<(string Key, string Problem)> problems)
@@ -121,7 +122,18 @@ public static class OptionsReader
     private static void FillProperty(IConfigurationSection section, PropertyInfo property, object target, List<(string Key, string Problem)> problems)
     {
         var type = property.PropertyType;
-        if (typeof(IList).IsAssignableFrom(type) || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(IList<>)))
+        var isSecret = target is TlsOptions && property.Name == nameof(TlsOptions.CaSecret);
+        if (!isSecret && AuthoritySecret.IsIn(section.Value))
+        {
+            // As a path or a name, it would appear in errors and logs.
+            problems.Add((section.Path, $"is a line of 'chirps certs export', which belongs in {AuthoritySecret.Key}"));
+        }
+        else if (isSecret && !string.IsNullOrWhiteSpace(section.Value) && section.GetChildren().Any())
+        {
+            // The text would be appended, so the secret that it is meant to replace would still sign.
+            problems.Add((section.Path, "is set both as a list and as text, for example in a file and in a variable: remove one of them"));
+        }
+        else if (typeof(IList).IsAssignableFrom(type) || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(IList<>)))
         {
             FillList(
                 section,

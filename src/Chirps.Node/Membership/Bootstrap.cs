@@ -56,10 +56,6 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
         {
             loop.WaitForRecords();
         }
-        else if (seeds.Nodes.Count > 0)
-        {
-            loop.WaitForSeeds();
-        }
 
         if (seeds.Nodes.Count == 0)
         {
@@ -67,6 +63,7 @@ internal sealed class Bootstrap(MeshOptions options, MemberId self, ILoggerFacto
             return;
         }
 
+        loop.WaitForSeeds();
         _seeds = new SeedWatch([.. seeds.Nodes], Dns.GetHostAddressesAsync, seeds.RefreshInterval, TryJoin, () => loop.View.Members.Count <= 1, clock, loggers.CreateLogger<SeedWatch>());
 
         bool TryJoin(IReadOnlyList<MemberAddress> addresses)

@@ -55,6 +55,7 @@ internal sealed partial class MeshLoop : IDisposable
     private volatile Exclusion? _exclusion;
     private volatile bool _awaitsSeeds;
     private volatile bool _awaitsRecords;
+    private bool _hasRecorded;
     private volatile bool _failed;
 
     public MeshLoop(
@@ -138,6 +139,7 @@ internal sealed partial class MeshLoop : IDisposable
     {
         engine.JoinRecorded(now, recorded);
         _awaitsRecords = false;
+        _hasRecorded = recorded.Count > 0;
     });
 
     /// <summary>Joins through more seeds, unless the node is leaving. Any thread.</summary>
@@ -345,7 +347,10 @@ internal sealed partial class MeshLoop : IDisposable
         _sizeFactor = _engine.SizeFactor;
         Volatile.Write(ref _slowdown, _engine.Slowdown);
         NoteExclusion(now);
-        if (_engine.IsJoined && !_awaitsSeeds && !_awaitsRecords && !Joined.IsCompleted)
+
+        // The answer of a recorded node is enough, even if the names of the seeds no longer resolve.
+        var lacksAddresses = _awaitsRecords || (_awaitsSeeds && !_hasRecorded);
+        if (_engine.IsJoined && !lacksAddresses && !Joined.IsCompleted)
         {
             JoinedAt = now;
             _joined.TrySetResult();

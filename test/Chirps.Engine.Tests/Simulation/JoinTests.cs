@@ -108,16 +108,40 @@ public sealed class JoinTests
     }
 
     [Fact]
-    public void A_listed_seed_outlasts_its_record_but_does_not_keep_the_only_recorded_node_waiting()
+    public void A_listed_seed_outlasts_its_record_and_keeps_the_only_recorded_node_waiting()
     {
         var world = new SimWorld(1, 2).Start(0, 1);
         world.Do(0, engine => engine.JoinRecorded(world.Now, [world.Nodes[1].Address]));
 
         world.Do(0, engine => engine.JoinRecorded(world.Now, []));
 
+        world.RunFor(TimeSpan.FromSeconds(10));
+        Assert.False(world.Nodes[0].Engine.IsJoined);
+        world.Start(1).RunUntil(static w => w.HasOneView, TimeSpan.FromMinutes(1));
+    }
+
+    [Fact]
+    public void A_listed_seed_that_is_resolved_after_the_records_were_read_is_awaited_too()
+    {
+        var world = new SimWorld(1, 2).Start(0);
+        world.Do(0, engine => engine.JoinRecorded(world.Now, []));
+
+        world.Do(0, engine => engine.Join(world.Now, [world.Nodes[1].Address])).RunFor(TimeSpan.FromSeconds(10));
+
+        Assert.False(world.Nodes[0].Engine.IsJoined);
+    }
+
+    [Fact]
+    public void Former_members_do_not_keep_the_only_recorded_node_waiting()
+    {
+        var world = new SimWorld(1, 3).Start(0);
+        world.Do(0, engine => engine.Rejoin(world.Now, [world.Nodes[1].Address]));
+        world.Do(0, engine => engine.JoinRecorded(world.Now, [world.Nodes[2].Address])).RunFor(TimeSpan.FromSeconds(10));
+
+        world.Do(0, engine => engine.JoinRecorded(world.Now, []));
+
         Assert.False(world.Nodes[0].Engine.IsJoined);
         world.RunUntil(static w => w.Nodes[0].Engine.IsJoined, TimeSpan.FromSeconds(3));
-        world.Start(1).RunUntil(static w => w.HasOneView, TimeSpan.FromMinutes(1));
     }
 
     [Fact]

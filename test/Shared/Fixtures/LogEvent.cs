@@ -140,6 +140,7 @@ internal static class LogEvent
     public const int SchemaComesFirst = 3310;
     public const int RetentionDiffers = 3311;
     public const int InvalidHeader = 3320;
+    public const int SeedsNotExchanged = 3360;
     public const int StreamSubscriberTooSlow = 4010;
     public const int StreamMessageGivenUp = 4011;
     public const int StreamsNotDrained = 4012;

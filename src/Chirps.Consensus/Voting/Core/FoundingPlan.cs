@@ -94,8 +94,7 @@ internal static class FoundingPlan
     {
         if (electorate.Electors.Count == 0)
         {
-            return "no group of voters is known, and a node with seeds from the store founds none by itself. Name the voters in Chirps:Consensus:Voters. "
-                + "Or check that all nodes are members, and run chirps leases bootstrap";
+            return "no group of voters is known, and a node with seeds from the store founds none by itself. Name the voters in Chirps:Consensus:Voters. " + Advice(mesh);
         }
 
         bool IsMissing(Elector elector) => mesh.Find(elector.Node) is not { IsAlive: true } member || !(hasAnswered(member) || LacksService(member));

@@ -24,6 +24,9 @@ internal sealed class Seeds(SwimSettings settings, SeededRandom random)
     /// <summary>The number of seeds.</summary>
     public int Count => _addresses.Count;
 
+    /// <summary>Whether there are addresses, and all are those of members known before the start.</summary>
+    public bool HasOnlyFormer => _addresses.Count > 0 && _addresses.TrueForAll(_former.Contains);
+
     /// <summary>All seeds, in the order they are tried.</summary>
     public IReadOnlyList<MemberAddress> Addresses => _addresses;
 

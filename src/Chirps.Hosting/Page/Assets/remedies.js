@@ -5,7 +5,8 @@ const restart = "Restart this node, and report the exception in its log.";
 const remedies = [
   ["joined: no seed", "Start a seed, or correct `Mesh:Seeds:Nodes`. If a seed refuses this node, events 2102 and 2503 in the log say why."],
   ["joined: the seeds", "Start the store, or correct its address. The line `durable messages` says what is wrong."],
-  ["seeds", "Give the store room, and this node the right to create and write the channel `chirps.seeds`."],
+  ["seeds: channel", "Give the store room, and this node the right to create and write the channel `chirps.seeds`."],
+  ["seeds", "The nodes form separate meshes. Give all the same `Tls:CaSecret`, and each an address that the others reach."],
   ["joined: another process", "Stop the one that was started by mistake, usually the newer one, once `chirps channels` on it shows an empty outbox. Keep its data directory."],
   ["joined: the other members", "If a second process has this node's name, stop the one that was started by mistake, once its outbox is empty. Otherwise check the network with `chirps reach`."],
   ["joined: the node is leaving", "Restart it to join again."],

@@ -32,6 +32,24 @@ internal static class SeedChoice
         ];
     }
 
+    /// <summary>Explains why a node of this cluster that runs beside this one is never dialed. Each would otherwise be a ready mesh of its own, without a sign.</summary>
+    /// <param name="records">The records in the store.</param>
+    /// <param name="own">The record of this node.</param>
+    /// <param name="trusted">The ids of the authorities that it trusts.</param>
+    /// <param name="firstAge">The age of its first record. Older ones may be from a former process at its address, or from the original of a cloned database.</param>
+    /// <returns><see langword="null"/> if there is no such node.</returns>
+    public static string? FindConflict(IEnumerable<AgedRecord> records, SeedRecord own, IReadOnlyList<string> trusted, TimeSpan firstAge)
+    {
+        SeedRecord[] running = [.. records.Where(one => one.Age <= RecentTime && one.Age < firstAge && one.Record.Cluster == own.Cluster).Select(static one => one.Record)];
+        if (Array.Find(running, record => !MayBeTrusted(record, trusted)) is { } stranger)
+        {
+            return $"{stranger.Node} uses this store with an authority that this node does not trust. Give all nodes the same Chirps:Tls:CaSecret";
+        }
+
+        var twin = Array.Find(running, record => record.Address == own.Address && record.Node != own.Node);
+        return twin is null ? null : $"{twin.Node} announces the address of this node, {own.Address}. Set Chirps:Mesh:AdvertiseAddress to one at which the others reach it";
+    }
+
     /// <summary>A node with certificate files may lack the certificate of its own authority, and then names none.</summary>
     private static bool MayBeTrusted(SeedRecord record, IReadOnlyList<string> trusted) => record.Authorities.Count == 0 || record.Authorities.Any(trusted.Contains);
 }

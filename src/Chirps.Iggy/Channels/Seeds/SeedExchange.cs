@@ -25,10 +25,11 @@ internal sealed partial class SeedExchange(INodeContext node, StoreLink link, Ti
 
     private readonly ChannelWriter _writer = new(link, new AppendWait { IsQuiet = true });
     private (TlsMaterial Material, AuthorityIds Ids)? _authorities;
+    private DateTimeOffset? _firstStoredAt;
     private long? _refusedSince;
     private volatile string? _problem;
 
-    /// <summary>Reports a store that is connected, but keeps refusing the records. The link reports one that is away.</summary>
+    /// <summary>Reports a store that is connected, but keeps refusing the records, and nodes that cannot be dialed. The link reports a store that is away.</summary>
     public HealthCheck? Check() => _problem is { } problem ? new HealthCheck("seeds", true, problem) { IsDegraded = true } : null;
 
     /// <summary>Runs until it is canceled, or the node has left: a new node would wait for its answer.</summary>
@@ -57,8 +58,9 @@ internal sealed partial class SeedExchange(INodeContext node, StoreLink link, Ti
     {
         try
         {
-            await ExchangeAsync(stopping).ConfigureAwait(false);
-            (_refusedSince, _problem) = (null, null);
+            var conflict = await ExchangeAsync(stopping).ConfigureAwait(false);
+            _refusedSince = null;
+            Report(conflict);
             return true;
         }
         catch (StoreException failure)
@@ -66,15 +68,16 @@ internal sealed partial class SeedExchange(INodeContext node, StoreLink link, Ti
             _refusedSince ??= time.GetTimestamp();
             if (time.GetElapsedTime(_refusedSince.Value) >= SeedChoice.RecentTime)
             {
-                Report(failure);
+                Report($"channel {DurableChannels.Seeds} cannot be used, so new nodes may not find this mesh: {failure.Message}");
             }
 
             return false;
         }
     }
 
+    /// <returns>The result of <see cref="SeedChoice.FindConflict"/>.</returns>
     /// <exception cref="StoreException">The store failed. The node keeps the addresses that it has.</exception>
-    private async Task ExchangeAsync(CancellationToken stopping)
+    private async Task<string?> ExchangeAsync(CancellationToken stopping)
     {
         var (self, authorities) = (node.Membership.Self, CurrentAuthorities());
         var own = new SeedRecord(node.Cluster, self.Id, self.Address, authorities.Issuers);
@@ -83,13 +86,15 @@ internal sealed partial class SeedExchange(INodeContext node, StoreLink link, Ti
         written.EnsureStored();
 
         using var found = await link.Required().FindAsync(DurableChannels.Seeds, 0, Seek.Newest, RecordsMax, stopping).ConfigureAwait(false);
-        var records = Read(found, messages[0].Id);
+        var (records, now) = Read(found, messages[0].Id);
+        _firstStoredAt ??= now;
         var members = node.Joined.IsCompleted ? node.Membership.Members : [];
         node.JoinRecorded(SeedChoice.Choose(records, own, authorities.Trusted, members));
+        return SeedChoice.FindConflict(records, own, authorities.Trusted, now - _firstStoredAt.Value);
     }
 
     /// <exception cref="StoreException">The result lacks the record of this node, so it may lack others too.</exception>
-    private static List<AgedRecord> Read(PolledMessages found, UInt128 ownId)
+    private static (List<AgedRecord> Records, DateTimeOffset OwnTime) Read(PolledMessages found, UInt128 ownId)
     {
         List<(SeedRecord Record, DateTimeOffset StoredAt)> records = [];
         DateTimeOffset? ownTime = null;
@@ -108,7 +113,7 @@ internal sealed partial class SeedExchange(INodeContext node, StoreLink link, Ti
         }
 
         var now = ownTime ?? throw new StoreException(StoreFault.InvalidAnswer, "The store does not return the record that it has just confirmed.");
-        return records.ConvertAll(one => new AgedRecord(one.Record, now - one.StoredAt));
+        return (records.ConvertAll(one => new AgedRecord(one.Record, now - one.StoredAt)), now);
     }
 
     private AuthorityIds CurrentAuthorities()
@@ -122,16 +127,16 @@ internal sealed partial class SeedExchange(INodeContext node, StoreLink link, Ti
         return _authorities!.Value.Ids;
     }
 
-    private void Report(StoreException failure)
+    private void Report(string? problem)
     {
-        if (_problem is null)
+        if (_problem is null && problem is not null)
         {
-            LogNotExchanged(log, failure.Message);
+            LogNotExchanged(log, problem);
         }
 
-        _problem = $"channel {DurableChannels.Seeds} cannot be used, so new nodes may not find this mesh: {failure.Message}";
+        _problem = problem;
     }
 
-    [LoggerMessage(3360, LogLevel.Warning, "The addresses of the nodes cannot be exchanged through the store, so new nodes may not find this mesh: {Why}")]
+    [LoggerMessage(3360, LogLevel.Warning, "Nodes cannot find each other through the store: {Why}")]
     private static partial void LogNotExchanged(ILogger logger, string why);
 }

@@ -1,13 +1,14 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
 using Chirps.Quic;
 
 namespace Chirps.Node.Credentials;
 
 /// <summary>An authority as one line, for <see cref="TlsOptions.CaSecret"/>.</summary>
 /// <remarks>The line has a prefix, the key as PKCS #8, the certificate, and the certificates above it. Dots separate them, and each is DER in base64url.</remarks>
-internal static class AuthoritySecret
+internal static partial class AuthoritySecret
 {
     public const string Key = "Chirps:Tls:CaSecret";
 
@@ -52,6 +53,15 @@ internal static class AuthoritySecret
         SigningAuthority[] all = [.. lines.Select(static line => Parse(line) ?? throw new AuthorityException("is not a complete line of 'chirps certs export'"))];
         return all[0] with { Trusted = [.. all.SelectMany(static one => one.Trusted).Distinct()] };
     }
+
+    /// <summary>Whether a text contains a line, even a damaged one.</summary>
+    public static bool IsIn(string? text) => text is not null && Line().IsMatch(text);
+
+    /// <summary>Replaces each line in a text by stars.</summary>
+    public static string Hide(string text) => Line().Replace(text, "***");
+
+    [GeneratedRegex(Prefix + @"\.[\w.-]+")]
+    private static partial Regex Line();
 
     private static string Encode(string pem) => Base64Url.EncodeToString(Convert.FromBase64String(pem[PemEncoding.Find(pem).Base64Data]));
 
