@@ -108,6 +108,7 @@ public sealed partial class DeploySettingsTests : IDisposable
 
         Assert.Equal(["ConnectionStrings__shop", "Chirps__Tls__CaSecret"], SecretVariable().Matches(text).Select(static one => one.Groups[1].Value));
         Assert.Contains($"name: management, containerPort: {options.Mesh.ManagementAddress.Split(':')[1]} ", text, StringComparison.Ordinal);
+        Assert.Contains("{ name: Chirps__Mesh__Seeds__From, value: Store }", text, StringComparison.Ordinal);
         Assert.DoesNotContain("volumes:", text, StringComparison.Ordinal);
     }
 

@@ -70,6 +70,8 @@ spec:
             - { name: mesh, containerPort: 42000, protocol: UDP }
             - { name: mesh-tcp, containerPort: 42000, protocol: TCP }
           env:
+            # Also here, because another environment does not read the settings file, and each pod would be a separate mesh.
+            - { name: Chirps__Mesh__Seeds__From, value: Store }
             - { name: ConnectionStrings__shop, valueFrom: { secretKeyRef: { name: app, key: database } } }
             - { name: Chirps__Tls__CaSecret, valueFrom: { secretKeyRef: { name: app, key: authority } } }
           # A start can take long with little processor time, and a busy process misses the default timeout of one second.
