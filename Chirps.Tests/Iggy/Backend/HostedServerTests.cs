@@ -130,9 +130,15 @@ public sealed class HostedServerTests : IAsyncLifetime
             Tls = useTls ? () => new() { TargetHost = "a", RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null } : null,
         });
 
+        using var stop = new CancellationTokenSource();
+        var connecting = client.WithTimeout(MeshFixture.WaitTimeout).ConnectAsync(stop.Token).AsTask();
+        await MeshFixture.Eventually("the host logs it", () => _mesh.Warnings.Count(LogEvent.StoreClientRefused) > 0);
+        await stop.CancelAsync();
+        Assert.NotNull(await Record.ExceptionAsync(() => connecting));
+
+        // The client tries again in this time.
         await Assert.ThrowsAsync<IggyException>(() => client.WithTimeout(TimeSpan.FromSeconds(2)).ConnectAsync().AsTask());
         Assert.Equal(0, client.Logins);
-        await MeshFixture.Eventually("the host logs it", () => _mesh.Warnings.Count(LogEvent.StoreClientRefused) > 0);
         Assert.Single(_mesh.Warnings.Texts, static text => text.Contains("chirps iggy serve", StringComparison.Ordinal));
     }
 
