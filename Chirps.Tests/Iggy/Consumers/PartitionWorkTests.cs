@@ -176,6 +176,28 @@ public sealed class PartitionWorkTests
         Assert.Equal([0ul, 1, 2], ContinueForeign(WorkProgress.Parse(saved.ToString())!));
     }
 
+    [Theory]
+    [InlineData(5)]
+    [InlineData(200)]
+    public void A_number_is_not_a_key_of_another_program(int key)
+    {
+        var message = Foreign(new UserHeadersBuilder().Add("chirps.key", key));
+
+        Assert.Equal((null, "chirps.key"), (message.Header?.OrderingKey, message.InvalidHeader));
+    }
+
+    [Fact]
+    public void A_message_of_another_program_is_for_all_groups()
+        => Assert.Null(Foreign(new UserHeadersBuilder().Add("chirps.group", "billing")).Header?.Group);
+
+    private static ConsumedMessage Foreign(UserHeadersBuilder headers)
+    {
+        using var builder = new PolledMessagesBuilder(0, 0);
+        builder.Add(new MessageView { Payload = "1"u8, UserHeaders = headers.ToArray() });
+        using var polled = builder.Build();
+        return Assert.Single(ConsumedMessage.AllOf(0, polled));
+    }
+
     private static string ProgressAfterForeignFailure()
     {
         var work = new PartitionWork(static () => { });

@@ -131,6 +131,12 @@ public static class DurableCodec
             _ => DurableFault.Malformed,
         };
 
+        // The bytes of a small number are valid UTF-8. With all other headers it stays a key, because the progress of groups has its hash.
+        if (fault != DurableFault.None && !Check(known.OrderingKey, OrderingKeyKey, known.OrderingKey.ValueKind is HeaderKind.Text or HeaderKind.Raw, ref invalid))
+        {
+            key = null;
+        }
+
         // A message of Chirps is valid without the remaining ones.
         var trace = TryReadText(known.Trace, out var text) ? MeshTracing.FromText(text) : default;
         Check(known.Trace, TraceKey, trace.IsPresent, ref invalid);
@@ -139,7 +145,7 @@ public static class DurableCodec
         var header = new DurableHeader(id, from, topic ?? "", new HybridTimestamp(hasTime ? known.Timestamp.Unsigned64 : 0), target, key, trace)
         {
             // A resent message that fails again keeps this header in its dead letter, which is for every reader of the dead letters.
-            Group = only is not null && !UserHeaders.TryFind(userHeaders, "chirps.dead.reason"u8, out _) ? only : null,
+            Group = only is not null && fault == DurableFault.None && !UserHeaders.TryFind(userHeaders, "chirps.dead.reason"u8, out _) ? only : null,
             Headers = StoredHeaders.Read(userHeaders, ref invalid),
             IsForeign = fault != DurableFault.None,
         };
