@@ -128,9 +128,12 @@ public interface IDurableChannels
     /// <param name="partition">The partition.</param>
     /// <param name="offset">An offset that cannot be read, as event 3255 or 3276 names it.</param>
     /// <param name="isPreview">Only finds the messages, and changes nothing.</param>
+    /// <param name="first">If set, nothing is given up unless the damage begins at this offset, as a preview has shown.</param>
+    /// <param name="last">The same for its last offset.</param>
     /// <param name="cancellationToken">Stops waiting. The messages may still be given up.</param>
-    /// <exception cref="ChannelException">The server failed, the partition does not exist, or the offset has no damaged message.</exception>
-    Task<DamagedMessages> SkipDamagedAsync(string channel, int partition, ulong offset, bool isPreview = false, CancellationToken cancellationToken = default)
+    /// <exception cref="ChannelException">The server failed, the partition does not exist, the offset has no damaged message, or the damage has other bounds.</exception>
+    Task<DamagedMessages> SkipDamagedAsync(
+        string channel, int partition, ulong offset, bool isPreview = false, ulong? first = null, ulong? last = null, CancellationToken cancellationToken = default)
         => throw new NotSupportedException();
 
     /// <summary>Counts the waiting dead letters. Channels without any are left out.</summary>

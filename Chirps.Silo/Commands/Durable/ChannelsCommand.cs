@@ -150,6 +150,7 @@ internal static class ChannelsCommand
         {
             var preview = await call.Node.GetAsync<DamagedMessages>(path, cancellationToken);
             await call.ConfirmAsync($"This gives up {Describe(preview)}", cancellationToken);
+            path += $"&first={preview.First}&last={preview.Last}";
         }
 
         var skipped = await call.Node.PostAsync<DamagedMessages>(path, null, cancellationToken);

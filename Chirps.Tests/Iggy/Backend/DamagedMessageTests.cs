@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using System.Text.RegularExpressions;
 using Chirps.Channels.Copying;
 using Chirps.Channels.Steering;
@@ -7,6 +8,7 @@ using Chirps.Iggy.Adapter;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Durable;
+using Chirps.Iggy.Protocol.Messages;
 using Chirps.Silo.Commands;
 using Chirps.Tests.Iggy.Client;
 using Chirps.Tests.Node;
@@ -78,6 +80,89 @@ public sealed partial class DamagedMessageTests : IAsyncLifetime
     }
 
     [IndependentServerFact]
+    public async Task A_failed_read_skips_no_message_that_the_server_returns_again()
+    {
+        await StartAsync(OneServer, "3 4");
+        await _mesh.Channels.SkipDamagedAsync("orders", 0, 3);
+        await _mesh.Cluster.RunAsync("damage orders");
+
+        await _mesh.Cluster.RunAsync("blank orders 1");
+
+        Assert.Equal(3ul, (await _mesh.Store.FindOneAsync("orders", 0, Seek.Offset(3), default))?.Offset);
+    }
+
+    [IndependentServerFact]
+    public async Task An_intact_message_between_damaged_ones_is_not_given_up()
+    {
+        await StartAsync(OneServer, "3 4");
+        await _mesh.Cluster.RunAsync("damage orders 6 7");
+
+        var earlier = await _mesh.Channels.SkipDamagedAsync("orders", 0, 3);
+        var later = await _mesh.Channels.SkipDamagedAsync("orders", 0, 7);
+
+        Assert.Equal([(3ul, 4ul), (6ul, 7ul)], [(earlier.First, earlier.Last), (later.First, later.Last)]);
+        Assert.Equal(6, (await _mesh.ReplayAsync()).Count(static item => item.Gap is null));
+    }
+
+    [IndependentServerFact]
+    public async Task Only_the_range_that_was_confirmed_is_given_up()
+    {
+        await using var cluster = await ImitatedCluster.StartAsync(OneServer.Split(' '));
+        await using var silo = new RunningSilo();
+        await silo.StartAsync($"--Chirps:Backends:Iggy:Url={cluster.Url}");
+        await using var client = new IggyClient(cluster.Options);
+        var store = new IggyStore(client, ImitatedMesh.Stream);
+        await FillAsync(store, "invoices");
+        await cluster.RunAsync("damage invoices 1 2");
+        using var http = new HttpClient();
+
+        using var refused = await PostAsync(last: 1);
+        var readers = await store.ListReadersAsync("invoices", default);
+        using var accepted = await PostAsync(last: 2);
+
+        Assert.Equal([HttpStatusCode.Conflict, HttpStatusCode.OK], [refused.StatusCode, accepted.StatusCode]);
+        Assert.DoesNotContain(readers, static reader => reader.Name.StartsWith(GivenUpRanges.Prefix, StringComparison.Ordinal));
+
+        Task<HttpResponseMessage> PostAsync(int last)
+            => http.PostAsync(new Uri($"{silo.Address}/api/channels/skip-damaged?name=invoices&partition=0&offset=1&first=1&last={last}"), null);
+    }
+
+    [IndependentServerFact]
+    public async Task A_reader_can_be_removed_after_a_part_of_the_group_log_was_given_up()
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.PublishAsync(1);
+        await FillAsync(_mesh.Store, DurableChannels.GroupLog);
+        await _mesh.Cluster.RunAsync($"damage {DurableChannels.GroupLog} 1 1");
+
+        await _mesh.Channels.SkipDamagedAsync(DurableChannels.GroupLog, 0, 1);
+
+        Assert.Null(await Record.ExceptionAsync(() => _mesh.Channels.RemoveReaderAsync("orders", "billing")));
+    }
+
+    [IndependentServerTheory]
+    [InlineData("a", true)]
+    [InlineData("b", false)]
+    [Expects(LogEvent.PartitionGap)]
+    public async Task Nodes_agree_after_a_command_although_only_one_has_read_a_lost_pause(string through, bool pauses)
+    {
+        await _mesh.StartAsync(OneServer);
+        await _mesh.PublishAsync(1);
+        await _mesh.Store.RegisterAsync("orders", new ReaderRecord(ReaderKind.Group, "billing"), default);
+        await _mesh.Channels.PauseGroupAsync("orders", "billing");
+        var (first, firstLog, firstStore) = (_mesh.Channels, _mesh.Backend.Reading.Steering, _mesh.Store);
+        await _mesh.Cluster.RunAsync($"damage {DurableChannels.Steering} 0 0");
+        await first.SkipDamagedAsync(DurableChannels.Steering, 0, 0);
+        await _mesh.StartNodeAsync("b");
+        var channels = through == "a" ? first : _mesh.Channels;
+
+        await (pauses ? channels.PauseGroupAsync("orders", "billing") : channels.ResumeGroupAsync("orders", "billing"));
+
+        Assert.Equal(pauses, (await firstLog.FindAsync(firstStore, "orders", "billing", default)).Paused);
+        Assert.Equal(pauses, (await _mesh.Backend.Reading.Steering.FindAsync(_mesh.Store, "orders", "billing", default)).Paused);
+    }
+
+    [IndependentServerFact]
     public async Task Later_messages_at_the_same_offsets_are_not_given_up()
     {
         await StartAsync(OneServer, "3 4");
@@ -125,7 +210,7 @@ public sealed partial class DamagedMessageTests : IAsyncLifetime
     {
         await using var cluster = await ImitatedCluster.StartAsync(OneServer.Split(' '));
         await using var silo = new RunningSilo();
-        await silo.StartAsync($"--Chirps:Backends:Iggy:Url={cluster.Url}", "--Chirps:Backends:Iggy:Partitions=1");
+        await silo.StartAsync($"--Chirps:Backends:Iggy:Url={cluster.Url}", "--Chirps:Backends:Iggy:Partitions=1", "--Chirps:Backends:Iggy:ClaimTimeout=60s");
         var (mesh, channels) = (silo.Services.GetRequiredService<IMesh>(), silo.Services.GetRequiredService<IDurableChannels>());
         await mesh.PublishAsync("invoices", 1);
         await mesh.PublishAsync("invoices", 2);
@@ -162,6 +247,13 @@ public sealed partial class DamagedMessageTests : IAsyncLifetime
 
     [GeneratedRegex(@"chirps (channels \S+ --skip-damaged \d+:\d+)")]
     private static partial Regex Command();
+
+    private static async Task FillAsync(IggyStore store, string channel)
+    {
+        IggyMessage[] messages = [.. Enumerable.Range(1, 4).Select(static id => new IggyMessage("1"u8.ToArray()) { Id = (UInt128)id })];
+        await store.EnsureAsync(channel, ChannelLayout.Of(channel, 1, TimeSpan.FromDays(1)), default);
+        await store.AppendAsync(channel, 0, messages, default, default);
+    }
 
     private async Task StartAsync(string servers, string damaged)
     {

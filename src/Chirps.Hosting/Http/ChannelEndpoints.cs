@@ -38,9 +38,9 @@ internal static class ChannelEndpoints
         routes.MapPost("/channels/partitions", (string name, int count, IDurableChannels channels, CancellationToken cancellationToken, bool force = false)
             => channels.SetPartitionsAsync(name, count, force, cancellationToken));
         routes.MapGet("/channels/skip-damaged", (string name, int partition, ulong offset, IDurableChannels channels, CancellationToken cancellationToken)
-            => channels.SkipDamagedAsync(name, partition, offset, isPreview: true, cancellationToken));
-        routes.MapPost("/channels/skip-damaged", (string name, int partition, ulong offset, IDurableChannels channels, CancellationToken cancellationToken)
-            => channels.SkipDamagedAsync(name, partition, offset, isPreview: false, cancellationToken));
+            => channels.SkipDamagedAsync(name, partition, offset, isPreview: true, cancellationToken: cancellationToken));
+        routes.MapPost("/channels/skip-damaged", (string name, int partition, ulong offset, ulong? first, ulong? last, IDurableChannels channels, CancellationToken cancellationToken)
+            => channels.SkipDamagedAsync(name, partition, offset, isPreview: false, first, last, cancellationToken));
         routes.MapGet("/subscriptions", (string channel, IDurableChannels channels, CancellationToken cancellationToken, string stream = "", int limit = 100)
             => channels.SubscriptionsAsync(channel, stream, limit, cancellationToken));
         routes.MapPost("/subscriptions/retire", async (string channel, string @class, IDurableChannels channels, CancellationToken cancellationToken)

@@ -7,7 +7,7 @@ namespace Chirps.Channels.Backend;
 /// <content>Messages that the store does not return.</content>
 internal sealed partial class MeshChannels
 {
-    public Task<DamagedMessages> SkipDamagedAsync(string channel, int partition, ulong offset, bool isPreview, CancellationToken cancellationToken)
+    public Task<DamagedMessages> SkipDamagedAsync(string channel, int partition, ulong offset, bool isPreview, ulong? first, ulong? last, CancellationToken cancellationToken)
     {
         CheckName(channel, "channel");
         return DiscoverAndRequestAsync(async (_, store) =>
@@ -22,6 +22,11 @@ internal sealed partial class MeshChannels
                 || await skipping.FindDamageAsync(channel, (uint)partition, offset, cancellationToken).ConfigureAwait(false) is not { } range)
             {
                 throw new ChannelException(ChannelFault.Conflict, $"nothing was given up: partition {partition} of channel '{channel}' has no damaged message at offset {offset}");
+            }
+
+            if (range != new OffsetRange(first ?? range.First, last ?? range.Last))
+            {
+                throw new ChannelException(ChannelFault.Conflict, $"nothing was given up: the damage is now at offsets {range.First} to {range.Last}. Run the command again");
             }
 
             if (!isPreview)

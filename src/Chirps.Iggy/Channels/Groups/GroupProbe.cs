@@ -19,8 +19,16 @@ internal static class GroupProbe
             return new GroupState();
         }
 
-        await CatchUpAsync(store, state, cancellationToken).ConfigureAwait(false);
-        return state;
+        try
+        {
+            await CatchUpAsync(store, state, cancellationToken).ConfigureAwait(false);
+            return state;
+        }
+        catch (StoreException exception) when (exception.Fault == StoreFault.Damaged)
+        {
+            // The next member that reads this far resets the log.
+            return new GroupState();
+        }
     }
 
     /// <summary>

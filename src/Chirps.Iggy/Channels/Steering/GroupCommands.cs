@@ -20,6 +20,13 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
     {
         var partitions = await CheckGroupAsync(cancellationToken).ConfigureAwait(false);
         await CheckVersionsAsync(cancellationToken).ConfigureAwait(false);
+        var (record, revision) = await Steering.FindWithRevisionAsync(store, channel, group, cancellationToken).ConfigureAwait(false);
+        if (record.Paused)
+        {
+            // Recorded again, because other nodes lack the pause if its record was damaged before they read it.
+            await SteeringLog.AppendAsync(store, record with { Revision = revision }, cancellationToken).ConfigureAwait(false);
+        }
+
         await SetPausedAsync(true, cancellationToken).ConfigureAwait(false);
         if (GroupConsumer.FindCaller(channel, group) is { } isRunning && !await OwnHandler.ReturnsSoonAsync(isRunning, cancellationToken).ConfigureAwait(false))
         {
@@ -41,7 +48,7 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
     public async Task ResumeAsync(CancellationToken cancellationToken)
     {
         // A pause outlasts the deletion of its channel.
-        var record = await FindAsync(cancellationToken).ConfigureAwait(false);
+        var (record, revision) = await Steering.FindWithRevisionAsync(store, channel, group, cancellationToken).ConfigureAwait(false);
         if (record.Paused)
         {
             await SetPausedAsync(false, cancellationToken).ConfigureAwait(false);
@@ -50,7 +57,7 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
 
         // Recorded although it changes nothing here, because a former host may return with an earlier pause.
         await CheckGroupAsync(cancellationToken).ConfigureAwait(false);
-        await SteeringLog.AppendAsync(store, record with { Revision = record.Revision + 1 }, cancellationToken).ConfigureAwait(false);
+        await SteeringLog.AppendAsync(store, record with { Revision = revision }, cancellationToken).ConfigureAwait(false);
     }
 
     public async Task<GroupMove> MoveAsync(DateTimeOffset? time, GroupMoveSettings settings, CancellationToken cancellationToken)

@@ -18,17 +18,24 @@ internal sealed class SteeringLog(ReadServices services)
     private const int BatchRecords = 1000;
 
     private readonly SemaphoreSlim _turn = new(1);
-    private readonly Dictionary<(string Channel, string Group), SteeringRecord> _records = [];
+    private readonly Dictionary<(string Channel, string Group), (SteeringRecord Record, ulong Offset)> _records = [];
     private (StoreConnection Connection, ulong Created) _readFrom;
     private ulong _next;
 
+    /// <summary>The offset after the last record that could not be read.</summary>
+    private ulong _lostEnd;
+
     /// <summary>Returns the record of a group. It includes every change that was stored before this call.</summary>
     public async Task<SteeringRecord> FindAsync(IChannelStore store, string channel, string group, CancellationToken cancellationToken)
+        => (await FindWithRevisionAsync(store, channel, group, cancellationToken).ConfigureAwait(false)).Record;
+
+    /// <summary>Returns the record of a group, and the revision for its next one.</summary>
+    public async Task<(SteeringRecord Record, long NextRevision)> FindWithRevisionAsync(IChannelStore store, string channel, string group, CancellationToken cancellationToken)
     {
         var none = new SteeringRecord(channel, group);
         if (await store.DescribeAsync(DurableChannels.Steering, ExactEnds.All, cancellationToken).ConfigureAwait(false) is not { Partitions: [{ End: var end }, ..] } state)
         {
-            return none;
+            return (none, 1);
         }
 
         await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -38,11 +45,15 @@ internal sealed class SteeringLog(ReadServices services)
             if (_readFrom != source || end < _next)
             {
                 _records.Clear();
-                (_readFrom, _next) = (source, 0);
+                (_readFrom, _next, _lostEnd) = (source, 0, 0);
             }
 
             await ReadAsync(store, end, cancellationToken).ConfigureAwait(false);
-            return _records.GetValueOrDefault((channel, group), none);
+            var (record, offset) = _records.GetValueOrDefault((channel, group), (none, 0ul));
+
+            // Another node may have read a later record before it was lost. A revision is at most the number of records up to its own.
+            var highest = offset < _lostEnd ? Math.Max(record.Revision, (long)_lostEnd) : record.Revision;
+            return (record, highest + 1);
         }
         finally
         {
@@ -56,8 +67,8 @@ internal sealed class SteeringLog(ReadServices services)
     {
         while (true)
         {
-            var current = await FindAsync(store, channel, group, cancellationToken).ConfigureAwait(false);
-            var changed = change(current) with { Revision = current.Revision + 1 };
+            var (current, revision) = await FindWithRevisionAsync(store, channel, group, cancellationToken).ConfigureAwait(false);
+            var changed = change(current) with { Revision = revision };
             if ((changed.Paused, changed.Position?.Id, changed.Removals) == (current.Paused, current.Position?.Id, current.Removals))
             {
                 return current;
@@ -72,7 +83,7 @@ internal sealed class SteeringLog(ReadServices services)
         }
     }
 
-    /// <summary>Writes a record. It applies only if its revision is the next one of its group.</summary>
+    /// <summary>Writes a record. It applies only if its revision is higher than the last one of its group.</summary>
     public static async Task AppendAsync(IChannelStore store, SteeringRecord record, CancellationToken cancellationToken)
     {
         IggyMessage[] messages = [new(record.ToBytes()) { Id = DurableCodec.IdOf(store.NewMessageId()) }];
@@ -120,6 +131,7 @@ internal sealed class SteeringLog(ReadServices services)
             {
                 var skipped = _next;
                 _next = answer.Next > _next ? answer.Next : throw new StoreException(StoreFault.Unreadable, $"The store does not return offset {_next} of channel {DurableChannels.Steering}.");
+                _lostEnd = _next;
                 ChannelReader.LogMissing(services.Log, skipped, _next - 1, 0, DurableChannels.Steering);
                 continue;
             }
@@ -127,9 +139,9 @@ internal sealed class SteeringLog(ReadServices services)
             foreach (var message in polled)
             {
                 _next = message.Offset + 1;
-                if (SteeringRecord.Parse(message.Payload) is { } record && record.Revision > (_records.GetValueOrDefault((record.Channel, record.Group))?.Revision ?? 0))
+                if (SteeringRecord.Parse(message.Payload) is { } record && record.Revision > (_records.GetValueOrDefault((record.Channel, record.Group)).Record?.Revision ?? 0))
                 {
-                    _records[(record.Channel, record.Group)] = record;
+                    _records[(record.Channel, record.Group)] = (record, message.Offset);
                 }
             }
         }

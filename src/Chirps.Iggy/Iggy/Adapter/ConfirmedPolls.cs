@@ -24,6 +24,7 @@ internal static class ConfirmedPolls
         this IggyClient client, string stream, string channel, uint partition, PollingStrategy strategy, int count, CancellationToken cancellationToken)
     {
         PartitionInfo? record = null;
+        var mayBeGivenUp = true;
         for (var repeats = 0; ; repeats++)
         {
             var polled = await client.PollAscendingAsync(stream, channel, partition, strategy, count, cancellationToken).ConfigureAwait(false);
@@ -42,10 +43,11 @@ internal static class ConfirmedPolls
 
             polled.Dispose();
 
-            // Iggy 0.9 answers like this for a damaged message.
+            // Iggy 0.9 answers like this for a damaged message. The answer to another failed read lacks the newest offset.
             var withheld = polled.Count == 0 && !client.IsEmbedded && record is { Messages: > 0 } ? WantedOf(strategy, count, record) : null;
-            if (withheld is { } offset && repeats == 0)
+            if (withheld is { } offset && mayBeGivenUp && polled.CurrentOffset >= record?.CurrentOffset)
             {
+                mayBeGivenUp = false;
                 await new GivenUpRanges(client, stream, channel, partition).ThrowIfGivenUpAsync(offset, cancellationToken).ConfigureAwait(false);
             }
 

@@ -24,7 +24,7 @@ internal sealed class DamageFinder(string channel, uint partition)
     /// Readable messages between damaged ones can be passed.
     /// </summary>
     /// <param name="isReadable">Tries the message at a distance.</param>
-    public static async Task<ulong> DistanceAsync(Func<ulong, Task<bool>> isReadable)
+    private static async Task<ulong> DistanceAsync(Func<ulong, Task<bool>> isReadable)
     {
         // Invariant: bad cannot be read, good can.
         var (bad, good) = (0ul, 1ul);

@@ -7,6 +7,9 @@ namespace Chirps.Iggy.Adapter;
 /// <content>Damaged messages, for which Iggy 0.9 returns no message and no error.</content>
 internal sealed partial class IggyStore : ISkippingStore
 {
+    /// <summary>How far the search goes in each direction. It polls every offset, because any step could pass an intact message.</summary>
+    private const ulong DamageDistanceMax = 1000;
+
     public async Task<OffsetRange?> FindDamageAsync(string channel, uint partition, ulong offset, CancellationToken cancellationToken)
     {
         if (await this.DescribeAsync(channel, partition, cancellationToken).ConfigureAwait(false) is not { } counted
@@ -15,11 +18,18 @@ internal sealed partial class IggyStore : ISkippingStore
             return null;
         }
 
-        var before = await DamageFinder.DistanceAsync(async distance
-            => distance > offset - counted.CountedFirst || await IsReadableAsync(offset - distance).ConfigureAwait(false)).ConfigureAwait(false);
-        var after = await DamageFinder.DistanceAsync(async distance
-            => offset + distance >= counted.End || await IsReadableAsync(offset + distance).ConfigureAwait(false)).ConfigureAwait(false);
-        return new OffsetRange(offset - before + 1, offset + after - 1);
+        var (first, last) = (offset, offset);
+        while (first > counted.CountedFirst && offset - first < DamageDistanceMax && !await IsReadableAsync(first - 1).ConfigureAwait(false))
+        {
+            first--;
+        }
+
+        while (last + 1 < counted.End && last - offset < DamageDistanceMax && !await IsReadableAsync(last + 1).ConfigureAwait(false))
+        {
+            last++;
+        }
+
+        return new OffsetRange(first, last);
 
         Task<bool> IsReadableAsync(ulong one) => ProbeAsync(channel, counted, one, cancellationToken).WithStoreErrors();
     }
