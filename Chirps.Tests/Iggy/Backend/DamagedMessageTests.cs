@@ -205,7 +205,7 @@ public sealed partial class DamagedMessageTests : IAsyncLifetime
     [IndependentServerTheory]
     [InlineData("invoices", "No reader gets them", new[] { 2 })]
     [InlineData(DurableChannels.Steering, "pause", new[] { 1, 2 })]
-    [Expects(LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp, LogEvent.PartitionGap, GapOfListener)]
+    [Expects(LogEvent.PartitionUnreadable, LogEvent.DurableHeldUp, LogEvent.PartitionGap, LogEvent.ReaderSkipped, GapOfListener)]
     public async Task The_command_in_the_warning_says_what_it_gives_up_and_lets_a_group_continue(string channel, string loss, int[] expected)
     {
         await using var cluster = await ImitatedCluster.StartAsync(OneServer.Split(' '));
