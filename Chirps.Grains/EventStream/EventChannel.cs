@@ -13,7 +13,7 @@ namespace Chirps.Grains.EventStream;
 
 /// <summary>
 /// The channel of one stream provider in a silo. The silos read it as a consumer group, with the stream as the key of each message. So progress and the moving of partitions are
-/// those of groups; see <c>docs/decisions/0017-a-group-reads-for-the-stream-provider.md</c>.
+/// those of groups; see <c>docs/contributors/decisions/0017-a-group-reads-for-the-stream-provider.md</c>.
 /// </summary>
 internal sealed class EventChannel : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {

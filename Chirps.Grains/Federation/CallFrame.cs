@@ -25,7 +25,7 @@ internal enum CallFrameKind : byte
 }
 
 /// <summary>
-/// A call between clusters or a reply to one, as sent between nodes. A message can contain many frames. Documented in <c>docs/reference/wire-format.md</c>.
+/// A call between clusters or a reply to one, as sent between nodes. A message can contain many frames. Documented in <c>docs/contributors/wire-format.md</c>.
 /// </summary>
 internal readonly ref struct CallFrame
 {

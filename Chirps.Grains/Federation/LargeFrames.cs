@@ -10,7 +10,7 @@ namespace Chirps.Grains.Federation;
 /// <returns>Whether the message was accepted.</returns>
 internal delegate bool TakeLargeFrames(MemberId from, string topic, ReadOnlySpan<byte> message);
 
-/// <summary>Sends frames that exceed the mesh's message size, each over a separate byte stream named after the topic. Documented in <c>docs/reference/wire-format.md</c>.</summary>
+/// <summary>Sends frames that exceed the mesh's message size, each over a separate byte stream named after the topic. Documented in <c>docs/contributors/wire-format.md</c>.</summary>
 internal sealed class LargeFrames : IDisposable
 {
     private const byte Yes = 1;

@@ -16,7 +16,7 @@ public sealed class BackgroundWorkTests
         ["GuardedWork", "IggyConnection", "PartitionLog.Commit", "PendingRequest"],
         FilesWith(@"QueueUserWorkItem|RegisterWaitForSingleObject|\basync void\b"));
 
-    /// <summary>Before you add one, decide what its failure does, and add that to "Threads" in docs/architecture.md.</summary>
+    /// <summary>Before you add one, decide what its failure does, and add that to "Threads" in docs/contributors/architecture.md.</summary>
     [Fact]
     public void Libraries_start_only_known_threads() => Assert.Equal(
         ["DualEndpoint", "EventLoop", "LogCommitter", "MeshLoop", "QuicEndpoint", "RaftNode", "SharedLog", "SocketLoop", "UdpCarrier", "Watchdog", "WorkThread"],

@@ -5,7 +5,7 @@ using Chirps.Node;
 
 namespace Chirps.Tests.Architecture;
 
-/// <summary>Extensions use the node through <see cref="INodeContext"/>. See "The node's contract" in docs/architecture.md.</summary>
+/// <summary>Extensions use the node through <see cref="INodeContext"/>. See "The node's contract" in docs/contributors/architecture.md.</summary>
 public sealed class NodeContractTests
 {
     /// <summary>A released signature, and the code that registers an extension.</summary>

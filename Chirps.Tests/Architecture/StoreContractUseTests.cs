@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Chirps.Tests.Architecture;
 
-/// <summary>Durable channels use their store through <c>IChannelStore</c>. See "The store's contract" in docs/architecture.md.</summary>
+/// <summary>Durable channels use their store through <c>IChannelStore</c>. See "The store's contract" in docs/contributors/architecture.md.</summary>
 public sealed partial class StoreContractUseTests
 {
     /// <summary>Iggy without a mesh, its adapter, and the hosting of the embedded server.</summary>

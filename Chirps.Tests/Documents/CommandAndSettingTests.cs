@@ -50,7 +50,7 @@ public sealed partial class CommandAndSettingTests : IDisposable
     private IEnumerable<string> ProblemsOf(ManualPage page)
     {
         // The labels of signatures and keys also begin with "chirps".
-        var inline = page.Name == "docs/reference/wire-format.md" ? [] : page.InlineCode;
+        var inline = page.Name == "docs/contributors/wire-format.md" ? [] : page.InlineCode;
         return page.Blocks.SelectMany(BlockProblems).Concat(inline.SelectMany(InlineProblems));
     }
 

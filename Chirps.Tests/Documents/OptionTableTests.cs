@@ -11,7 +11,7 @@ using Chirps.Tests.Released;
 
 namespace Chirps.Tests.Documents;
 
-/// <summary>Every public type of options that programs set in code has a table in <c>docs/reference/options.md</c>, with its actual defaults.</summary>
+/// <summary>Every public type of options that programs set in code has a table in <c>docs/appendix/options.md</c>, with its actual defaults.</summary>
 public sealed partial class OptionTableTests
 {
     /// <summary>Types that hold sections of the configuration or are filled from it, and a record of the Iggy protocol.</summary>
@@ -49,7 +49,7 @@ public sealed partial class OptionTableTests
     /// <summary>Returns the column of defaults in the table of a type, by the name of the option.</summary>
     private static Dictionary<string, string> Rows(string type)
     {
-        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "reference", "options.md")).ReplaceLineEndings("\n");
+        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "appendix", "options.md")).ReplaceLineEndings("\n");
         var section = Assert.Single(page.Split("\n#"), section => section.TrimStart('#', ' ').StartsWith($"`{type}`", StringComparison.Ordinal));
         return Row().Matches(section).ToDictionary(row => row.Groups[1].Value, row => row.Groups[2].Value);
     }

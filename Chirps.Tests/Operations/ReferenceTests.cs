@@ -70,7 +70,7 @@ public sealed partial class ReferenceTests(ExportedMetrics metrics) : IClassFixt
         return TablePattern().Match(text).Groups[2].Value;
     }
 
-    private static string PathOf(string file) => Path.Combine(Repository.Root, "docs", "reference", file);
+    private static string PathOf(string file) => Path.Combine(Repository.Root, "docs", "appendix", file);
 
     [GeneratedRegex(@"^\| (\d+) \|.*(?<!\\)\| (.+) \|$")]
     private static partial Regex RowPattern();

@@ -7,7 +7,7 @@ namespace Chirps.Tests.Silo;
 /// <summary>The reference in the documents is generated from the options. CHIRPS_ACCEPT=1 updates it.</summary>
 public sealed partial class ConfigurationReferenceTests
 {
-    private static readonly string _path = Path.Combine(Repository.Root, "docs", "reference", "configuration.md");
+    private static readonly string _path = Path.Combine(Repository.Root, "docs", "appendix", "configuration.md");
 
     [Fact]
     public void The_reference_in_the_documents_matches_the_options()

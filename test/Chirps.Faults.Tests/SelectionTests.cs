@@ -12,7 +12,7 @@ public sealed partial class SelectionTests
     [Fact]
     public void The_manual_has_a_row_for_each_case_and_workload()
     {
-        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "testing.md"));
+        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "contributors", "testing.md"));
 
         Assert.All(NamedCases.All, one => Assert.Contains($"| `{one.Name}`", manual, StringComparison.Ordinal));
         Assert.All(_checkers, checker => Assert.Matches($@"(?m)^\|[^|]*`{checker.Name}`.*\b{checker.ResumeSeconds} s[^|]*\|\r?$", manual));

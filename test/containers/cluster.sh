@@ -1,5 +1,5 @@
 #!/bin/bash
-# A one-node Kubernetes in a sandbox. Its kubelet asks for no authentication, so use it only for tests. docs/testing.md has the commands.
+# A one-node Kubernetes in a sandbox. Its kubelet asks for no authentication, so use it only for tests. docs/contributors/testing.md has the commands.
 set -euo pipefail
 DIR=$(realpath -m "${KUBE_DIR:-${TMPDIR:-/tmp}/chirps-kube}")
 NODE=10.244.0.1

@@ -5,7 +5,7 @@ using Chirps.Tests.Simulation;
 
 namespace Chirps.Tests.Iggy.Hosting;
 
-/// <summary>The promises about the host in docs/internals/voters-and-store.md, checked on the core that real nodes run. <see cref="HostWorld.Settle"/> has the checks of every history.</summary>
+/// <summary>The promises about the host in docs/contributors/voters-and-store.md, checked on the core that real nodes run. <see cref="HostWorld.Settle"/> has the checks of every history.</summary>
 [Trait("Group", "histories")]
 public sealed class HostSimulationTests
 {

@@ -3,7 +3,7 @@ using Chirps.Engine.Wire;
 
 namespace Chirps.Engine.Carrier;
 
-/// <summary>The envelope of a membership datagram on plain UDP. <c>docs/reference/wire-format.md</c> describes every byte.</summary>
+/// <summary>The envelope of a membership datagram on plain UDP. <c>docs/contributors/wire-format.md</c> describes every byte.</summary>
 /// <remarks>Reading never throws and never allocates, whatever the input.</remarks>
 internal static class PacketFormat
 {

@@ -6,7 +6,7 @@ namespace Chirps.Engine.Messaging;
 /// <summary>
 /// Encodes and decodes the frames of messages between two nodes, big-endian: <c>length u32 | kind u8 | fields</c>, where length
 /// counts the bytes after it. A best-effort message in a QUIC datagram has no length, and <see cref="DatagramMark"/> instead of its
-/// kind. See docs/reference/wire-format.md.
+/// kind. See docs/contributors/wire-format.md.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class FrameCodec

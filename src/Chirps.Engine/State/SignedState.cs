@@ -3,7 +3,7 @@ using Chirps.Engine.Wire;
 
 namespace Chirps.Engine.State;
 
-/// <summary>What a node signs of its key-values: all visible ones at one version. <c>docs/reference/wire-format.md</c> describes every byte.</summary>
+/// <summary>What a node signs of its key-values: all visible ones at one version. <c>docs/contributors/wire-format.md</c> describes every byte.</summary>
 /// <remarks>
 /// Certificate and signature are key-values themselves, hidden from readers. So they spread like all others, and nodes that do not know them relay
 /// them. The signature is the last write it covers: a node that has everything up to it has exactly what was signed.

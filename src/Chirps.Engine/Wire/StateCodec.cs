@@ -4,7 +4,7 @@ using Chirps.Engine.State;
 
 namespace Chirps.Engine.Wire;
 
-/// <summary>Encodes and decodes the payload of state messages: summaries, digests and deltas. <c>docs/reference/wire-format.md</c> describes every byte.</summary>
+/// <summary>Encodes and decodes the payload of state messages: summaries, digests and deltas. <c>docs/contributors/wire-format.md</c> describes every byte.</summary>
 /// <remarks>Reading never throws and never allocates, whatever the input.</remarks>
 internal static class StateCodec
 {

@@ -3,7 +3,7 @@ using Chirps.Engine.Membership;
 
 namespace Chirps.Engine.Wire;
 
-/// <summary>Encodes and decodes membership datagrams. <c>docs/reference/wire-format.md</c> describes every byte.</summary>
+/// <summary>Encodes and decodes membership datagrams. <c>docs/contributors/wire-format.md</c> describes every byte.</summary>
 /// <remarks>Reading never throws and never allocates, whatever the input. An accepted datagram encodes to the same bytes again.</remarks>
 internal static class SwimCodec
 {

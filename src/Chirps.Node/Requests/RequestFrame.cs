@@ -27,7 +27,7 @@ internal enum RequestKind : byte
 
 /// <summary>
 /// A frame of requests, in the payload of a Control message: kind, correlation (8 bytes), milliseconds until the deadline (4), length of the topic (1), topic, body. Documented in
-/// <c>docs/reference/wire-format.md</c>.
+/// <c>docs/contributors/wire-format.md</c>.
 /// </summary>
 /// <param name="Kind">The kind of the frame.</param>
 /// <param name="Correlation">The requester's number for the request.</param>

@@ -23,7 +23,7 @@ internal enum ClusterCardState
 /// <summary>The information that a silo publishes for other Orleans clusters, in the key-value <c>chirps.cluster/NAME</c> of its node.</summary>
 /// <remarks>
 /// The first line is a character for the state, followed by the silo's address in Orleans. Each further line is <c>INTERFACE=TYPE</c>, an open interface and the grain type that implements it.
-/// The last line can name <see cref="Peers"/>. Documented in <c>docs/reference/wire-format.md</c>.
+/// The last line can name <see cref="Peers"/>. Documented in <c>docs/contributors/wire-format.md</c>.
 /// </remarks>
 internal sealed class ClusterCard
 {

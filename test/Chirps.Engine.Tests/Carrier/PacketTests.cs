@@ -6,7 +6,7 @@ namespace Chirps.Tests.Carrier;
 
 public sealed class PacketTests
 {
-    /// <summary>Created by an independent implementation of docs/reference/wire-format.md, RFC 5869 and RFC 8439.</summary>
+    /// <summary>Created by an independent implementation of docs/contributors/wire-format.md, RFC 5869 and RFC 8439.</summary>
     private const string Vector = "3C1101B53507D047A67C08F4000000000009000000000005E4E1DDB5997CB27A"
         + "E1CE913BFC01D23D9F7F8C32E518950C72A6CDB2E5987457DBFB9ABA357028F7"
         + "B603891963BE4AEAF412186BF4844A34677698D9DC13A8A97D23E8BD8FE643F0"

@@ -3,7 +3,7 @@ using Chirps.Faults.Lab;
 
 namespace Chirps.Faults.Cases;
 
-/// <summary>The cases that <c>docs/testing.md</c> lists.</summary>
+/// <summary>The cases that <c>docs/contributors/testing.md</c> lists.</summary>
 internal static class NamedCases
 {
     /// <summary>Event 2593: all nodes are connected over TCP.</summary>

@@ -5,7 +5,7 @@ using Chirps.Tests;
 
 namespace Chirps.Faults.Checkers;
 
-/// <summary>The warnings and errors that each kind of fault explains. <c>docs/reference/logs.md</c> has their texts.</summary>
+/// <summary>The warnings and errors that each kind of fault explains. <c>docs/appendix/logs.md</c> has their texts.</summary>
 internal static partial class ExpectedLogs
 {
     private const string HostCategory = "Microsoft.Extensions.Hosting.Internal.Host";

@@ -1,6 +1,6 @@
 namespace Chirps.Tests;
 
-/// <summary>The ids of the log events that tests expect. <c>docs/reference/logs.md</c> has their texts.</summary>
+/// <summary>The ids of the log events that tests expect. <c>docs/appendix/logs.md</c> has their texts.</summary>
 internal static class LogEvent
 {
     public const int MembershipLoopFailed = 2003;

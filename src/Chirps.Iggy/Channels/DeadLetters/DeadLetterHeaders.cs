@@ -9,7 +9,7 @@ using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Iggy.Channels;
 
-/// <summary>The additional user headers of a dead letter. Documented in <c>docs/reference/durable-format.md</c>.</summary>
+/// <summary>The additional user headers of a dead letter. Documented in <c>docs/contributors/durable-format.md</c>.</summary>
 /// <param name="Reason">Why the message could not be delivered.</param>
 /// <param name="Channel">The channel that the message comes from.</param>
 /// <param name="Partition">The partition of the message in that channel.</param>

@@ -9,7 +9,7 @@ namespace Chirps.Iggy.Backend;
 
 /// <summary>
 /// The names of channels and consumers. A channel is a topic of the same name in the cluster's only Iggy stream. These names are part of the
-/// contract with other readers and are documented in <c>docs/reference/durable-format.md</c>.
+/// contract with other readers and are documented in <c>docs/contributors/durable-format.md</c>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DurableChannels

@@ -9,7 +9,7 @@ using Chirps.Node.Tracing;
 
 namespace Chirps.Iggy.Backend;
 
-/// <summary>Converts durable messages to Iggy messages: the payload is unchanged, everything else is in user headers. The format is documented in <c>docs/reference/durable-format.md</c>.</summary>
+/// <summary>Converts durable messages to Iggy messages: the payload is unchanged, everything else is in user headers. The format is documented in <c>docs/contributors/durable-format.md</c>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DurableCodec
 {

@@ -3,7 +3,7 @@ using Chirps.Channels.Groups.Core;
 
 namespace Chirps.Channels.Groups;
 
-/// <summary>The progress of a group in a partition, which says more than one offset can. The format is documented in <c>docs/reference/wire-format.md</c>.</summary>
+/// <summary>The progress of a group in a partition, which says more than one offset can. The format is documented in <c>docs/contributors/wire-format.md</c>.</summary>
 /// <param name="Next">All messages before this offset are processed, except those that <paramref name="Keys"/> names.</param>
 /// <param name="StoredAt">When the message before <paramref name="Next"/> was stored, in microseconds. If the partition has another message there, the progress is not valid.</param>
 /// <param name="Keys">The keys with unprocessed messages.</param>

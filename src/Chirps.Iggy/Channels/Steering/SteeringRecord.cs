@@ -6,7 +6,7 @@ using Chirps.Iggy.Backend;
 
 namespace Chirps.Channels.Steering;
 
-/// <summary>What was decided about a group: a message of the <see cref="SteeringLog"/>. The format is documented in <c>docs/reference/wire-format.md</c>.</summary>
+/// <summary>What was decided about a group: a message of the <see cref="SteeringLog"/>. The format is documented in <c>docs/contributors/wire-format.md</c>.</summary>
 internal sealed record SteeringRecord(string Channel, string Group)
 {
     /// <summary>A record counts only if this is higher than in the last one of its group. So of two concurrent changes, the first one applies.</summary>

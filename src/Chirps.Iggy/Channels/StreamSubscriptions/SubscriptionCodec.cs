@@ -1,6 +1,6 @@
 namespace Chirps.Channels.StreamSubscriptions;
 
-/// <summary>Converts between records and messages. The format is documented in <c>docs/reference/wire-format.md</c>.</summary>
+/// <summary>Converts between records and messages. The format is documented in <c>docs/contributors/wire-format.md</c>.</summary>
 internal static class SubscriptionCodec
 {
     private const int MessageBytes = 256 * 1024;

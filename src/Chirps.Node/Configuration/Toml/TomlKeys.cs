@@ -152,7 +152,7 @@ internal sealed class TomlKeys(IReadOnlyList<OptionEntry> options)
             return $"there is no such key; did you mean {hint}?";
         }
 
-        return elsewhere.Count > 0 ? $"there is no such key; did you mean {string.Join(" or ", elsewhere)}?" : "there is no such key; docs/reference/configuration.md has all of them";
+        return elsewhere.Count > 0 ? $"there is no such key; did you mean {string.Join(" or ", elsewhere)}?" : "there is no such key; docs/appendix/configuration.md has all of them";
     }
 
     /// <summary>Treats <c>interval_ms = 200</c> like <c>interval = "200ms"</c>.</summary>

@@ -7,7 +7,7 @@ using System.Text.Json.Serialization;
 namespace Chirps.Node.Credentials;
 
 /// <summary>
-/// The protocol between a node without a certificate and one that may sign, on the TCP port of the mesh. Documented in <c>docs/reference/wire-format.md</c>.
+/// The protocol between a node without a certificate and one that may sign, on the TCP port of the mesh. Documented in <c>docs/contributors/wire-format.md</c>.
 /// </summary>
 /// <remarks>
 /// The new node sends the preamble, and receives a <see cref="SignerProof"/>. Its invitation contains the fingerprint of the authority, so it can verify the authority although the proof is

@@ -4,7 +4,7 @@ using Chirps.Engine.Membership;
 
 namespace Chirps.Node.Credentials;
 
-/// <summary>Fetches the revocations of a member page by page, and serves those of this node. Documented in <c>docs/reference/wire-format.md</c>.</summary>
+/// <summary>Fetches the revocations of a member page by page, and serves those of this node. Documented in <c>docs/contributors/wire-format.md</c>.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class RevocationTransfer(MeshNode node, RevocationList list)
 {

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Chirps.Channels.Groups.Protocol;
 
-/// <summary>A message of the group log. Each entry renews the session that wrote it. The format is documented in <c>docs/reference/wire-format.md</c>.</summary>
+/// <summary>A message of the group log. Each entry renews the session that wrote it. The format is documented in <c>docs/contributors/wire-format.md</c>.</summary>
 /// <param name="Session">The session of the writer.</param>
 /// <param name="Sequence">The number of the entry in its session, from 1. An entry that arrives after a later one is ignored.</param>
 internal sealed record GroupEntry(string Session, long Sequence)

@@ -7,7 +7,7 @@ namespace Chirps.Iggy.Hosting.Core;
 /// <summary>All decisions of one process about hosting the store. Pure: <see cref="Next"/> takes a <see cref="HostSituation"/>, and returns a <see cref="HostStep"/>. Not thread-safe.</summary>
 /// <remarks>
 /// Before each step, publish <see cref="Offer"/> and <see cref="IsFirst"/>. <see cref="HostVacancy"/> decides when the mesh needs a store, <see cref="HostPlacement"/> where it
-/// belongs, and <see cref="HostElection"/> which of two remains. The diagram of the states is in <c>docs/architecture.md</c>.
+/// belongs, and <see cref="HostElection"/> which of two remains. The diagram of the states is in <c>docs/contributors/architecture.md</c>.
 /// </remarks>
 /// <param name="self">This node.</param>
 /// <param name="hasSeeds">Whether it has seeds. Without them, it begins a mesh.</param>
