@@ -37,6 +37,19 @@ public sealed class WaitUntilIdleTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task It_waits_for_a_delayed_message_that_is_due_but_not_for_a_later_one()
+    {
+        var (services, mesh) = await StartAsync();
+        await using var ping = Forward(mesh, "ping", "pong");
+
+        await mesh.PublishAtAsync("ping", 1, DateTimeOffset.UtcNow.AddDays(1));
+        await mesh.PublishAtAsync("ping", Hops, DateTimeOffset.UnixEpoch);
+        await services.WaitUntilIdleAsync(MeshFixture.WaitTimeout);
+
+        Assert.Equal([Hops], _handled.Distinct());
+    }
+
+    [Fact]
     public async Task It_does_not_wait_for_the_messages_before_the_start_of_a_group()
     {
         var (services, mesh) = await StartAsync();

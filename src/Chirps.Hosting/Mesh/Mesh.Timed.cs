@@ -45,6 +45,10 @@ internal sealed partial class Mesh
         return _durable.OwnChannels.PrepareCancellation(message.Id);
     }
 
+    /// <summary>Returns whether a delayed message is due and not yet in its channel, for tests.</summary>
+    internal async Task<bool> HasDueAsync(CancellationToken cancellationToken)
+        => await _durable.OwnChannels.ListDelayedAsync(channel: null, limit: 1, cancellationToken).ConfigureAwait(false) is [var first] && first.DueAt <= DateTimeOffset.UtcNow;
+
     /// <summary>Forwards waiting messages before their time, for tests.</summary>
     internal Task<int> ForwardDelayedAsync(TimeSpan? within, CancellationToken cancellationToken) => _durable.OwnChannels.ForwardDelayedAsync(within, cancellationToken);
 

@@ -52,6 +52,11 @@ internal sealed class Backlog
             }
         }
 
+        if (nodes.Length > 0 && await nodes[0].HasDueAsync(cancellationToken).ConfigureAwait(false))
+        {
+            Waiting.Add("delayed messages that are due");
+        }
+
         var consumers = nodes.SelectMany(static node => node.Groups.Select(name => (node.Channels, Name: name))).DistinctBy(static consumer => consumer.Name);
         foreach (var (channels, (channel, group)) in consumers)
         {
