@@ -79,7 +79,7 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
 
         using var read = await Store.FindAsync(Channel, 0, Seek.Oldest, 100, _none);
 
-        Assert.Equal((1, 4ul), (read.Count, read.CurrentOffset));
+        Assert.Equal((2, 4ul), (read.Count, read.CurrentOffset));
     }
 
     [Fact]

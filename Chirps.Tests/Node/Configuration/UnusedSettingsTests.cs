@@ -35,7 +35,7 @@ public sealed class UnusedSettingsTests
     public void Settings_of_others_and_those_in_use_are_not_reported(string key) => Assert.Empty(Find(key));
 
     [Theory]
-    [InlineData("Chirps:Mesh:Seeds:0", "a:1", "Chirps:Mesh:Seeds: is a list; it must be a section with Nodes, RefreshInterval")]
+    [InlineData("Chirps:Mesh:Seeds:0", "a:1", "Chirps:Mesh:Seeds: is a list; it must be a section with From, Nodes, RefreshInterval")]
     [InlineData("Chirps:Swim:Period:0", "1s", "Chirps:Swim:Period: a list or a section cannot be read; it must be ")]
     public void A_value_of_the_wrong_type_says_what_it_must_be(string key, string value, string problem)
         => Assert.StartsWith(problem, Assert.Throws<MeshConfigurationException>(() => Read(key, value)).Problems.Select(static one => $"{one.Key}: {one.Problem}").First(), StringComparison.Ordinal);
