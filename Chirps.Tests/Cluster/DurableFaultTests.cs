@@ -164,6 +164,7 @@ public sealed class DurableFaultTests
     }
 
     [EmbeddedFact]
+    [Expects("Orleans.Streams.StreamConsumerExtension.103403")] // the implicit subscriber can get the gap before its first message
     public async Task A_purged_offset_gives_a_gap_with_the_retained_range_and_reading_continues()
     {
         await using var cluster = await DurableCluster.StartAsync();
@@ -202,6 +203,7 @@ public sealed class DurableFaultTests
     }
 
     [EmbeddedFact]
+    [Expects("Orleans.Streams.StreamConsumerExtension.103403")] // the implicit subscriber can get the gap before its first message
     public async Task Expired_messages_give_a_gap_after_a_rewind_to_them_but_not_at_the_oldest_message()
     {
         await using var cluster = await DurableCluster.StartAsync(server: options => options with { SegmentBytes = Small });

@@ -18,6 +18,7 @@ public sealed class EndedSiloTests
     [InlineData(ChirpsStreams.Provider)]
     [InlineData(ChirpsStreams.DurableProvider)]
     [Expects("Microsoft.Extensions.Hosting", "Orleans.Runtime.Silo", "Orleans.Runtime.SiloLifecycleSubject")]
+    [Expects("Orleans.Runtime.Messaging.MessageCenter.101540")] // the node still looks for subscribers while the test holds up the disposal
     public async Task The_subscriptions_of_a_stream_can_be_read_and_written_while_the_services_end(string provider)
     {
         await using var hosts = new MeshHosts();
