@@ -1,7 +1,6 @@
 using Chirps.Hosting;
 using Chirps.Postgres;
 using Chirps.Rivals.Workers;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -19,44 +18,55 @@ internal sealed class ChirpsClient(WorkerSettings settings, FlowControl flow) : 
     private readonly Queue<ValueTask<EmitReceipt>> _emits = new();
     private IMesh _mesh = null!;
 
-    private int Seed => settings.Ports.Length - 1;
-
-    public async Task StartAsync()
+    /// <summary>Returns when the node sees all workers. The last one is the seed.</summary>
+    public static async Task<IServiceProvider> StartNodeAsync(WorkerSettings settings, Action<HostApplicationBuilder> configure)
     {
         var port = settings.Ports[settings.Index];
-        var configuration = new Dictionary<string, string?>
-        {
-            ["Chirps:Mesh:NodeId"] = $"n{settings.Index}",
-            ["Chirps:Mesh:ListenAddress"] = $"127.0.0.1:{port}",
-            ["Chirps:Mesh:DataDirectory"] = Path.Combine(settings.Directory, $"chirps-{port}"),
-        };
-        if (settings.Index != Seed)
-        {
-            configuration["Chirps:Mesh:Seeds:Nodes:0"] = $"127.0.0.1:{settings.Ports[Seed]}";
-        }
-
         var builder = Host.CreateApplicationBuilder();
-        if (settings.Variant.Split('-') is ["postgres", var schema])
+        builder.Logging.SetMinimumLevel(LogLevel.Warning);
+        builder.Configuration["Chirps:Mesh:NodeId"] = $"n{settings.Index}";
+        builder.Configuration["Chirps:Mesh:ListenAddress"] = $"127.0.0.1:{port}";
+        builder.Configuration["Chirps:Mesh:DataDirectory"] = Path.Combine(settings.Directory, $"chirps-{port}");
+        if (port != settings.Ports[^1])
         {
-            (configuration["Chirps:Backends:Postgres:ConnectionString"], configuration["Chirps:Backends:Postgres:Schema"]) = (settings.Database, schema);
-            builder.Services.AddChirpsPostgres();
-        }
-        else if (settings.Variant != "mesh")
-        {
-            configuration["Chirps:Backends:Iggy:Durability"] = settings.Variant;
+            builder.Configuration["Chirps:Mesh:Seeds:Nodes:0"] = $"127.0.0.1:{settings.Ports[^1]}";
         }
 
-        builder.Logging.SetMinimumLevel(LogLevel.Warning);
-        builder.Configuration.AddInMemoryCollection(configuration);
+        configure(builder);
         builder.Services.AddChirps(builder.Configuration);
         var host = builder.Build();
         await host.StartAsync();
-        _mesh = host.Services.GetRequiredService<IMesh>();
-        Subscribe();
-        while (_mesh.Members.Count(static member => member.State == MemberState.Alive) < settings.Ports.Length)
+        var mesh = host.Services.GetRequiredService<IMesh>();
+        while (mesh.Members.Count(static member => member.State == MemberState.Alive) < settings.Ports.Length)
         {
             await Task.Delay(100);
         }
+
+        return host.Services;
+    }
+
+    public static void UsePostgres(HostApplicationBuilder builder, string database, string schema)
+    {
+        builder.Configuration["Chirps:Backends:Postgres:ConnectionString"] = database;
+        builder.Configuration["Chirps:Backends:Postgres:Schema"] = schema;
+        builder.Services.AddChirpsPostgres();
+    }
+
+    public async Task StartAsync()
+    {
+        var services = await StartNodeAsync(settings, builder =>
+        {
+            if (settings.Variant.Split('-') is ["postgres", var schema])
+            {
+                UsePostgres(builder, settings.Database, schema);
+            }
+            else if (settings.Variant != "mesh")
+            {
+                builder.Configuration["Chirps:Backends:Iggy:Durability"] = settings.Variant;
+            }
+        });
+        _mesh = services.GetRequiredService<IMesh>();
+        Subscribe();
     }
 
     public ValueTask<byte[]> RequestAsync(byte[] payload) => new(_mesh.RequestAsync<byte[], byte[]>(_receiver, payload, Topics.Echo));
@@ -108,7 +118,7 @@ internal sealed class ChirpsClient(WorkerSettings settings, FlowControl flow) : 
             await Task.Delay(100, timeout.Token);
         }
 
-        return Seed;
+        return settings.Ports.Length - 1;
     }
 
     public async ValueTask PublishAsync(string channel, byte[] payload)

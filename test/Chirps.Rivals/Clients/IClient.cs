@@ -9,10 +9,10 @@ internal interface IClient
     Task StartAsync();
 
     /// <summary>Asks worker 1, which returns the payload.</summary>
-    ValueTask<byte[]> RequestAsync(byte[] payload);
+    ValueTask<byte[]> RequestAsync(byte[] payload) => throw new NotSupportedException();
 
     /// <summary>Sends to the subscribers of one of the <see cref="Topics"/>.</summary>
-    ValueTask SendAsync(string topic, byte[] payload);
+    ValueTask SendAsync(string topic, byte[] payload) => throw new NotSupportedException();
 
     /// <summary>Waits for the receipts of earlier sends, if the system has receipts.</summary>
     ValueTask DrainAsync() => default;

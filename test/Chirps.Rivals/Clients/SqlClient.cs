@@ -51,8 +51,4 @@ internal sealed class SqlClient(WorkerSettings settings) : IDurableClient
     }
 
     public Task<Func<Task>> ConsumeAsync(string channel, string group, Action<byte[]> handler) => throw new NotSupportedException();
-
-    public ValueTask<byte[]> RequestAsync(byte[] payload) => throw new NotSupportedException();
-
-    public ValueTask SendAsync(string topic, byte[] payload) => throw new NotSupportedException();
 }

@@ -5,11 +5,12 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Wolverine;
 using Wolverine.Postgresql;
+using Wolverine.Postgresql.Transport;
 using Wolverine.Runtime;
 
 namespace Chirps.Rivals.Clients;
 
-/// <summary>Wolverine's transport for PostgreSQL. The variant <c>tuned</c> polls every 50 ms for up to 500 messages; <c>default</c> changes nothing.</summary>
+/// <summary>Wolverine's transport for PostgreSQL, with the settings that its manual names for speed: notifications, and <see cref="Tune"/>.</summary>
 internal sealed class WolverineClient(WorkerSettings settings) : IDurableClient
 {
     private static readonly string[] _queues = ["live", "backlog"];
@@ -17,6 +18,8 @@ internal sealed class WolverineClient(WorkerSettings settings) : IDurableClient
     private IWolverineRuntime _runtime = null!;
 
     internal static ConcurrentDictionary<string, Action<byte[]>> Handlers { get; } = new();
+
+    public static PostgresqlListenerConfiguration Tune(PostgresqlListenerConfiguration listener) => listener.PollingInterval(TimeSpan.FromMilliseconds(50)).MaximumMessagesToReceive(500);
 
     public async Task StartAsync()
     {
@@ -26,14 +29,13 @@ internal sealed class WolverineClient(WorkerSettings settings) : IDurableClient
         {
             options.UseRuntimeCompilation();
             options.Discovery.DisableConventionalDiscovery().IncludeType(typeof(QueuedBytesHandler));
-            options.UsePostgresqlPersistenceAndTransport(settings.Database, $"wolverine_{settings.Variant}", $"queues_{settings.Variant}").AutoProvision();
+            options.UsePostgresqlPersistenceAndTransport(settings.Database, "wolverine", "queues").EnableQueueNotifications().AutoProvision();
             foreach (var queue in _queues)
             {
                 options.PublishMessage<QueuedBytes>().ToPostgresqlQueue(queue);
-                var listener = settings.Index == 1 ? options.ListenToPostgresqlQueue(queue) : null;
-                if (settings.Variant == "tuned")
+                if (settings.Index == 1)
                 {
-                    listener?.PollingInterval(TimeSpan.FromMilliseconds(50)).MaximumMessagesToReceive(500);
+                    Tune(options.ListenToPostgresqlQueue(queue));
                 }
             }
         });
@@ -57,10 +59,6 @@ internal sealed class WolverineClient(WorkerSettings settings) : IDurableClient
         await _runtime.Endpoints.FindListeningAgent(UriOf(channel))!.StartAsync();
         return () => CreateAsync(channel);
     }
-
-    public ValueTask<byte[]> RequestAsync(byte[] payload) => throw new NotSupportedException();
-
-    public ValueTask SendAsync(string topic, byte[] payload) => throw new NotSupportedException();
 
     private static Uri UriOf(string queue) => new($"postgresql://{queue}");
 }

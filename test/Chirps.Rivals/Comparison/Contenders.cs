@@ -37,19 +37,19 @@ internal sealed class Contenders(string directory, string natsServer) : IDisposa
     public Task<Contender> StartNatsAsync(string name, bool usesTls, int workers)
     {
         var port = FreePort.Take();
-        var tls = usesTls ? $"tls {{ cert_file: '{directory}/tls.crt', key_file: '{directory}/tls.key' }}" : "";
-        return StartAsync(name, "nats", usesTls ? "tls" : "plain", workers, [port], [StartServer(port, tls)]);
+        return StartAsync(name, "nats", usesTls ? "tls" : "plain", workers, [port], [StartServer(port, TlsSetting(usesTls))]);
     }
 
-    public Task<Contender> StartJetStreamAsync(string name, int servers, bool syncs)
+    public Task<Contender> StartJetStreamAsync(string name, int servers, bool syncs, bool usesTls = false)
     {
         var (ports, routePorts) = (TakePorts(servers), TakePorts(servers));
         var routes = string.Join(", ", routePorts.Select(static port => $"'nats://127.0.0.1:{port}'"));
         var sync = syncs ? ", sync_interval: always" : "";
-        return StartAsync(name, "nats", "plain", workers: 2, ports, [.. ports.Zip(routePorts, Start)]);
+        return StartAsync(name, "nats", usesTls ? "tls" : "plain", workers: 2, ports, [.. ports.Zip(routePorts, Start)]);
 
         LoggedProcess Start(int port, int routePort) => StartServer(
             port,
+            TlsSetting(usesTls),
             $"jetstream {{ store_dir: '{directory}/jetstream-{port}', max_file_store: 10GB{sync} }}",
             servers == 1 ? "" : $"cluster {{ name: c{ports[0]}, listen: '127.0.0.1:{routePort}', routes: [{routes}] }}");
     }
@@ -86,6 +86,8 @@ internal sealed class Contenders(string directory, string natsServer) : IDisposa
         await Task.WhenAll(started.Select(static worker => worker.NextAnswerAsync()));
         return new Contender(name, started, servers);
     }
+
+    private string TlsSetting(bool usesTls) => usesTls ? $"tls {{ cert_file: '{directory}/tls.crt', key_file: '{directory}/tls.key' }}" : "";
 
     private LoggedProcess StartServer(int port, params string[] settings)
     {

@@ -4,7 +4,7 @@ using Chirps.Rivals.Workers;
 
 namespace Chirps.Rivals.Comparison;
 
-/// <summary>Durable messages beside JetStream with one server and with three, with a sync before each confirmation and without.</summary>
+/// <summary>Durable messages beside JetStream with one server, also with TLS, and with three, with a sync before each confirmation and without.</summary>
 internal static class DurableComparison
 {
     private const int Backlog = 32_768;
@@ -20,6 +20,7 @@ internal static class DurableComparison
     {
         var all = await contenders.StartChirpsAndAsync("chirps", syncs ? "Fsync" : "Interval", workers: 3, async () =>
         [
+            await contenders.StartJetStreamAsync("JetStream, 1, TLS", servers: 1, syncs, usesTls: true),
             await contenders.StartJetStreamAsync("JetStream, 1", servers: 1, syncs),
             await contenders.StartJetStreamAsync("JetStream, 3", servers: 3, syncs),
         ]);

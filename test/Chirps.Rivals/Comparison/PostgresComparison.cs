@@ -13,17 +13,27 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
     /// <summary>Writes 10 GB, so it has its own name.</summary>
     public const string LargeName = "postgres-large";
 
+    /// <summary>Lengthens the rounds with handlers, so that the last poll of a rival counts little.</summary>
+    public const int SteadyFactor = 5;
+
     private const int Batch = 64;
     private const int IdleChannels = 200;
 
     /// <summary>A node measures the lag of all channels once in this time.</summary>
     private const int IdleSeconds = 300;
 
-    public static async Task RunAsync(string directory, RowRunner runner, bool isLarge)
+    /// <summary>Starts a primary with a synchronous standby, and tells the workers its address.</summary>
+    public static async Task<PostgresCluster> StartClusterAsync(string directory)
     {
-        await using var cluster = await PostgresCluster.StartAsync(standbys: 1);
+        var cluster = await PostgresCluster.StartAsync(standbys: 1);
         await File.WriteAllTextAsync(Path.Combine(directory, WorkerSettings.DatabaseFile), cluster.Primary.ConnectionString);
         Console.WriteLine($"\nPostgreSQL {await cluster.Primary.ScalarAsync<string>("show server_version")}. Its processor time is not included.");
+        return cluster;
+    }
+
+    public static async Task RunAsync(string directory, RowRunner runner, bool isLarge)
+    {
+        await using var cluster = await StartClusterAsync(directory);
         Func<PostgresComparison, Task>[] parts = (isLarge, Contenders.Baseline) switch
         {
             (true, _) => [static one => one.LargeAsync()],
@@ -42,12 +52,13 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
     private static async Task<Measurement> PublishAndHandleAsync(Contender system, double time)
     {
         var start = Stopwatch.GetTimestamp();
-        var published = await PublishAsync(system, "live", time);
+        var published = await PublishAsync(system, "live", time * SteadyFactor);
         await system.Receiver.AskAsync($"await-handled {published.Count}");
         return published with { Seconds = Stopwatch.GetElapsedTime(start).TotalSeconds };
     }
 
-    private static async Task<Measurement> BacklogAsync(Contender system, double time) => await system.Receiver.MeasureAsync($"drain backlog {(await PublishAsync(system, "backlog", time)).Count}");
+    private static async Task<Measurement> BacklogAsync(Contender system, double time)
+        => await system.Receiver.MeasureAsync($"drain backlog {(await PublishAsync(system, "backlog", time * SteadyFactor)).Count}");
 
     private static async Task<Measurement> ToHandlerAsync(Contender system, string command, double time)
         => await system.Receiver.MeasureAsync($"await-handled {await system.Sender.AskAsync($"{command} live {time}")}");
@@ -65,8 +76,9 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
     {
         var (chirps, sql) = (await StartAsync("Chirps", "chirps", "postgres-chirps"), await contenders.StartAsync("bare SQL", "sql", "", workers: 1));
         Contender[] builds = Contenders.Baseline is { } folder ? [chirps, await StartAsync("baseline", "chirps", "postgres-baseline", folder)] : [chirps];
-        Contender[] queues = builds.Length > 1 ? builds : [chirps, await StartAsync("Wolverine", "wolverine", "default"), await StartAsync("Wolverine, tuned", "wolverine", "tuned")];
-        await runner.RunAsync(new Row(Name, "publish, 256 at a time", [.. builds, sql], (system, time) => system == sql ? BatchesAsync(time) : PublishAsync(system, "work", time)));
+        Contender[] queues = builds.Length > 1 ? builds : [chirps, await StartAsync("Wolverine", "wolverine", "")];
+        await runner.RunAsync(
+            new Row(Name, "publish, 256 at a time", [.. builds, sql], (system, time) => system == sql ? BatchesAsync(time) : PublishAsync(system, "work", time)) { WarmUps = 12 });
         await runner.RunAsync(
             new Row(Name, "from publish to a handler on another node, beside one commit", [.. builds, sql], OneAtATimeAsync) { ComparesTimes = true });
         await runner.RunAsync(

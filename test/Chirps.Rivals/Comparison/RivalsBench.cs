@@ -10,7 +10,7 @@ namespace Chirps.Rivals.Comparison;
 internal static class RivalsBench
 {
     /// <summary>The rows that need other servers than NATS, and run only if they are named.</summary>
-    private static readonly string[] _optional = [HubComparison.Name, PostgresComparison.Name, PostgresComparison.LargeName, ConsumerComparison.Name];
+    private static readonly string[] _optional = [HubComparison.Name, PostgresComparison.Name, PostgresComparison.LargeName, OrderComparison.Name, ConsumerComparison.Name];
 
     private static readonly string[] _rows = [.. MessageComparison.Names, .. DurableComparison.Names, StreamComparison.Name];
 
@@ -92,6 +92,11 @@ internal static class RivalsBench
         foreach (var name in names.Intersect([PostgresComparison.Name, PostgresComparison.LargeName]))
         {
             await PostgresComparison.RunAsync(directory, runner, isLarge: name == PostgresComparison.LargeName);
+        }
+
+        if (names.Contains(OrderComparison.Name))
+        {
+            await OrderComparison.RunAsync(directory, runner);
         }
 
         if (names.Contains(ConsumerComparison.Name))

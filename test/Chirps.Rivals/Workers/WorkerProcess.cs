@@ -42,6 +42,9 @@ internal static class WorkerProcess
             "akka" => new AkkaClient(settings, flow),
             "wolverine" => new WolverineClient(settings),
             "sql" => new SqlClient(settings),
+            "chirps-orders" => new ChirpsOrders(settings),
+            "wolverine-orders" => new WolverineOrders(settings),
+            "sql-orders" => new SqlOrders(settings),
             _ => throw new ArgumentException($"There is no system named {settings.System}.", nameof(settings)),
         };
         await client.StartAsync();

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Chirps.Rivals.Workers;
 
 /// <summary>The command line of a worker process.</summary>
-/// <param name="System">The system that it uses: chirps, nats, grpc, proto, akka, wolverine, sql, silo or hub.</param>
+/// <param name="System">The system that it uses. <see cref="WorkerProcess"/> lists them.</param>
 /// <param name="Variant">The configuration of that system. Each client describes its variants.</param>
 /// <param name="Index">Worker 0 sends and measures; the others receive.</param>
 /// <param name="Directory">Holds certificates, data and logs.</param>
