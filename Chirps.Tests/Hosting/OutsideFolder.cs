@@ -155,8 +155,9 @@ public sealed class OutsideFolder : IAsyncLifetime, IDisposable
     /// <summary>Installs the command as a .NET tool.</summary>
     public async Task<OutsideProgram> InstallAsync()
     {
-        File.WriteAllText(Path.Combine(_directory, "nuget.config"), """<configuration><packageSources><clear /><add key="chirps" value="feed" /></packageSources></configuration>""");
-        await RunAsync(_directory, "tool", "install", "Chirps.Tool", "--version", Version, "--tool-path", "tools", "--configfile", "nuget.config");
+        // With its usual name, this file would also take the public source from the projects of later tests.
+        File.WriteAllText(Path.Combine(_directory, "tool.config"), """<configuration><packageSources><clear /><add key="chirps" value="feed" /></packageSources></configuration>""");
+        await RunAsync(_directory, "tool", "install", "Chirps.Tool", "--version", Version, "--tool-path", "tools", "--configfile", "tool.config");
         return new OutsideProgram(_directory, Path.Combine(_directory, "tools", "chirps"));
     }
 
