@@ -15,7 +15,7 @@ public static class ChirpsDbContextExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(services);
-        return PublishingStateManager.AddTo(builder).UseApplicationServiceProvider(services).AddInterceptors(FailedCommits.Instance);
+        return PublishingStateManager.AddTo(builder).UseApplicationServiceProvider(services).AddInterceptors(CommitResults.Instance);
     }
 
     /// <inheritdoc cref="UseChirps(DbContextOptionsBuilder, IServiceProvider)" />

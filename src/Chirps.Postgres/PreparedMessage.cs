@@ -49,10 +49,10 @@ public sealed class PreparedMessage
     public async Task PublishAsync(DbConnection connection, CancellationToken cancellationToken = default)
         => await InsertAsync(UserTransaction.Of(connection), cancellationToken).ConfigureAwait(false);
 
+    /// <inheritdoc cref="PostgresLink.Watch" path="/returns"/>
+    internal Task<Action> InsertAsync(UserTransaction transaction, CancellationToken cancellationToken) => TransactionExtensions.InsertAsync(_mesh, _link, transaction, _outgoing, cancellationToken);
+
     private bool HasSameDestination(PreparedMessage other) => DelayedFor is null
         ? other.DelayedFor is null && _outgoing.Channel == other._outgoing.Channel
         : DelayedFor == other.DelayedFor && (DelayedId.DueAt(Id) - DelayedId.DueAt(other.Id)).Duration() <= _sameTime;
-
-    private Task InsertAsync(UserTransaction transaction, CancellationToken cancellationToken)
-        => TransactionExtensions.InsertAsync(_mesh, _link, transaction, _outgoing.Channel, _outgoing, cancellationToken);
 }

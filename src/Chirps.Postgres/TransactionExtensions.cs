@@ -124,11 +124,10 @@ public static class TransactionExtensions
         IMesh mesh, UserTransaction transaction, string channel, T message, DateTimeOffset dueAt, SendOptions? options, CancellationToken cancellationToken)
         => new(await SendAsync(mesh, transaction, channel, own => own.PrepareDelayed(channel, message, dueAt, options), cancellationToken).ConfigureAwait(false));
 
-    private static Task CancelDelayedAsync(IMesh mesh, UserTransaction transaction, DelayedMessage message, CancellationToken cancellationToken)
+    private static Task<Action> CancelDelayedAsync(IMesh mesh, UserTransaction transaction, DelayedMessage message, CancellationToken cancellationToken)
     {
         var (own, link) = StoreOf(mesh);
-        var record = own.PrepareCancellation(message);
-        return InsertAsync(own, link, transaction, record.Channel, record, cancellationToken);
+        return InsertAsync(own, link, transaction, own.PrepareCancellation(message), cancellationToken);
     }
 
     private static (Mesh Mesh, PostgresLink Link) StoreOf(IMesh mesh)
@@ -153,7 +152,7 @@ public static class TransactionExtensions
         {
             var outgoing = prepare(own);
             span.Activity?.SetTag("messaging.message.id", outgoing.Id.ToString());
-            await InsertAsync(own, link, transaction, outgoing.Channel, outgoing, cancellationToken).ConfigureAwait(false);
+            await InsertAsync(own, link, transaction, outgoing, cancellationToken).ConfigureAwait(false);
             return outgoing.Id;
         }
         catch (Exception failure)
@@ -163,8 +162,10 @@ public static class TransactionExtensions
         }
     }
 
-    internal static async Task InsertAsync(Mesh mesh, PostgresLink link, UserTransaction transaction, string channel, OutgoingMessage outgoing, CancellationToken cancellationToken)
+    /// <inheritdoc cref="PostgresLink.Watch" path="/returns"/>
+    internal static async Task<Action> InsertAsync(Mesh mesh, PostgresLink link, UserTransaction transaction, OutgoingMessage outgoing, CancellationToken cancellationToken)
     {
+        var channel = outgoing.Channel;
         var (layout, columns) = (link.LayoutOf(channel), MessageColumns.Of([outgoing.Encoded]));
         var hash = (long)XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(outgoing.OrderingKey));
         using var turn = await ConnectionTurn.TakeAsync(transaction.Connection, cancellationToken).ConfigureAwait(false);
@@ -180,7 +181,7 @@ public static class TransactionExtensions
             """,
             [Encoding.UTF8.GetBytes(channel), layout.Partitions, PostgresStore.Microseconds(layout.Retention), hash, columns.Origins[0], outgoing.Id, columns.Headers[0], columns.Payloads[0]],
             cancellationToken).ConfigureAwait(false);
-        link.Watch(id, channel);
+        return link.Watch(id, channel);
     }
 
     private static async Task<bool> TryMarkHandledAsync<T>(MeshMessage<T> message, UserTransaction transaction, CancellationToken cancellationToken)

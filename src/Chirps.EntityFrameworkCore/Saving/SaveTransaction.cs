@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Chirps.Postgres;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -121,12 +122,10 @@ internal sealed class SaveTransaction(DbContext context, UnsavedMessages message
 
     private async Task WriteMessagesAsync(CancellationToken cancellationToken)
     {
-        var transaction = _database.CurrentTransaction?.GetDbTransaction();
+        var transaction = _database.CurrentTransaction is { } current ? UserTransaction.Of(current.GetDbTransaction()) : UserTransaction.Of(_connection.DbConnection);
         for (; Written < messages.Count; Written++)
         {
-            var message = messages[Written];
-            var writing = transaction is null ? message.PublishAsync(_connection.DbConnection, cancellationToken) : message.PublishAsync(transaction, cancellationToken);
-            await writing.ConfigureAwait(false);
+            messages.ReportCommit = await messages[Written].InsertAsync(transaction, cancellationToken).ConfigureAwait(false);
         }
     }
 }

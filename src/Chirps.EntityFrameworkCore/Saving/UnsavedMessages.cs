@@ -19,6 +19,9 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
 
     public int Count => _unsaved.Count;
 
+    /// <summary>Tells the node that the transaction of the last written message has ended.</summary>
+    public Action? ReportCommit { private get; set; }
+
     private bool HasSavedInTransaction => _savedIn is not null && _savedIn.Equals(currentTransaction());
 
     public PreparedMessage this[int index] => _unsaved[index].Message;
@@ -61,6 +64,12 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
         }
 
         _written.AddRange(_unsaved.Take(count).Where(static entry => entry.Attempt.Strategy is not null));
+    }
+
+    public void Committed()
+    {
+        ReportCommit?.Invoke();
+        ReportCommit = null;
     }
 
     public void CommitFailed()

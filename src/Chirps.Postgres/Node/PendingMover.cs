@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Chirps.Postgres;
 
 /// <summary>
-/// Moves the messages that applications have committed into their channels. A transaction has no event for its commit, so this node asks often while its own are open. Every node also moves
+/// Moves the messages that applications have committed into their channels. Only EF Core reports a commit, so this node asks often while its own transactions are open. Every node also moves
 /// what its slow poll finds, which covers a node that has died. Thread-safe.
 /// </summary>
 internal sealed partial class PendingMover : IAsyncDisposable
@@ -28,10 +28,14 @@ internal sealed partial class PendingMover : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly ConcurrentDictionary<(long Transaction, string Channel), long> _watchedSince = new();
+    private readonly ConcurrentQueue<long> _committed = new();
     private readonly ChangeSignal _wanted = new();
+    private readonly ChangeSignal _reported = new();
     private readonly GuardedLoop _loop;
     private readonly Queue<Sighting> _sightings = new();
     private volatile Sighting? _oldest;
+    private long _askedAt;
+    private long _movedAt;
     private bool _isLogged;
     private volatile string? _failure;
 
@@ -53,6 +57,17 @@ internal sealed partial class PendingMover : IAsyncDisposable
         if (_watchedSince.Count < WatchedMax)
         {
             _watchedSince.TryAdd((transaction, channel), Environment.TickCount64);
+            _wanted.Raise();
+        }
+    }
+
+    /// <summary>Moves the messages of a watched transaction without asking whether it has ended.</summary>
+    public void Committed(long transaction)
+    {
+        if (_committed.Count < WatchedMax)
+        {
+            _committed.Enqueue(transaction);
+            _reported.Raise();
             _wanted.Raise();
         }
     }
@@ -91,20 +106,19 @@ internal sealed partial class PendingMover : IAsyncDisposable
 
     private async Task MoveAsync(CancellationToken stopping)
     {
-        for (var (pause, wanted, askedAt) = (_shortestPause, Task.CompletedTask, 0L); ;)
+        for (var (pause, wanted) = (_shortestPause, Task.CompletedTask); ;)
         {
             await Waits.ForAnyAsync([wanted], _watchedSince.IsEmpty ? Timeout.InfiniteTimeSpan : pause, TimeProvider.System, stopping).ConfigureAwait(false);
+            stopping.ThrowIfCancellationRequested();
             var isWanted = wanted.IsCompleted;
             wanted = _wanted.Next;
             try
             {
-                // Under load, transactions share a move. Otherwise, one that has just published only gets the time to commit.
-                var rest = TimeSpan.FromTicks(Math.Max(_commitTime.Ticks, (_shortestPause - Stopwatch.GetElapsedTime(askedAt)).Ticks));
-                await Task.Delay(isWanted ? rest : TimeSpan.Zero, stopping).ConfigureAwait(false);
-                askedAt = Stopwatch.GetTimestamp();
+                await (isWanted ? AwaitCommitsAsync(stopping) : Task.CompletedTask).ConfigureAwait(false);
                 var ended = await FindEndedAsync(stopping).ConfigureAwait(false);
                 for (var mayHaveMore = ended.Length > 0 || _oldest is not null; mayHaveMore;)
                 {
+                    _movedAt = Stopwatch.GetTimestamp();
                     mayHaveMore = await _store.MovePendingAsync(stopping).ConfigureAwait(false);
                 }
 
@@ -121,10 +135,37 @@ internal sealed partial class PendingMover : IAsyncDisposable
         }
     }
 
+    /// <summary>A transaction that has just published gets the time to commit. Under load, transactions share a query and a move.</summary>
+    private async Task AwaitCommitsAsync(CancellationToken stopping)
+    {
+        var reported = _reported.Next;
+        if (_committed.IsEmpty)
+        {
+            await Waits.ForAnyAsync([reported], RestOfPause(_askedAt, atLeast: _commitTime), TimeProvider.System, stopping).ConfigureAwait(false);
+        }
+
+        await Task.Delay(RestOfPause(_movedAt, atLeast: TimeSpan.Zero), stopping).ConfigureAwait(false);
+
+        static TimeSpan RestOfPause(long since, TimeSpan atLeast) => TimeSpan.FromTicks(Math.Max(atLeast.Ticks, (_shortestPause - Stopwatch.GetElapsedTime(since)).Ticks));
+    }
+
     private async Task<(long Transaction, string Channel)[]> FindEndedAsync(CancellationToken stopping)
     {
+        var committed = new HashSet<long>();
+        while (_committed.TryDequeue(out var transaction))
+        {
+            committed.Add(transaction);
+        }
+
+        // A move takes the messages of all commits. So while some are reported, the query only tidies up.
         var watched = _watchedSince.ToArray();
-        var open = watched.Length == 0 ? [] : await _store.FindOpenAsync([.. watched.Select(static one => one.Key.Transaction)], stopping).ConfigureAwait(false);
+        long[] open = [.. watched.Select(static one => one.Key.Transaction).Where(transaction => !committed.Contains(transaction))];
+        if (open.Length > 0 && (open.Length == watched.Length || Stopwatch.GetElapsedTime(_askedAt) > _longestPause))
+        {
+            _askedAt = Stopwatch.GetTimestamp();
+            open = await _store.FindOpenAsync(open, stopping).ConfigureAwait(false);
+        }
+
         return [.. watched.Where(one => !open.Contains(one.Key.Transaction) || Environment.TickCount64 - one.Value > WatchMilliseconds).Select(static one => one.Key)];
     }
 

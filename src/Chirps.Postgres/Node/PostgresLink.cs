@@ -83,7 +83,12 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     public Task<bool> IsReplacedAsync(Session session, CancellationToken cancellationToken) => _store!.Database.IsReplacedAsync(session, cancellationToken);
 
     /// <inheritdoc cref="PendingMover.Watch"/>
-    public void Watch(long transaction, string channel) => _mover?.Watch(transaction, channel);
+    /// <returns>The action that reports its commit, for a caller that sees it.</returns>
+    public Action Watch(long transaction, string channel)
+    {
+        _mover?.Watch(transaction, channel);
+        return () => _mover?.Committed(transaction);
+    }
 
     public override Task<DateTimeOffset> ReadClockAsync(IChannelStore store, CancellationToken cancellationToken) => _store!.ReadClockAsync(cancellationToken);
 
