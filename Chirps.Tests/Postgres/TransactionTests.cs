@@ -231,6 +231,21 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_reported_commit_ends_the_watch_of_that_transaction_without_a_query()
+    {
+        await using var kit = await StoreKit.OpenAsync(StoreKit.SettingsOf(_server.ConnectionString, SharedServer.NewName()));
+        await using var mover = new PendingMover(kit.Store, TimeProvider.System, NullLogger.Instance);
+
+        // By the answer of the server, these have not ended.
+        mover.Watch(long.MaxValue, "reported");
+        mover.Watch(long.MaxValue - 1, "open");
+        mover.Committed(long.MaxValue);
+
+        await MeshFixture.Eventually("its messages have moved", () => !mover.MayHave("reported"));
+        Assert.True(mover.MayHave("open"));
+    }
+
+    [Fact]
     public async Task Every_refusal_throws()
     {
         var mesh = (await _hosts.StartHostAsync("a", configure: static options => options.Limits.DurableBytes = 100)).Services.GetRequiredService<IMesh>();

@@ -36,28 +36,33 @@ public static class ChirpsDbContextExtensions
     /// <exception cref="ArgumentException">A name is not valid, or the message is too large.</exception>
     /// <exception cref="InvalidOperationException">The context lacks <c>UseChirps</c>, or the channels are not in PostgreSQL.</exception>
     public static Guid Publish<T>(this DbContext context, string channel, T message, SendOptions? options = null)
-        => Add(context, channel, mesh => mesh.Prepare(channel, message, options), hasChosenId: options?.MessageId is not null);
+        => MessagesOf(context).Add(channel, MeshOf(context).Prepare(channel, message, options), options?.MessageId);
 
     /// <summary>Adds a delayed message, as <see cref="Publish"/> adds an ordinary one. See <see cref="IMesh.PublishAtAsync"/>.</summary>
     /// <returns>The handle, whose id the same save can store in a row.</returns>
     /// <exception cref="ArgumentException">A name is not valid, the message is too large, or the time is too far ahead.</exception>
     /// <exception cref="InvalidOperationException">The context lacks <c>UseChirps</c>, or the channels are not in PostgreSQL.</exception>
     public static DelayedMessage PublishAt<T>(this DbContext context, string channel, T message, DateTimeOffset dueAt, SendOptions? options = null)
-        => new(Add(context, channel, mesh => mesh.PrepareAt(channel, message, dueAt, options), hasChosenId: options?.MessageId is not null));
+        => new(MessagesOf(context).Add(channel, MeshOf(context).PrepareAt(channel, message, dueAt, options), options?.MessageId));
 
     /// <summary>Cancels a delayed message with the next <c>SaveChanges</c>. If that commits before the message is due, it is never published.</summary>
     /// <exception cref="ArgumentException">The id is not that of a delayed message.</exception>
     /// <exception cref="InvalidOperationException">The context lacks <c>UseChirps</c>, or the channels are not in PostgreSQL.</exception>
     public static void CancelDelayed(this DbContext context, DelayedMessage message)
-        => Add(context, $"{message.Id}", mesh => mesh.PrepareCancellation(message), hasChosenId: true); // it may be repeated, and replaces no other one
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        MessagesOf(context).AddCancellation(message.Id, MeshOf(context).PrepareCancellation(message));
+    }
 
-    private static Guid Add(DbContext context, string channel, Func<IMesh, PreparedMessage> prepare, bool hasChosenId)
+    private static UnsavedMessages MessagesOf(DbContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
-        var unsaved = PublishingStateManager.MessagesOf(context)
-            ?? throw new InvalidOperationException($"{context.GetType().Name} cannot publish. Add UseChirps(services) to its options.");
+        return PublishingStateManager.MessagesOf(context) ?? throw new InvalidOperationException($"{context.GetType().Name} cannot publish. Add UseChirps(services) to its options.");
+    }
+
+    private static IMesh MeshOf(DbContext context)
+    {
         var services = context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider;
-        var mesh = services?.GetService<IMesh>() ?? throw new InvalidOperationException("Publish needs a mesh node. Call AddChirps, too.");
-        return unsaved.Add(channel, prepare(mesh), hasChosenId);
+        return services?.GetService<IMesh>() ?? throw new InvalidOperationException("Publish needs a mesh node. Call AddChirps, too.");
     }
 }

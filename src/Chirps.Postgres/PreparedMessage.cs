@@ -2,6 +2,7 @@ using System.Data.Common;
 using Chirps.Channels.Publishing;
 using Chirps.Channels.Timed.Core;
 using Chirps.Hosting;
+using Chirps.Iggy.Backend;
 
 namespace Chirps.Postgres;
 
@@ -30,13 +31,17 @@ public sealed class PreparedMessage
     /// <summary>The channel of a delayed message; <see langword="null"/> for others.</summary>
     internal string? DelayedFor { get; init; }
 
-    /// <summary>Returns whether another message has the same channel, ordering key and payload. Delayed messages must also be due within two minutes of each other.</summary>
+    /// <summary>Those of the application, with the ambient ones.</summary>
+    private ReadOnlySpan<byte> Headers => DurableCodec.ReadEach(_outgoing.Encoded.UserHeaders.Span, out _, out _).Headers;
+
+    /// <summary>Returns whether another message has the same channel, ordering key, headers and payload. Delayed messages must also be due within two minutes of each other.</summary>
     public bool HasSameContent(PreparedMessage other)
     {
         ArgumentNullException.ThrowIfNull(other);
         return HasSameDestination(other)
             && _key == other._key
-            && _outgoing.Encoded.Payload.Span.SequenceEqual(other._outgoing.Encoded.Payload.Span);
+            && _outgoing.Encoded.Payload.Span.SequenceEqual(other._outgoing.Encoded.Payload.Span)
+            && Headers.SequenceEqual(other.Headers);
     }
 
     /// <summary>Publishes the message if a transaction commits, as <c>IMesh.PublishAsync</c> with a transaction does, and with its exceptions.</summary>

@@ -92,7 +92,7 @@ public sealed class PublishTests(ShopServer server) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_delayed_message_repeats_another_only_with_its_channel_and_about_its_time()
+    public async Task A_delayed_message_repeats_another_only_with_its_channel_and_headers_and_about_its_time()
     {
         await _shop.StartAsync();
         var (mesh, dueAt) = (_shop.Services.GetRequiredService<IMesh>(), DateTimeOffset.UtcNow.AddDays(3));
@@ -101,6 +101,7 @@ public sealed class PublishTests(ShopServer server) : IAsyncLifetime
         PreparedMessage[] others = [mesh.PrepareAt("a", 7, dueAt.AddSeconds(5)), mesh.PrepareAt("b", 7, dueAt), mesh.PrepareAt("a", 7, dueAt.AddHours(1)), mesh.Prepare("a", 7)];
 
         Assert.Equal([true, false, false, false], others.Select(first.HasSameContent));
+        Assert.False(first.HasSameContent(mesh.PrepareAt("a", 7, dueAt, new SendOptions { Headers = new MessageHeaders([new("tenant", "ada")]) })));
     }
 
     [Fact]

@@ -1,4 +1,6 @@
 using Chirps.EntityFrameworkCore;
+using Chirps.Hosting;
+using Chirps.Testing;
 using Chirps.Tests.Postgres;
 using Microsoft.EntityFrameworkCore;
 
@@ -16,6 +18,57 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
     public Task InitializeAsync() => Task.CompletedTask;
 
     public Task DisposeAsync() => _shop.DisposeAsync().AsTask();
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_block_that_replaces_a_delayed_message_leaves_one_after_a_lost_answer(bool cancelsFirst)
+    {
+        await _shop.StartAsync();
+        var stored = await _shop.Mesh.PublishAtAsync(Shop.Placed, "expired", DateTimeOffset.UtcNow.AddHours(1));
+
+        await WithLostAnswerAsync(db =>
+        {
+            var former = stored;
+            if (cancelsFirst)
+            {
+                db.CancelDelayed(former);
+            }
+
+            stored = db.PublishAt(Shop.Placed, "expired", DateTimeOffset.UtcNow.AddHours(2));
+            if (!cancelsFirst)
+            {
+                db.CancelDelayed(former);
+            }
+        });
+
+        Assert.Equal(1, await _shop.Mesh.MakeDelayedDueAsync());
+        await _shop.AssertAsync(orders: [], messages: ["expired"]);
+        Assert.Equal(stored.Id, _shop.Received.Single().MessageId);
+    }
+
+    [Fact]
+    public async Task The_handle_of_a_delayed_message_with_a_chosen_id_cancels_it_after_a_lost_answer()
+    {
+        await _shop.StartAsync();
+        var (options, dueAt, handles) = (new SendOptions(MessageId: Guid.NewGuid()), DateTimeOffset.UtcNow.AddHours(1), new List<DelayedMessage>());
+
+        await WithLostAnswerAsync(db => handles.Add(db.PublishAt(Shop.Placed, "expired", dueAt.AddSeconds(_attempts), options)));
+        await _shop.Mesh.CancelDelayedAsync(handles[^1]);
+
+        Assert.Equal(0, await _shop.Mesh.MakeDelayedDueAsync());
+    }
+
+    [Fact]
+    public async Task A_block_that_goes_on_to_another_tenant_after_a_lost_answer_publishes_for_both()
+    {
+        await _shop.StartAsync(services => services.AddMeshHeaders(() => new() { ["tenant"] = $"{_attempts}" }));
+
+        await WithLostAnswerAsync(static db => db.Publish(Shop.Placed, "recalculate", Shop.InOrder));
+
+        await _shop.AssertAsync(orders: [], messages: ["recalculate", "recalculate"]);
+        Assert.Equal(["1", "2"], _shop.Received.Select(static message => message.Headers["tenant"]));
+    }
 
     [Fact]
     public async Task A_save_that_is_repeated_writes_its_rows_and_messages_once()
@@ -194,4 +247,17 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
         _attempts++;
         return block();
     });
+
+    /// <summary>Runs a block whose first commit takes effect and then fails.</summary>
+    private Task WithLostAnswerAsync(Action<ShopDb> publish)
+    {
+        _shop.Commits.LoseNextAnswer();
+        return _shop.UseAsync(db => db.Database.CreateExecutionStrategy().ExecuteAsync(() =>
+        {
+            _attempts++;
+            db.ChangeTracker.Clear();
+            publish(db);
+            return db.SaveChangesAsync();
+        }));
+    }
 }

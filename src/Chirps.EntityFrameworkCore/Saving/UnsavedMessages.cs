@@ -27,7 +27,7 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     public PreparedMessage this[int index] => _unsaved[index].Message;
 
     /// <returns>The id that the message will have.</returns>
-    public Guid Add(string channel, PreparedMessage message, bool hasChosenId)
+    public Guid Add(string channel, PreparedMessage message, Guid? chosenId)
     {
         // A repeated block that publishes again replaces what it has published to that channel. Other messages may belong to changes that it finds still tracked.
         var attempt = StrategyAttempt.Current;
@@ -36,9 +36,20 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
             _unsaved.RemoveAll(entry => entry.Channel == channel && attempt.Repeats(entry.Attempt));
         }
 
-        var kept = hasChosenId ? message : FindInDoubt(message, attempt) ?? message;
-        _unsaved.Add(new Entry(channel, kept, attempt, IsInTransaction: currentTransaction() is not null, FollowsSave: HasSavedInTransaction));
+        var kept = FindInDoubt(message, chosenId, attempt) ?? message;
+        _unsaved.Add(new Entry(channel, kept, chosenId, attempt, IsInTransaction: currentTransaction() is not null, FollowsSave: HasSavedInTransaction));
         return kept.Id;
+    }
+
+    /// <summary>A repeated block can read the handle that its first attempt has committed, and replace that message by an equal one. Then one of the two must remain.</summary>
+    public void AddCancellation(Guid id, PreparedMessage cancellation)
+    {
+        var isInDoubt = _inDoubt.RemoveAll(entry => entry.Message.Id == id) > 0;
+        var isOwnReplacement = isInDoubt && _unsaved.Exists(entry => entry.Message.Id == id && entry.Attempt == StrategyAttempt.Current);
+        if (!isOwnReplacement)
+        {
+            Add($"{id}", cancellation, chosenId: id); // it may be repeated, and replaces no other one
+        }
     }
 
     /// <summary>
@@ -93,9 +104,9 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     }
 
     /// <summary>Returns the same message of an attempt whose commit has failed. With its id, the store keeps only one of both.</summary>
-    private PreparedMessage? FindInDoubt(PreparedMessage message, StrategyAttempt attempt)
+    private PreparedMessage? FindInDoubt(PreparedMessage message, Guid? chosenId, StrategyAttempt attempt)
     {
-        var index = _inDoubt.FindIndex(entry => attempt.Repeats(entry.Attempt) && entry.Message.HasSameContent(message));
+        var index = _inDoubt.FindIndex(entry => attempt.Repeats(entry.Attempt) && entry.ChosenId == chosenId && entry.Message.HasSameContent(message));
         if (index < 0)
         {
             return null;
@@ -108,8 +119,9 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
 
     /// <param name="Channel">The channel.</param>
     /// <param name="Message">The message.</param>
+    /// <param name="ChosenId">The id that the application has given it.</param>
     /// <param name="Attempt">The attempt that has published it.</param>
     /// <param name="IsInTransaction">Whether it was published while the context had a transaction.</param>
     /// <param name="FollowsSave">Whether it was published after a save, in the same transaction.</param>
-    private readonly record struct Entry(string Channel, PreparedMessage Message, StrategyAttempt Attempt, bool IsInTransaction, bool FollowsSave);
+    private readonly record struct Entry(string Channel, PreparedMessage Message, Guid? ChosenId, StrategyAttempt Attempt, bool IsInTransaction, bool FollowsSave);
 }
