@@ -179,16 +179,39 @@ public class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_letter_of_a_node_without_an_inbox_is_not_resent_and_still_waits()
+    public async Task A_letter_that_cannot_be_resent_does_not_hold_back_later_ones()
+    {
+        await FailAndRemoveGroupAsync();
+        _isDown = true;
+        await using var audit = Consume("audit");
+        await WaitForAsync(2);
+        _isDown = false;
+
+        var refusal = await Assert.ThrowsAsync<ChannelException>(() => Channels.ResendDeadLettersAsync(Letters, _all));
+
+        Assert.StartsWith("1 messages were resent, and 1 still wait.", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal("billing", Assert.Single(await ListAsync()).Reader);
+        await MeshFixture.Eventually("the other group has its message", () => _handled.Contains("audit 0"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_letter_of_a_node_that_does_not_run_is_not_resent_and_still_waits(bool hasInbox)
     {
         var backend = Host.Services.GetRequiredService<IggyBackendFactory>().Backend!;
+        if (hasInbox)
+        {
+            await backend.Link.PartitionsAsync(DurableChannels.Inbox(Chirps.Engine.Membership.MemberId.Parse("gone")), CancellationToken.None);
+        }
+
         var dead = new DeadLetterHeaders("refused", "jobs", DeadLetterHeaders.NoPartition, 0, "gone") { Consumer = "gone" };
         await backend.DeadLetterAsync(new DurableHeader(Guid.NewGuid(), backend.Self, "jobs", default), "1"u8.ToArray(), dead, NullLogger.Instance, static () => false);
         await WaitForAsync(1);
 
         var refusal = await Assert.ThrowsAsync<ChannelException>(() => Channels.ResendDeadLettersAsync(Letters, _all));
 
-        Assert.Contains("is for node 'gone', which the store does not know", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("is for node 'gone', which does not run", refusal.Message, StringComparison.Ordinal);
         Assert.Single(await ListAsync());
     }
 

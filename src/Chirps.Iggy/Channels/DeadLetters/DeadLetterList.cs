@@ -101,9 +101,13 @@ internal sealed class DeadLetterList
         {
             await foreach (var letter in ReadAsync(filter, cancellationToken).ConfigureAwait(false))
             {
-                await sender.SendAsync(letter, cancellationToken).ConfigureAwait(false);
-                yield return [letter.Report.Id];
+                if (await sender.TrySendAsync(letter, cancellationToken).ConfigureAwait(false))
+                {
+                    yield return [letter.Report.Id];
+                }
             }
+
+            sender.ThrowIfRefused();
         }
     }
 

@@ -12,23 +12,20 @@ namespace Chirps.Channels.DeadLetters;
 /// <summary>Sends copies of the dead letters of one channel to the group, reader or node that could not handle them. Serves one request.</summary>
 internal sealed class DeadLetterSender(ChannelBackend backend, IChannelStore store)
 {
-    private readonly HashSet<(string Channel, string Reader)> _known = [];
+    private readonly Dictionary<(string Channel, string Reader), bool> _known = [];
     private int _sent;
-    private bool? _mayHaveSilos;
+    private int _refused;
+    private string? _firstRefusal;
 
-    /// <exception cref="ChannelException">The copy was not accepted, or its reader would miss it.</exception>
-    public async Task SendAsync(StoredLetter letter, CancellationToken cancellationToken)
+    /// <returns><see langword="false"/> if its reader would miss the copy, so that the letter must keep waiting.</returns>
+    /// <exception cref="ChannelException">The copy was not accepted.</exception>
+    public async Task<bool> TrySendAsync(StoredLetter letter, CancellationToken cancellationToken)
     {
-        if (letter.Item.Dead is { } dead && dead.Target?.StartsWith(DurableChannels.UnnamedPrefix, StringComparison.Ordinal) == true)
+        if (await FindMissingReaderAsync(letter, cancellationToken).ConfigureAwait(false) is { } missing)
         {
-            _mayHaveSilos ??= await MayHaveSilosAsync(dead.Channel, cancellationToken).ConfigureAwait(false);
-            if (_mayHaveSilos == false)
-            {
-                throw new ChannelException(
-                    ChannelFault.Refused,
-                    $"{_sent} messages were resent. The next one is for a stream subscription without a name, which would miss it, "
-                        + $"because the silos that read {dead.Channel} have stopped. Start the silos and their subscribers first");
-            }
+            _refused++;
+            _firstRefusal ??= missing;
+            return false;
         }
 
         var result = await StoreCopyAsync(letter, cancellationToken).ConfigureAwait(false);
@@ -38,6 +35,43 @@ internal sealed class DeadLetterSender(ChannelBackend backend, IChannelStore sto
         }
 
         _sent++;
+        return true;
+    }
+
+    /// <exception cref="ChannelException">Some letters were not sent.</exception>
+    public void ThrowIfRefused()
+    {
+        if (_refused > 0)
+        {
+            throw new ChannelException(ChannelFault.Refused, $"{_sent} messages were resent, and {_refused} still wait. The first one is for {_firstRefusal}");
+        }
+    }
+
+    /// <summary>Versions before 0.3 store the node of the subscriber as the sender.</summary>
+    private static MemberId NodeOf(StoredLetter letter) => letter.Item.Dead?.Consumer is { } name ? MemberId.Parse(name) : letter.Header.Sender;
+
+    /// <summary>A group that has only stopped gets the copy later. A removed one may never return, and neither may a node: its successor can have another name.</summary>
+    /// <returns>The reader with the remedy; <see langword="null"/> if it will get the copy.</returns>
+    private async Task<string?> FindMissingReaderAsync(StoredLetter letter, CancellationToken cancellationToken)
+    {
+        const string Remedy = "Start it first, or discard its dead letters";
+        if (letter.Item.Dead is not { Partition: not DeadLetterHeaders.NoPartition } dead)
+        {
+            var node = NodeOf(letter);
+            return backend.Members.Except(backend.GoneMembers).Contains(node) ? null : $"node '{node}', which does not run. {Remedy}";
+        }
+
+        var isUnnamed = dead.Target?.StartsWith(DurableChannels.UnnamedPrefix, StringComparison.Ordinal) == true;
+        if (isUnnamed && !await IsKnownAsync("", () => MayHaveSilosAsync(dead.Channel, cancellationToken)).ConfigureAwait(false))
+        {
+            return $"a stream subscription without a name, which would miss it, because the silos that read {dead.Channel} have stopped. Start the silos and their subscribers first";
+        }
+
+        var isKnown = dead.Consumer is null || await IsKnownAsync(dead.Subscription, () => HasGroupAsync(dead, cancellationToken)).ConfigureAwait(false);
+        return isKnown ? null : $"group '{dead.Subscription}', which the store does not know. {Remedy}";
+
+        async Task<bool> IsKnownAsync(string reader, Func<Task<bool>> ask)
+            => _known.TryGetValue((dead.Channel, reader), out var known) ? known : _known[(dead.Channel, reader)] = await ask().ConfigureAwait(false);
     }
 
     /// <summary>Returns <see langword="false"/> if members have read a channel for subscriptions without a token, and all of them are gone.</summary>
@@ -53,33 +87,12 @@ internal sealed class DeadLetterSender(ChannelBackend backend, IChannelStore sto
         var copy = letter.Header.StoredAs(letter.Report.Id) with { Original = null };
         if (letter.Item.Dead is { Partition: not DeadLetterHeaders.NoPartition } from)
         {
-            if (from.Consumer is not null)
-            {
-                await CheckKnownAsync(from.Channel, "group", from.Subscription, () => HasGroupAsync(from, cancellationToken)).ConfigureAwait(false);
-            }
-
             var original = await FindOriginalAsync(from, copy.MessageId, cancellationToken).ConfigureAwait(false);
             return await backend.StoreAsync(from.Channel, copy with { Group = from.Target, Original = original }, letter.Item.Payload).ConfigureAwait(false);
         }
 
-        // Versions before 0.3 store the node of the subscriber as the sender.
-        var node = letter.Item.Dead?.Consumer is { } name ? MemberId.Parse(name) : copy.Sender;
-        var inbox = DurableChannels.Inbox(node);
-        await CheckKnownAsync(inbox, "node", node.ToString(), () => HasNodeAsync(node, cancellationToken)).ConfigureAwait(false);
-        return await backend.StoreAsync(inbox, copy with { Target = node }, letter.Item.Payload).ConfigureAwait(false);
-    }
-
-    /// <summary>A reader that has only stopped gets the copy later. One that was removed may never return, so its letter must keep waiting.</summary>
-    private async Task CheckKnownAsync(string channel, string kind, string reader, Func<Task<bool>> isKnown)
-    {
-        if (!_known.Contains((channel, reader)) && !await isKnown().ConfigureAwait(false))
-        {
-            throw new ChannelException(
-                ChannelFault.Refused,
-                $"{_sent} messages were resent. The next one is for {kind} '{reader}', which the store does not know. Start it first, or discard its dead letters");
-        }
-
-        _known.Add((channel, reader));
+        var node = NodeOf(letter);
+        return await backend.StoreAsync(DurableChannels.Inbox(node), copy with { Target = node }, letter.Item.Payload).ConfigureAwait(false);
     }
 
     private async Task<bool> HasGroupAsync(DeadLetterHeaders dead, CancellationToken cancellationToken)
@@ -94,9 +107,6 @@ internal sealed class DeadLetterSender(ChannelBackend backend, IChannelStore sto
         return (await store.TryListReadersAsync(dead.Channel, cancellationToken).ConfigureAwait(false)).Any(reader => reader.Name == dead.Subscription)
             || await ChannelStart.StoredAsync(store, dead.Channel, names, state.Partitions.Count, cancellationToken).ConfigureAwait(false) is not null;
     }
-
-    private async Task<bool> HasNodeAsync(MemberId node, CancellationToken cancellationToken)
-        => backend.Members.Contains(node) || await store.DescribeAsync(DurableChannels.Inbox(node), ExactEnds.None, cancellationToken).ConfigureAwait(false) is not null;
 
     /// <returns><see langword="null"/> unless the message is still where it failed. Its channel may have been emptied, or copied to another store.</returns>
     private async Task<MessagePlace?> FindOriginalAsync(DeadLetterHeaders dead, Guid messageId, CancellationToken cancellationToken)

@@ -54,10 +54,10 @@ internal sealed record GroupPosition(string Id, ulong Created, PartitionPosition
         return applies ? await store.LoadProgressAsync(channel, partition, Reader, cancellationToken).ConfigureAwait(false) ?? from : null;
     }
 
-    /// <summary>Whether the group skips a message: one before its start, or a resent copy that is older than the move and whose original it gets again.</summary>
+    /// <summary>Whether the group skips a message: one before its start that was not resent to it, or a resent copy that is older than the move and whose original it gets again.</summary>
     public bool Skips(DurableHeader? header, int partition, ulong offset, DateTimeOffset storedAt)
     {
-        if (storedAt < NotBefore)
+        if (storedAt < NotBefore && header?.Group is null)
         {
             return true;
         }
