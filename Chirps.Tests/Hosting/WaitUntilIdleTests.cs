@@ -7,6 +7,7 @@ using Chirps.Tests.Node;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Chirps.Tests.Hosting;
 
@@ -47,6 +48,19 @@ public sealed class WaitUntilIdleTests : IAsyncLifetime
         await services.WaitUntilIdleAsync(MeshFixture.WaitTimeout);
 
         Assert.Equal([Hops], _handled.Distinct());
+    }
+
+    [Fact]
+    public async Task It_does_not_wait_for_a_delayed_message_that_is_due_only_by_the_clock_of_the_machine()
+    {
+        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(-2));
+        var host = await _hosts.StartHostAsync("a", services => services.AddSingleton<TimeProvider>(clock));
+        var mesh = host.Services.GetRequiredService<IMesh>();
+        await mesh.PublishAtAsync("ping", 1, clock.GetUtcNow().AddMinutes(30));
+
+        await host.Services.WaitUntilIdleAsync(MeshFixture.WaitTimeout);
+
+        Assert.Equal(1, await mesh.MakeDelayedDueAsync());
     }
 
     [Fact]

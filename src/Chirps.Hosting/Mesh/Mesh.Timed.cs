@@ -46,8 +46,7 @@ internal sealed partial class Mesh
     }
 
     /// <summary>Returns whether a delayed message is due and not yet in its channel, for tests.</summary>
-    internal async Task<bool> HasDueAsync(CancellationToken cancellationToken)
-        => await _durable.OwnChannels.ListDelayedAsync(channel: null, limit: 1, cancellationToken).ConfigureAwait(false) is [var first] && first.DueAt <= DateTimeOffset.UtcNow;
+    internal Task<bool> HasDueAsync(CancellationToken cancellationToken) => _durable.OwnChannels.HasDueAsync(cancellationToken);
 
     /// <summary>Forwards waiting messages before their time, for tests.</summary>
     internal Task<int> ForwardDelayedAsync(TimeSpan? within, CancellationToken cancellationToken) => _durable.OwnChannels.ForwardDelayedAsync(within, cancellationToken);
