@@ -21,7 +21,11 @@ internal static class TimedExample
     {
         // <sample>
         builder.Services.AddRecurringMessage("reports.nightly", "0 3 * * *"); // at 03:00 UTC
-        builder.Services.AddConsumer<RecurringMessage, NightlyReport>("reports.nightly", "reports", new ConsumeOptions { Start = ConsumeStart.End });
+        builder.Services.AddConsumer<RecurringMessage, NightlyReport>("reports.nightly", "reports", new ConsumeOptions
+        {
+            Start = ConsumeStart.End, // a new group leaves out earlier nights
+            HandoverTimeout = TimeSpan.FromHours(1), // a new node does not interrupt a long run
+        });
         // </sample>
     }
 
@@ -38,13 +42,7 @@ internal static class TimedExample
 internal sealed class NightlyReport(IReports reports) : IMeshHandler<RecurringMessage>
 {
     public async ValueTask HandleAsync(RecurringMessage value, MeshMessage<RecurringMessage> message, CancellationToken cancellationToken)
-    {
-        var isStale = DateTimeOffset.UtcNow - value.DueAt > TimeSpan.FromDays(1); // a newer one follows
-        if (!isStale)
-        {
-            await reports.WriteAsync(value.DueAt, cancellationToken);
-        }
-    }
+        => await reports.WriteAsync(value.DueAt, cancellationToken);
 }
 // </sample>
 
