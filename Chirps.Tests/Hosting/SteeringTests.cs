@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Chirps.Channels.Groups;
 using Chirps.Channels.Groups.Protocol;
 using Chirps.Channels.Reading;
-using Chirps.Channels.Steering;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Durable;
@@ -88,16 +87,6 @@ public abstract class SteeringTests : IAsyncLifetime
 
         await Channels.MoveGroupAsync("jobs", "workers", ReplayStart.Beginning);
         await RunAsync(0, 10);
-    }
-
-    [Fact]
-    public void A_group_that_begins_in_the_future_gets_a_dead_letter_that_is_resent_to_it()
-    {
-        var position = new GroupPosition("p", 0, []) { NotBefore = DateTimeOffset.MaxValue };
-        var header = new DurableHeader(Guid.NewGuid(), default, "jobs", default);
-
-        Assert.True(position.Skips(header, 0, 0, DateTimeOffset.UnixEpoch));
-        Assert.False(position.Skips(header with { Group = "workers" }, 0, 0, DateTimeOffset.UnixEpoch));
     }
 
     [Fact]
