@@ -35,7 +35,9 @@ internal sealed partial class PendingMover : IAsyncDisposable
     private readonly Queue<Sighting> _sightings = new();
     private volatile Sighting? _oldest;
     private long _askedAt;
-    private long _movedAt;
+
+    /// <summary>When a move last served several transactions, which is the sign of load.</summary>
+    private long _sharedAt;
     private bool _isLogged;
     private volatile string? _failure;
 
@@ -116,9 +118,9 @@ internal sealed partial class PendingMover : IAsyncDisposable
             {
                 await (isWanted ? AwaitCommitsAsync(stopping) : Task.CompletedTask).ConfigureAwait(false);
                 var ended = await FindEndedAsync(stopping).ConfigureAwait(false);
+                _sharedAt = ended.DistinctBy(static one => one.Transaction).Skip(1).Any() ? Stopwatch.GetTimestamp() : _sharedAt;
                 for (var mayHaveMore = ended.Length > 0 || _oldest is not null; mayHaveMore;)
                 {
-                    _movedAt = Stopwatch.GetTimestamp();
                     mayHaveMore = await _store.MovePendingAsync(stopping).ConfigureAwait(false);
                 }
 
@@ -139,14 +141,15 @@ internal sealed partial class PendingMover : IAsyncDisposable
     private async Task AwaitCommitsAsync(CancellationToken stopping)
     {
         var reported = _reported.Next;
-        if (_committed.IsEmpty)
+        var rest = TimeSpan.FromTicks(Math.Max(_commitTime.Ticks, (_shortestPause - Stopwatch.GetElapsedTime(Math.Max(_askedAt, _sharedAt))).Ticks));
+        if (Stopwatch.GetElapsedTime(_sharedAt) < 2 * _shortestPause)
         {
-            await Waits.ForAnyAsync([reported], RestOfPause(_askedAt, atLeast: _commitTime), TimeProvider.System, stopping).ConfigureAwait(false);
+            await Task.Delay(rest, stopping).ConfigureAwait(false);
         }
-
-        await Task.Delay(RestOfPause(_movedAt, atLeast: TimeSpan.Zero), stopping).ConfigureAwait(false);
-
-        static TimeSpan RestOfPause(long since, TimeSpan atLeast) => TimeSpan.FromTicks(Math.Max(atLeast.Ticks, (_shortestPause - Stopwatch.GetElapsedTime(since)).Ticks));
+        else if (_committed.IsEmpty)
+        {
+            await Waits.ForAnyAsync([reported], rest, TimeProvider.System, stopping).ConfigureAwait(false);
+        }
     }
 
     private async Task<(long Transaction, string Channel)[]> FindEndedAsync(CancellationToken stopping)

@@ -13,6 +13,9 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
     /// <summary>Writes 10 GB, so it has its own name.</summary>
     public const string LargeName = "postgres-large";
 
+    /// <summary>Takes six minutes, so it has its own name.</summary>
+    public const string IdleName = "postgres-idle";
+
     /// <summary>Lengthens the rounds with handlers, so that the last poll of a rival counts little.</summary>
     public const int SteadyFactor = 5;
 
@@ -21,6 +24,8 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
 
     /// <summary>A node measures the lag of all channels once in this time.</summary>
     private const int IdleSeconds = 300;
+
+    public static string[] Names { get; } = [Name, LargeName, IdleName];
 
     /// <summary>Starts a primary with a synchronous standby, and tells the workers its address.</summary>
     public static async Task<PostgresCluster> StartClusterAsync(string directory)
@@ -31,13 +36,14 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
         return cluster;
     }
 
-    public static async Task RunAsync(string directory, RowRunner runner, bool isLarge)
+    public static async Task RunAsync(string directory, RowRunner runner, string name)
     {
         await using var cluster = await StartClusterAsync(directory);
-        Func<PostgresComparison, Task>[] parts = (isLarge, Contenders.Baseline) switch
+        Func<PostgresComparison, Task>[] parts = (name, Contenders.Baseline) switch
         {
-            (true, _) => [static one => one.LargeAsync()],
-            (_, null) => [static one => one.ChannelsAsync(), static one => one.StreamsAsync(), static one => one.IdleAsync()],
+            (LargeName, _) => [static one => one.LargeAsync()],
+            (IdleName, _) => [static one => one.IdleAsync()],
+            (_, null) => [static one => one.ChannelsAsync(), static one => one.StreamsAsync()],
             _ => [static one => one.ChannelsAsync()],
         };
         foreach (var part in parts)

@@ -10,7 +10,7 @@ namespace Chirps.Rivals.Comparison;
 internal static class RivalsBench
 {
     /// <summary>The rows that need other servers than NATS, and run only if they are named.</summary>
-    private static readonly string[] _optional = [HubComparison.Name, PostgresComparison.Name, PostgresComparison.LargeName, OrderComparison.Name, ConsumerComparison.Name];
+    private static readonly string[] _optional = [HubComparison.Name, .. PostgresComparison.Names, OrderComparison.Name, ConsumerComparison.Name];
 
     private static readonly string[] _rows = [.. MessageComparison.Names, .. DurableComparison.Names, StreamComparison.Name];
 
@@ -89,9 +89,9 @@ internal static class RivalsBench
             await HubComparison.RunAsync(contenders, runner);
         }
 
-        foreach (var name in names.Intersect([PostgresComparison.Name, PostgresComparison.LargeName]))
+        foreach (var name in names.Intersect(PostgresComparison.Names))
         {
-            await PostgresComparison.RunAsync(directory, runner, isLarge: name == PostgresComparison.LargeName);
+            await PostgresComparison.RunAsync(directory, runner, name);
         }
 
         if (names.Contains(OrderComparison.Name))
