@@ -12,6 +12,9 @@ internal sealed class OrderComparison(Contenders contenders, RowRunner runner, P
 
     private const int CountedOrders = 2000;
 
+    /// <summary>Lets both transactions of an order end before the next one.</summary>
+    private const int PauseMilliseconds = 15;
+
     private readonly Dictionary<Contender, string> _databases = [];
 
     public static async Task RunAsync(string directory, RowRunner runner)
@@ -54,7 +57,7 @@ internal sealed class OrderComparison(Contenders contenders, RowRunner runner, P
 
         async Task<Measurement> ToHandlerAsync(Contender shop, double time) => shop == commit
             ? await commit.Sender.MeasureAsync($"publish 1 1 {time} {int.MaxValue}")
-            : await shop.Receiver.MeasureAsync($"await-handled {await shop.Sender.AskAsync($"publish-slowly orders {time}")}");
+            : await shop.Receiver.MeasureAsync($"await-handled {await shop.Sender.AskAsync($"publish-slowly orders {2 * time} {PauseMilliseconds}")}");
     }
 
     private async Task<Contender> StartAsync(string name, string system, string database, string? build = null, int workers = 2)

@@ -81,10 +81,10 @@ internal sealed class DurableWorkloads(IDurableClient client)
 
     /// <summary>Publishes single messages with a pause between them, so that each finds an idle consumer.</summary>
     /// <returns>Their number.</returns>
-    public async Task<int> PublishSlowlyAsync(string channel, TimeSpan time, bool inTransaction)
+    public async Task<int> PublishSlowlyAsync(string channel, TimeSpan time, bool inTransaction, int pauseMilliseconds = 3)
     {
         var count = 0;
-        for (var start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time; await Task.Delay(3))
+        for (var start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time; await Task.Delay(pauseMilliseconds))
         {
             await (inTransaction ? client.CommitAsync(channel, Bodies.WithTime()) : client.PublishAsync(channel, Bodies.WithTime()));
             count++;

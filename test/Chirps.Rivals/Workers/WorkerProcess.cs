@@ -83,6 +83,7 @@ internal static class WorkerProcess
         (["consume", var channel, var stored, var time], { } store) => await store.ConsumeBacklogAsync(channel, Number(stored), Seconds(time)),
         (["follow", var channel], { } store) => await DoneAsync(store.FollowAsync(channel)),
         (["publish-slowly", var channel, var time], { } store) => await store.PublishSlowlyAsync(channel, Seconds(time), inTransaction: false),
+        (["publish-slowly", var channel, var time, var pause], { } store) => await store.PublishSlowlyAsync(channel, Seconds(time), inTransaction: false, Number(pause)),
         (["commit-slowly", var channel, var time], { } store) => await store.PublishSlowlyAsync(channel, Seconds(time), inTransaction: true),
         (["drain", var channel, var stored], { } store) => await store.DrainAsync(channel, Number(stored)),
         (["await-handled", var count], { } store) => await store.AwaitHandledAsync(Number(count)),

@@ -8,19 +8,20 @@ internal sealed class SqlOrders(WorkerSettings settings) : OrderClient(settings)
 {
     public const string Table = "create table outbox (id uuid primary key, payload bytea not null)";
 
-    /// <summary>The time between two polls of all idle handlers together.</summary>
-    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(10);
+    /// <summary>The pause of an idle handler. A shorter one would slow down the other systems.</summary>
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(80);
 
     private NpgsqlDataSource _source = null!;
 
-    public override async Task StartAsync()
+    public override Task StartAsync()
     {
         _source = NpgsqlDataSource.Create(Database);
         for (var started = 0; Handles && started < Concurrency; started++)
         {
             _ = Task.Run(HandleAsync);
-            await Task.Delay(_pollInterval);
         }
+
+        return Task.CompletedTask;
     }
 
     protected override async Task PlaceAsync(OrderPlaced placed)
@@ -60,7 +61,7 @@ internal sealed class SqlOrders(WorkerSettings settings) : OrderClient(settings)
             }
 
             await transaction.CommitAsync();
-            await Task.Delay(placed is null ? Concurrency * _pollInterval : TimeSpan.Zero);
+            await Task.Delay(placed is null ? _pollInterval : TimeSpan.Zero);
         }
     }
 }
