@@ -118,7 +118,11 @@ internal sealed partial class PendingMover : IAsyncDisposable
             {
                 await (isWanted ? AwaitCommitsAsync(stopping) : Task.CompletedTask).ConfigureAwait(false);
                 var ended = await FindEndedAsync(stopping).ConfigureAwait(false);
-                _sharedAt = ended.DistinctBy(static one => one.Transaction).Skip(1).Any() ? Stopwatch.GetTimestamp() : _sharedAt;
+                if (ended.DistinctBy(static one => one.Transaction).Count() > 1)
+                {
+                    _sharedAt = Stopwatch.GetTimestamp();
+                }
+
                 for (var mayHaveMore = ended.Length > 0 || _oldest is not null; mayHaveMore;)
                 {
                     mayHaveMore = await _store.MovePendingAsync(stopping).ConfigureAwait(false);
