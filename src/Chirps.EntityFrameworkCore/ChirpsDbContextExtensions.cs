@@ -43,7 +43,11 @@ public static class ChirpsDbContextExtensions
     /// <exception cref="ArgumentException">A name is not valid, the message is too large, or the time is too far ahead.</exception>
     /// <exception cref="InvalidOperationException">The context lacks <c>UseChirps</c>, or the channels are not in PostgreSQL.</exception>
     public static DelayedMessage PublishAt<T>(this DbContext context, string channel, T message, DateTimeOffset dueAt, SendOptions? options = null)
-        => new(MessagesOf(context).Add(channel, MeshOf(context).PrepareAt(channel, message, dueAt, options), options?.MessageId));
+    {
+        var (unsaved, delayed) = (MessagesOf(context), MeshOf(context).PrepareAt(channel, message, dueAt, options));
+        Array.ForEach(unsaved.FindReplacedBy(delayed, options?.MessageId), id => context.CancelDelayed(new DelayedMessage(id)));
+        return new DelayedMessage(unsaved.Add(channel, delayed, options?.MessageId));
+    }
 
     /// <summary>Cancels a delayed message with the next <c>SaveChanges</c>. If that commits before the message is due, it is never published.</summary>
     /// <exception cref="ArgumentException">The id is not that of a delayed message.</exception>
@@ -51,7 +55,7 @@ public static class ChirpsDbContextExtensions
     public static void CancelDelayed(this DbContext context, DelayedMessage message)
     {
         ArgumentNullException.ThrowIfNull(message);
-        MessagesOf(context).AddCancellation(message.Id, MeshOf(context).PrepareCancellation(message));
+        MessagesOf(context).Add($"{message.Id}", MeshOf(context).PrepareCancellation(message), chosenId: message.Id); // it may be repeated, and replaces no other one
     }
 
     private static UnsavedMessages MessagesOf(DbContext context)

@@ -53,10 +53,32 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
         await _shop.StartAsync();
         var (options, dueAt, handles) = (new SendOptions(MessageId: Guid.NewGuid()), DateTimeOffset.UtcNow.AddHours(1), new List<DelayedMessage>());
 
-        await WithLostAnswerAsync(db => handles.Add(db.PublishAt(Shop.Placed, "expired", dueAt.AddSeconds(_attempts), options)));
+        await WithLostAnswerAsync(db => handles.Add(db.PublishAt(Shop.Placed, $"attempt {_attempts}", dueAt.AddSeconds(_attempts), options)));
         await _shop.Mesh.CancelDelayedAsync(handles[^1]);
 
         Assert.Equal(0, await _shop.Mesh.MakeDelayedDueAsync());
+    }
+
+    [Fact]
+    public async Task A_delayed_message_has_the_time_of_the_last_attempt()
+    {
+        await _shop.StartAsync();
+
+        await WithLostAnswerAsync(db => db.PublishAt(Shop.Placed, "expired", DateTimeOffset.UtcNow.AddMinutes(30).AddSeconds(_attempts * 100)));
+
+        Assert.Equal(0, await _shop.Mesh.MakeDelayedDueAsync(within: TimeSpan.FromMinutes(30) + TimeSpan.FromSeconds(101)));
+        Assert.Equal(1, await _shop.Mesh.MakeDelayedDueAsync());
+    }
+
+    [Fact]
+    public async Task A_block_that_cancels_its_own_delayed_message_leaves_none_after_a_failed_commit()
+    {
+        await _shop.StartAsync();
+        _shop.Commits.FailNext();
+
+        await RepeatAsync(static db => db.CancelDelayed(db.PublishAt(Shop.Placed, "expired", DateTimeOffset.UtcNow.AddHours(1))));
+
+        Assert.Equal((2, 0), (_attempts, await _shop.Mesh.MakeDelayedDueAsync()));
     }
 
     [Fact]
@@ -252,12 +274,14 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
     private Task WithLostAnswerAsync(Action<ShopDb> publish)
     {
         _shop.Commits.LoseNextAnswer();
-        return _shop.UseAsync(db => db.Database.CreateExecutionStrategy().ExecuteAsync(() =>
-        {
-            _attempts++;
-            db.ChangeTracker.Clear();
-            publish(db);
-            return db.SaveChangesAsync();
-        }));
+        return RepeatAsync(publish);
     }
+
+    private Task RepeatAsync(Action<ShopDb> publish) => _shop.UseAsync(db => db.Database.CreateExecutionStrategy().ExecuteAsync(() =>
+    {
+        _attempts++;
+        db.ChangeTracker.Clear();
+        publish(db);
+        return db.SaveChangesAsync();
+    }));
 }

@@ -36,20 +36,19 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
             _unsaved.RemoveAll(entry => entry.Channel == channel && attempt.Repeats(entry.Attempt));
         }
 
-        var kept = FindInDoubt(message, chosenId, attempt) ?? message;
+        var kept = chosenId is null && message.DelayedFor is null ? FindInDoubt(message, attempt) ?? message : message;
         _unsaved.Add(new Entry(channel, kept, chosenId, attempt, IsInTransaction: currentTransaction() is not null, FollowsSave: HasSavedInTransaction));
         return kept.Id;
     }
 
-    /// <summary>A repeated block can read the handle that its first attempt has committed, and replace that message by an equal one. Then one of the two must remain.</summary>
-    public void AddCancellation(Guid id, PreparedMessage cancellation)
+    /// <summary>
+    /// Returns the delayed messages of failed commits that a new one repeats, so that the same save cancels them. It cannot take their handle: that has another time, and the block may cancel it.
+    /// </summary>
+    public Guid[] FindReplacedBy(PreparedMessage delayed, Guid? chosenId)
     {
-        var isInDoubt = _inDoubt.RemoveAll(entry => entry.Message.Id == id) > 0;
-        var isOwnReplacement = isInDoubt && _unsaved.Exists(entry => entry.Message.Id == id && entry.Attempt == StrategyAttempt.Current);
-        if (!isOwnReplacement)
-        {
-            Add($"{id}", cancellation, chosenId: id); // it may be repeated, and replaces no other one
-        }
+        var attempt = StrategyAttempt.Current;
+        var earlier = _inDoubt.Where(entry => attempt.Repeats(entry.Attempt) && entry.ChosenId == chosenId && entry.Message.DelayedFor == delayed.DelayedFor).Select(static entry => entry.Message);
+        return [.. earlier.Where(message => message.Id != delayed.Id && (chosenId is not null || message.HasSameContent(delayed))).Select(static message => message.Id)];
     }
 
     /// <summary>
@@ -104,9 +103,9 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     }
 
     /// <summary>Returns the same message of an attempt whose commit has failed. With its id, the store keeps only one of both.</summary>
-    private PreparedMessage? FindInDoubt(PreparedMessage message, Guid? chosenId, StrategyAttempt attempt)
+    private PreparedMessage? FindInDoubt(PreparedMessage message, StrategyAttempt attempt)
     {
-        var index = _inDoubt.FindIndex(entry => attempt.Repeats(entry.Attempt) && entry.ChosenId == chosenId && entry.Message.HasSameContent(message));
+        var index = _inDoubt.FindIndex(entry => attempt.Repeats(entry.Attempt) && entry.ChosenId is null && entry.Message.HasSameContent(message));
         if (index < 0)
         {
             return null;
