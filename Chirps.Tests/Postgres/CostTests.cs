@@ -75,6 +75,9 @@ public sealed class CostTests(SharedServer shared, ITestOutputHelper output) : I
         {
             await PublishAndMoveAsync("other", "", 1);
             await _kit.Store.PollAsync(_none);
+
+            // As before each round of delayed messages.
+            await _kit.Store.MoveCommittedAsync("other", _none);
         }
     }
 

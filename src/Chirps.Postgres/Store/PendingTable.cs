@@ -33,9 +33,14 @@ internal sealed class PendingTable(Database database)
     private volatile Position? _position;
     private long _polls;
 
-    public async Task<PendingRange> PollAsync(AppendWait wait, CancellationToken cancellationToken)
+    public Task<PendingRange> PollAsync(AppendWait wait, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref _polls);
+        return FindAsync(wait, cancellationToken);
+    }
+
+    public async Task<PendingRange> FindAsync(AppendWait wait, CancellationToken cancellationToken)
+    {
         var (scan, after) = await ScanAsync(wait, cancellationToken).ConfigureAwait(false);
         if (scan.Numbers.Length == 0)
         {

@@ -152,16 +152,13 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
     /// <inheritdoc cref="StoreLink.MoveCommittedAsync"/>
     public async Task MoveCommittedAsync(string? channel, CancellationToken cancellationToken)
     {
-        // The condition on partitions selects the index of channels.
+        // The range keeps the query from the moved rows that an old snapshot holds. The condition on partitions selects the index of channels.
+        var (oldest, newest) = await _pending.FindAsync(new AppendWait(Timeout, AwaitsConnection: true), cancellationToken).ConfigureAwait(false);
         var ofChannel = channel is null ? "$2 = $2" : "channel = $2 and partitions > 0";
-        var findNewest = Read($"select coalesce(max(seq), 0) from chirps.pending where cluster = $1 and {ofChannel}", channel ?? "");
-        var newest = await RunAsync(findNewest, Rows.ValueAsync<long>, cancellationToken).ConfigureAwait(false);
-        var findEarlier = Read($"select exists (select from chirps.pending where cluster = $1 and {ofChannel} and seq <= $3)", channel ?? "", newest);
-        var remains = newest > 0;
-        while (remains)
+        var findEarlier = Read($"select exists (select from chirps.pending where cluster = $1 and {ofChannel} and seq between $3 and $4)", channel ?? "", oldest, newest);
+        while (oldest > 0 && await RunAsync(findEarlier, Rows.ValueAsync<bool>, cancellationToken).ConfigureAwait(false))
         {
             await MovePendingAsync(cancellationToken).ConfigureAwait(false);
-            remains = await RunAsync(findEarlier, Rows.ValueAsync<bool>, cancellationToken).ConfigureAwait(false);
         }
     }
 
