@@ -187,7 +187,7 @@ public class DeadLetterTests : IAsyncLifetime
         await WaitForAsync(2);
         _isDown = false;
 
-        var refusal = await Assert.ThrowsAsync<ChannelException>(() => Channels.ResendDeadLettersAsync(Letters, _all));
+        var refusal = await Assert.ThrowsAsync<ChannelException>(() => Channels.ResendDeadLettersAsync(Letters, new DeadLetterFilter { Limit = 1 }));
 
         Assert.StartsWith("1 messages were resent, and 1 still wait.", refusal.Message, StringComparison.Ordinal);
         Assert.Equal("billing", Assert.Single(await ListAsync()).Reader);

@@ -47,10 +47,10 @@ internal sealed partial class MeshChannels
     internal Task<List<DelayedSummary>> ListDelayedAsync(string? channel, int limit, CancellationToken cancellationToken)
         => DiscoverAndRequestAsync((backend, store) => new DelayedCommands(backend, store).ListAsync(channel, limit, cancellationToken), cancellationToken, static () => []);
 
-    /// <summary>Returns whether a waiting message is due by the store's clock.</summary>
+    /// <summary>Returns whether a waiting message is due by the clock of this host or of the store.</summary>
     internal Task<bool> HasDueAsync(CancellationToken cancellationToken) => DiscoverAndRequestAsync(
         async (backend, store) => await new DelayedCommands(backend, store).ListAsync(channel: null, limit: 1, cancellationToken).ConfigureAwait(false) is [var first]
-            && first.DueAt <= await backend.Link.ReadClockAsync(store, cancellationToken).ConfigureAwait(false),
+            && (first.DueAt <= backend.Reading.Time.GetUtcNow() || first.DueAt <= await backend.Link.ReadClockAsync(store, cancellationToken).ConfigureAwait(false)),
         cancellationToken,
         static () => false);
 

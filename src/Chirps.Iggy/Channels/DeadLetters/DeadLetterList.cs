@@ -99,12 +99,12 @@ internal sealed class DeadLetterList
 
         async IAsyncEnumerable<Guid[]> ResendEachAsync()
         {
-            await foreach (var letter in ReadAsync(filter, cancellationToken).ConfigureAwait(false))
+            // Letters that must keep waiting do not count toward the limit.
+            var letters = ReadAsync(filter with { Limit = null }, cancellationToken);
+            var sent = letters.Where(async (letter, stop) => await sender.TrySendAsync(letter, stop).ConfigureAwait(false)).Take(filter.CountMax);
+            await foreach (var letter in sent.WithCancellation(cancellationToken).ConfigureAwait(false))
             {
-                if (await sender.TrySendAsync(letter, cancellationToken).ConfigureAwait(false))
-                {
-                    yield return [letter.Report.Id];
-                }
+                yield return [letter.Report.Id];
             }
 
             sender.ThrowIfRefused();
