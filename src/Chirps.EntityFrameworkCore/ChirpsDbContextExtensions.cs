@@ -26,7 +26,7 @@ public static class ChirpsDbContextExtensions
     /// <summary>Adds a message that the next <c>SaveChanges</c> writes in its transaction, after the rows. Its value, headers and id are taken now.</summary>
     /// <remarks>
     /// An unsaved message behaves like an added entity: a failed save keeps it, and <c>ChangeTracker.Clear()</c> drops it.
-    /// If an execution strategy repeats a block, the messages of the new attempt replace those of the failed one.
+    /// If an execution strategy repeats a block, a message of the new attempt replaces the one with the same id or content.
     /// </remarks>
     /// <param name="context">A context with <c>UseChirps</c>.</param>
     /// <param name="channel">The channel. It is created if it does not exist.</param>
@@ -45,6 +45,13 @@ public static class ChirpsDbContextExtensions
     public static DelayedMessage PublishAt<T>(this DbContext context, string channel, T message, DateTimeOffset dueAt, SendOptions? options = null)
     {
         var (unsaved, delayed) = (MessagesOf(context), MeshOf(context).PrepareAt(channel, message, dueAt, options));
+        while (unsaved.HasCanceled(delayed.Id))
+        {
+            // A chosen id gives the same handle again, which stays canceled. The time is a part of the handle.
+            dueAt = dueAt.AddMilliseconds(1);
+            delayed = MeshOf(context).PrepareAt(channel, message, dueAt, options);
+        }
+
         Array.ForEach(unsaved.FindReplacedBy(delayed, options?.MessageId), id => context.CancelDelayed(new DelayedMessage(id)));
         return new DelayedMessage(unsaved.Add(channel, delayed, options?.MessageId));
     }

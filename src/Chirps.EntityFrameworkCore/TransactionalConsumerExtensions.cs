@@ -12,7 +12,10 @@ public static class TransactionalConsumerExtensions
     /// Like <c>AddConsumer</c>, but each attempt begins a transaction of the scope's context, marks the message, runs the handler, saves and commits.
     /// A repeated message does not reach the handler while its mark is kept (<c>Backends:Postgres:KeepHandled</c>).
     /// </summary>
-    /// <remarks>The group retries a failed attempt, with a new context; the execution strategy does not. The host does not start unless its channels are in PostgreSQL.</remarks>
+    /// <remarks>
+    /// The group retries a failed attempt, with a new context; the execution strategy does not.
+    /// The host does not start unless its channels are in PostgreSQL, and each scope has exactly one instance of the context.
+    /// </remarks>
     /// <param name="services">The services of the host.</param>
     /// <param name="channel">The channel, which is created if it does not exist.</param>
     /// <param name="group">The name of the consumer group.</param>
@@ -21,5 +24,8 @@ public static class TransactionalConsumerExtensions
         this IServiceCollection services, string channel, string group, ConsumeOptions? options = null)
         where THandler : class, IMeshHandler<T>
         where TContext : DbContext
-        => services.AddHostedService<StoreCheck>().AddConsumer<T, THandler, TransactionFilter<TContext>>(channel, group, options);
+        => services
+            .AddHostedService(_ => new ContextCheck<THandler, TContext>(services))
+            .AddHostedService<StoreCheck>()
+            .AddConsumer<T, THandler, TransactionFilter<TContext>>(channel, group, options);
 }

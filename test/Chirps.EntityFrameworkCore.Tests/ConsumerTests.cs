@@ -50,7 +50,10 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
     [InlineData("throw", true)]
     [InlineData("save and throw", false)]
     [InlineData("lose the session", false)]
+    [InlineData("catch the loss of the session", true)]
+    [InlineData("save after the loss of the session", false)]
     [InlineData("roll back", false)]
+    [InlineData("roll back and save", false)]
     [InlineData("catch an error", false)]
     [Expects(LogEvent.ConsumerFailed)]
     public async Task A_failed_attempt_leaves_nothing_and_the_group_retries_with_a_clean_context(string failure, bool isPooled)
@@ -62,6 +65,17 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
 
         await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
         Assert.Equal([1, 2], _attempts);
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task A_filter_that_records_a_failure_does_not_save_the_work_of_the_handler()
+    {
+        await _shop.StartAsync(services => AddCheckout(services.AddMeshFilter<FailureLog>(), static (db, attempt) => attempt == 1 ? FailAsync(db, "throw") : Task.CompletedTask));
+
+        await _shop.Mesh.PublishAsync("carts", "tea");
+
+        await _shop.AssertAsync(orders: ["failure", "tea"], messages: ["tea"]);
     }
 
     [Fact]
@@ -124,8 +138,20 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
             case "lose the session":
                 await db.Database.ExecuteSqlAsync($"select pg_terminate_backend(pg_backend_pid())");
                 break;
+            case "catch the loss of the session":
+                await Assert.ThrowsAnyAsync<Exception>(() => FailAsync(db, "lose the session"));
+                break;
+            case "save after the loss of the session":
+                await FailAsync(db, "catch the loss of the session");
+                await Record.ExceptionAsync(() => db.SaveChangesAsync());
+                await db.SaveChangesAsync();
+                break;
             case "roll back":
                 await db.Database.RollbackTransactionAsync();
+                break;
+            case "roll back and save":
+                await db.Database.RollbackTransactionAsync();
+                await db.SaveChangesAsync();
                 break;
             default:
                 db.ChangeTracker.Clear();
@@ -134,12 +160,31 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
         }
     }
 
-    private Task StartAsync(Func<ShopDb, int, Task> afterWork, ConsumeOptions? options = null) => _shop.StartAsync(services => services
+    private Task StartAsync(Func<ShopDb, int, Task> afterWork, ConsumeOptions? options = null) => _shop.StartAsync(services => AddCheckout(services, afterWork, options));
+
+    private void AddCheckout(IServiceCollection services, Func<ShopDb, int, Task> afterWork, ConsumeOptions? options = null) => services
         .AddTransactionalConsumer<string, Checkout, ShopDb>("carts", "checkout", options)
         .AddMeshFilter<Tenant>()
         .AddMeshHeaders(static () => Tenant.Current.Value is { } tenant ? new() { ["tenant"] = tenant } : null)
         .AddSingleton(_attempts)
-        .AddSingleton(afterWork));
+        .AddSingleton(afterWork);
+
+    private sealed class FailureLog(ShopDb db) : IMeshFilter
+    {
+        public async ValueTask InvokeAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
+        {
+            try
+            {
+                await handle();
+            }
+            catch
+            {
+                db.Orders.Add(new Order("failure"));
+                await db.SaveChangesAsync(cancellationToken);
+                throw;
+            }
+        }
+    }
 
     private sealed class Tenant(ShopDb db) : IMeshFilter
     {

@@ -226,6 +226,25 @@ public sealed class PublishTests(ShopServer server) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Failed_saves_leave_no_savepoints_that_would_fill_the_locks_of_the_server()
+    {
+        await _shop.StartAsync();
+        await _shop.ExecuteAsync("""alter table "Orders" add check ("Item" <> 'cake')""");
+
+        await _shop.UseAsync(async db =>
+        {
+            await using var transaction = await db.Database.BeginTransactionAsync();
+            await Assert.ThrowsAsync<DbUpdateException>(() => Place(db, "cake").SaveChangesAsync());
+            await Assert.ThrowsAsync<DbUpdateException>(() => db.SaveChangesAsync());
+            db.ChangeTracker.Clear();
+            await Place(db, "tea").SaveChangesAsync();
+
+            var locks = db.Database.SqlQuery<long>($"select count(*) from pg_locks where locktype = 'transactionid' and pid = pg_backend_pid()");
+            Assert.Equal([1], await locks.ToListAsync());
+        });
+    }
+
+    [Fact]
     public async Task Clearing_the_tracker_drops_the_unsaved_messages()
     {
         await _shop.StartAsync();

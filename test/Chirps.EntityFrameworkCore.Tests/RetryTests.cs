@@ -47,6 +47,30 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
         Assert.Equal(stored.Id, _shop.Received.Single().MessageId);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_block_that_replaces_a_delayed_message_with_a_chosen_id_and_time_leaves_one_after_a_lost_answer(bool savesBetween)
+    {
+        await _shop.StartAsync();
+        var (options, dueAt) = (new SendOptions(MessageId: Guid.NewGuid()), DateTimeOffset.UtcNow.AddHours(2));
+        var stored = await _shop.Mesh.PublishAtAsync(Shop.Placed, "expired", DateTimeOffset.UtcNow.AddHours(1));
+        _shop.Commits.LoseNextAnswer();
+
+        await _shop.UseAsync(db => RunAsync(db, async () =>
+        {
+            await using var transaction = await db.Database.BeginTransactionAsync();
+            db.CancelDelayed(stored);
+            await (savesBetween ? db.SaveChangesAsync() : Task.CompletedTask);
+            stored = db.PublishAt(Shop.Placed, "expired", dueAt, options);
+            await db.SaveChangesAsync();
+            await transaction.CommitAsync();
+        }));
+
+        Assert.Equal(1, await _shop.Mesh.MakeDelayedDueAsync());
+        await _shop.AssertAsync(orders: [], messages: ["expired"]);
+    }
+
     [Fact]
     public async Task The_handle_of_a_delayed_message_with_a_chosen_id_cancels_it_after_a_lost_answer()
     {
@@ -164,8 +188,10 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
         Assert.Equal(2, _attempts);
     }
 
-    [Fact]
-    public async Task A_block_that_publishes_again_to_another_channel_keeps_the_message_of_its_tracked_change()
+    [Theory]
+    [InlineData("audit", new[] { "tea" })]
+    [InlineData(Shop.Placed, new[] { "tea", "saved", "saved" })]
+    public async Task A_block_that_publishes_again_keeps_the_message_of_its_tracked_change(string channel, string[] expected)
     {
         await _shop.StartAsync();
         _shop.Commits.FailNext();
@@ -175,14 +201,15 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
             if (db.Orders.Local.Count == 0)
             {
                 db.Orders.Add(new Order("tea"));
-                db.Publish(Shop.Placed, "tea");
+                db.Publish(Shop.Placed, "tea", Shop.InOrder);
             }
 
-            db.Publish("audit", "saved");
+            db.Publish(channel, "saved", Shop.InOrder);
+            db.Publish(channel, "saved", Shop.InOrder);
             await db.SaveChangesAsync();
         }));
 
-        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+        await _shop.AssertAsync(orders: ["tea"], messages: expected);
     }
 
     [Fact]

@@ -52,6 +52,29 @@ public sealed class SetupTests
         Assert.Contains("AddChirpsPostgres", failure.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("transient context", "ShopDb is registered as Transient")]
+    [InlineData("singleton handler", "Billing is registered as Singleton")]
+    [InlineData("second context", "DbContext is registered with its own instance of ShopDb")]
+    [InlineData("second context beside a pool", "DbContext is registered with its own instance of ShopDb")]
+    [InlineData("context with two names", "AddChirpsPostgres")]
+    public async Task A_handler_that_may_get_another_context_than_that_of_its_transaction_stops_the_start(string setup, string expected)
+    {
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => TestMesh.StartAsync(1, (builder, _) => Add(builder.Services.AddTransactionalConsumer<string, Billing, ShopDb>("orders", "billing"))));
+
+        Assert.Contains(expected, failure.Message, StringComparison.Ordinal);
+
+        IServiceCollection Add(IServiceCollection services) => setup switch
+        {
+            "transient context" => services.AddDbContext<ShopDb>(static db => db.UseNpgsql(), ServiceLifetime.Transient),
+            "singleton handler" => AddShop(services).AddSingleton<Billing>(),
+            "second context" => AddShop(services).AddScoped<DbContext, ShopDb>(),
+            "second context beside a pool" => services.AddDbContextPool<ShopDb>(static db => db.UseNpgsql()).AddScoped<DbContext, ShopDb>(),
+            _ => services.AddDbContext<DbContext, ShopDb>(static db => db.UseNpgsql()),
+        };
+    }
+
     private static IServiceCollection AddShop(IServiceCollection services) => services.AddDbContext<ShopDb>(static (provider, db) => db.UseChirps(provider).UseNpgsql());
 
     private sealed class Billing : IMeshHandler<string>

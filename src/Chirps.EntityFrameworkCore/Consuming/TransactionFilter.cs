@@ -8,8 +8,19 @@ namespace Chirps.EntityFrameworkCore;
 internal sealed class TransactionFilter<TContext>(TContext context) : IMeshFilter
     where TContext : DbContext
 {
-    public ValueTask InvokeAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
-        => new(new SingleAttempt(context).ExecuteAsync(stop => HandleOnceAsync(message, handle, stop), cancellationToken));
+    public async ValueTask InvokeAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await new SingleAttempt(context).ExecuteAsync(stop => HandleOnceAsync(message, handle, stop), cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            // An outer filter may save the context, for example to record the failure.
+            context.ChangeTracker.Clear();
+            throw;
+        }
+    }
 
     private async Task HandleOnceAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
     {
@@ -21,6 +32,7 @@ internal sealed class TransactionFilter<TContext>(TContext context) : IMeshFilte
                 return;
             }
 
+            using var sameSession = new NoReconnect(context.Database.GetDbConnection());
             await handle().ConfigureAwait(false);
 
             // The save would otherwise commit by itself, without the mark.

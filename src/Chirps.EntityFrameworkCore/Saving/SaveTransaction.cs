@@ -85,7 +85,9 @@ internal sealed class SaveTransaction(DbContext context, UnsavedMessages message
     {
         try
         {
+            // A savepoint outlasts its rollback, and each one would hold a lock until the transaction ends.
             await outer.RollbackToSavepointAsync(Savepoint).ConfigureAwait(false);
+            await outer.ReleaseSavepointAsync(Savepoint).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is DbException or InvalidOperationException)
         {

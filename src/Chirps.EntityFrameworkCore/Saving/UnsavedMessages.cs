@@ -29,11 +29,11 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     /// <returns>The id that the message will have.</returns>
     public Guid Add(string channel, PreparedMessage message, Guid? chosenId)
     {
-        // A repeated block that publishes again replaces what it has published to that channel. Other messages may belong to changes that it finds still tracked.
+        // A repeated block replaces only what it publishes again. Other messages may belong to changes that it finds still tracked.
         var attempt = StrategyAttempt.Current;
-        if (attempt.Failures > 0)
+        if (attempt.Failures > 0 && _unsaved.FindIndex(entry => entry.Channel == channel && entry.IsRepeatedBy(message, chosenId, attempt)) is >= 0 and var index)
         {
-            _unsaved.RemoveAll(entry => entry.Channel == channel && attempt.Repeats(entry.Attempt));
+            _unsaved.RemoveAt(index);
         }
 
         var kept = chosenId is null && message.DelayedFor is null ? FindInDoubt(message, attempt) ?? message : message;
@@ -47,21 +47,26 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     public Guid[] FindReplacedBy(PreparedMessage delayed, Guid? chosenId)
     {
         var attempt = StrategyAttempt.Current;
-        var earlier = _inDoubt.Where(entry => attempt.Repeats(entry.Attempt) && entry.ChosenId == chosenId && entry.Message.DelayedFor == delayed.DelayedFor).Select(static entry => entry.Message);
-        return [.. earlier.Where(message => message.Id != delayed.Id && (chosenId is not null || message.HasSameContent(delayed))).Select(static message => message.Id)];
+        var earlier = _inDoubt.Where(entry => entry.Message.DelayedFor == delayed.DelayedFor && entry.IsRepeatedBy(delayed, chosenId, attempt));
+        return [.. earlier.Select(static entry => entry.Message.Id).Where(id => id != delayed.Id)];
     }
+
+    /// <summary>Returns whether a repeated block has canceled a delayed message, in this attempt or in one whose commit has failed.</summary>
+    public bool HasCanceled(Guid id) => StrategyAttempt.Current.Failures > 0 && _unsaved.Concat(_written).Concat(_inDoubt).Any(entry => entry.ChosenId == id);
 
     /// <summary>
     /// Drops the messages of a failed attempt that can name rows of its transaction, such as a generated key. Other messages stay with the changes that are still tracked.
     /// </summary>
-    /// <param name="hasChanges">Whether there are such changes. Otherwise a message of the transaction can only be about its statements.</param>
+    /// <param name="hasChanges">Whether there are such changes. If not, a message is also dropped if it is about the statements of a transaction, or this attempt has used its channel.</param>
     public void BeginSave(bool hasChanges)
     {
-        if (Count > 0)
+        if (Count == 0 || StrategyAttempt.Current is not { Failures: > 0 } attempt)
         {
-            var attempt = StrategyAttempt.Current;
-            _unsaved.RemoveAll(entry => (entry.FollowsSave || (entry.IsInTransaction && !hasChanges)) && attempt.Repeats(entry.Attempt));
+            return;
         }
+
+        var used = _unsaved.Where(entry => entry.Attempt == attempt).Select(static entry => entry.Channel).ToHashSet();
+        _unsaved.RemoveAll(entry => attempt.Repeats(entry.Attempt) && (entry.FollowsSave || (!hasChanges && (entry.IsInTransaction || used.Contains(entry.Channel)))));
     }
 
     /// <summary>Records that a save has written its rows and the first messages in the current transaction.</summary>
@@ -105,7 +110,7 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     /// <summary>Returns the same message of an attempt whose commit has failed. With its id, the store keeps only one of both.</summary>
     private PreparedMessage? FindInDoubt(PreparedMessage message, StrategyAttempt attempt)
     {
-        var index = _inDoubt.FindIndex(entry => attempt.Repeats(entry.Attempt) && entry.ChosenId is null && entry.Message.HasSameContent(message));
+        var index = _inDoubt.FindIndex(entry => entry.IsRepeatedBy(message, chosenId: null, attempt));
         if (index < 0)
         {
             return null;
@@ -122,5 +127,9 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     /// <param name="Attempt">The attempt that has published it.</param>
     /// <param name="IsInTransaction">Whether it was published while the context had a transaction.</param>
     /// <param name="FollowsSave">Whether it was published after a save, in the same transaction.</param>
-    private readonly record struct Entry(string Channel, PreparedMessage Message, Guid? ChosenId, StrategyAttempt Attempt, bool IsInTransaction, bool FollowsSave);
+    private readonly record struct Entry(string Channel, PreparedMessage Message, Guid? ChosenId, StrategyAttempt Attempt, bool IsInTransaction, bool FollowsSave)
+    {
+        public bool IsRepeatedBy(PreparedMessage message, Guid? chosenId, StrategyAttempt attempt)
+            => attempt.Repeats(Attempt) && ChosenId == chosenId && (chosenId is not null || Message.HasSameContent(message));
+    }
 }
