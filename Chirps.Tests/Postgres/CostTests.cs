@@ -93,6 +93,25 @@ public sealed class CostTests(SharedServer shared, ITestOutputHelper output) : I
         Assert.InRange(await BuffersAsync("pending", () => _kit.Store.PollAsync(_none)), 1, 20);
     }
 
+    [Fact]
+    public async Task A_scan_of_all_rows_that_has_failed_is_not_repeated_at_once()
+    {
+        await using var dump = await _server.OpenAsync();
+        await dump.ExecuteAsync($"begin isolation level repeatable read; select from {_schema}.version", _none);
+        await RunAsync(Publish("other", "", 20_000));
+        await RunAsync("delete from chirps.pending");
+        await _kit.Store.PollAsync(_none);
+        await RunAsync("alter table chirps.pending rename payload to hidden");
+        for (var second = 0; second < 60; second++)
+        {
+            await Assert.ThrowsAsync<StoreException>(() => _kit.Store.PollAsync(_none));
+        }
+
+        await RunAsync("alter table chirps.pending rename hidden to payload");
+
+        Assert.InRange(await BuffersAsync("pending", () => _kit.Store.PollAsync(_none)), 1, 20);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)] // as after the grants of version 0.6.0

@@ -46,6 +46,47 @@ public sealed class SharedDatabaseTests(SharedServer shared) : IAsyncLifetime
 
     public Task DisposeAsync() => _hosts.DisposeAsync().AsTask();
 
+    [Fact]
+    [Expects(LogEvent.PostgresUnavailable)]
+    public async Task A_lock_that_makes_one_session_after_the_other_time_out_is_a_problem_until_it_ends()
+    {
+        _hosts.Postgres += static options => options.ServerTimeout = TimeSpan.FromSeconds(1);
+        var channels = (await _hosts.StartHostAsync("a")).Services.GetRequiredService<IDurableChannels>();
+        await MeshFixture.Eventually("it is connected", () => channels.Status.IsConnected);
+        await using var locking = await OpenAsync();
+
+        await locking.ExecuteAsync("begin; lock table chirps.pending", _none);
+
+        await MeshFixture.Eventually("the status names the cause", () => channels.Status.Problem?.Contains("Look for a lock", StringComparison.Ordinal) == true);
+        await locking.ExecuteAsync("rollback", _none);
+        await MeshFixture.Eventually("the problem has ended", () => channels.Status.Problem is null);
+    }
+
+    [Theory]
+    [InlineData("lock_timeout")]
+    [InlineData("statement_timeout")]
+    public async Task A_delayed_message_is_stored_after_a_lock_that_has_outlasted_a_timeout_of_the_role(string timeout)
+    {
+        await _server.ExecuteAsync($"alter role {_name} set {timeout} = '1s'");
+        var mesh = (await _hosts.StartAsync("a"))[0];
+        var (dueAt, options) = (DateTimeOffset.UtcNow.AddHours(1), new SendOptions { Deadline = MeshFixture.WaitTimeout });
+        await mesh.PublishAtAsync("orders", 1, dueAt, options);
+        await using var locking = await OpenAsync();
+        await locking.ExecuteAsync("begin; lock table chirps.messages in share mode", _none);
+
+        var storing = mesh.PublishAtAsync("orders", 2, dueAt, options);
+        var starts = new HashSet<DateTime>();
+        await MeshFixture.Eventually("it has tried twice, or has failed", async () =>
+        {
+            starts.UnionWith(await _server.ScalarAsync<DateTime[]>($"select array(select query_start from pg_stat_activity where wait_event_type = 'Lock' and usename = '{_name}')"));
+            return starts.Count > 1 || storing.IsCompleted;
+        });
+        await locking.ExecuteAsync("rollback", _none);
+
+        await storing;
+        Assert.Equal(2, await mesh.MakeDelayedDueAsync());
+    }
+
     [Theory]
     [InlineData("create table orders ()", "orders")]
     [InlineData("create table messages (); create table orders (); create schema authorization current_user", "messages")]

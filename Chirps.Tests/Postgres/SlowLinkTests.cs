@@ -53,11 +53,12 @@ public sealed class SlowLinkTests(SharedServer shared) : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(40, 100_000)]
-    [InlineData(1, 3_000_000)]
-    public async Task Messages_are_stored_and_read_after_the_link_has_become_slow(int count, int bytes)
+    [InlineData(40, 100_000, 0)]
+    [InlineData(1, 3_000_000, 0)]
+    [InlineData(40, 100_000, 700)]
+    public async Task Messages_are_stored_and_read_after_the_link_has_become_slow(int count, int bytes, int statementMilliseconds)
     {
-        await using var kit = new StoreKit(StoreKit.SettingsOf(ConnectionString, _schema) with { Timeout = _timeout });
+        await using var kit = new StoreKit(StoreKit.SettingsOf($"{ConnectionString};Options=-c statement_timeout={statementMilliseconds}", _schema) with { Timeout = _timeout });
         var writer = new ChannelWriter(new FixedSource(kit.Store), new AppendWait(_timeout, AwaitsConnection: true));
         await writer.WriteAsync("fast", 0, new IggyMessage[] { new(new byte[8 << 20]) });
         var messages = Enumerable.Range(1, count).Select(number => new IggyMessage(new byte[bytes]) { Id = (UInt128)number }).ToArray();

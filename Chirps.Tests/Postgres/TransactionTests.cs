@@ -230,6 +230,25 @@ public sealed class TransactionTests(SharedServer shared) : IAsyncLifetime
         }));
     }
 
+    [Theory]
+    [InlineData(PostgresErrorCodes.QueryCanceled, "committed messages cannot be looked up: no (57014)")]
+    [InlineData(PostgresErrorCodes.ReadOnlySqlTransaction, null)]
+    public async Task Polls_that_keep_failing_are_a_problem_unless_the_server_is_away(string state, string? expected)
+    {
+        await using var kit = await StoreKit.OpenAsync(StoreKit.SettingsOf(_server.ConnectionString, SharedServer.NewName()));
+        var (clock, failure) = (new FakeTimeProvider(), PostgresErrors.Translate(new PostgresException("no", "ERROR", "ERROR", state), isWrite: false));
+        await using var mover = new PendingMover(kit.Store, clock, NullLogger.Instance);
+
+        mover.NotFound(failure);
+        Assert.Null(mover.Problem);
+        clock.Advance(TimeSpan.FromSeconds(30));
+        mover.NotFound(failure);
+
+        Assert.Equal(expected, mover.Problem);
+        mover.Found(default);
+        Assert.Null(mover.Problem);
+    }
+
     [Fact]
     public async Task A_reported_commit_ends_the_watch_of_that_transaction_without_a_query()
     {

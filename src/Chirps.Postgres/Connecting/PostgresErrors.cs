@@ -11,9 +11,8 @@ internal static class PostgresErrors
         is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.UndefinedFunction or PostgresErrorCodes.InvalidSchemaName
         or PostgresErrorCodes.SerializationFailure;
 
-    /// <summary>Whether the server would refuse the statement again. It may accept one that was canceled, or lacked memory.</summary>
-    public static bool IsLastingRefusal(StoreException failure)
-        => failure is { IsRefusal: true, InnerException: not (PostgresException { IsTransient: true } or PostgresException { SqlState: PostgresErrorCodes.QueryCanceled }) };
+    /// <summary>Whether the server would refuse the statement again. It may accept one that lacked memory.</summary>
+    public static bool IsLastingRefusal(StoreException failure) => failure is { IsRefusal: true, InnerException: not PostgresException { IsTransient: true } };
 
     /// <summary>Whether the call of a function has failed for another reason than the server's load or end.</summary>
     public static bool ForbidsFunction(PostgresException error) => !IsFatal(error) && error.SqlState[..2] is not ("40" or "53" or "57");
@@ -44,6 +43,7 @@ internal static class PostgresErrors
         "CH002" => StoreFault.NoPartition,
         "CH003" => StoreFault.NoSuchOffset,
         PostgresErrorCodes.DataCorrupted or PostgresErrorCodes.IndexCorrupted => StoreFault.Unreadable,
+        PostgresErrorCodes.QueryCanceled or PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.DeadlockDetected => StoreFault.TimedOut,
         _ => StoreFault.Refused,
     };
 }

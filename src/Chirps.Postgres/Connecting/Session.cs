@@ -38,6 +38,9 @@ internal sealed class Session
     /// <summary>Completes with the reason of the end.</summary>
     public Task<string> Ended => _ended.Task;
 
+    /// <summary>Whether a statement without an answer has ended it.</summary>
+    public bool HasTimedOut { get; private set; }
+
     /// <summary>Prepares the schema, and waits until the server has confirmed a commit. Takes over the connection.</summary>
     public static async Task<Session> BeginAsync(DatabaseSettings settings, ServerConnection primary, bool createsSchema, CancellationToken stopping)
     {
@@ -87,6 +90,9 @@ internal sealed class Session
         return await pool.RentAsync(statement, cancellationToken).ConfigureAwait(false) is { } connection ? RunAsync(pool, connection, statement, read) : null;
     }
 
+    /// <summary>Returns the text of a constant statement for the actual schema.</summary>
+    public string Qualify(string sql) => _qualified.GetOrAdd(sql, static (text, schema) => schema.Qualify(text), _settings.Schema);
+
     /// <summary>Takes over the settings that a reload of the server can change.</summary>
     public void Refresh(ServerFacts current) => Facts = Facts with { HasSynchronousStandby = current.HasSynchronousStandby, SyncsToDisk = current.SyncsToDisk };
 
@@ -115,7 +121,7 @@ internal sealed class Session
 
     private async Task<T> RunAsync<T>(ConnectionPool pool, NpgsqlConnection connection, Statement statement, Func<NpgsqlDataReader, Task<T>> read)
     {
-        var sql = _qualified.GetOrAdd(statement.Sql, _settings.Schema.Qualify);
+        var sql = Qualify(statement.Sql);
         statement.Transfer?.Begin();
         try
         {
@@ -125,12 +131,14 @@ internal sealed class Session
         }
         catch (PostgresException refusal) when (!PostgresErrors.EndsSession(refusal))
         {
+            statement.Transfer?.WasCanceled = refusal.SqlState == PostgresErrorCodes.QueryCanceled;
             pool.Return(connection);
             throw PostgresErrors.Translate(refusal, statement.IsWrite);
         }
         catch (Exception failure)
         {
             connection.CloseAfter(failure);
+            HasTimedOut |= failure is TimeoutException && !_stopping.IsCancellationRequested;
             End(PostgresErrors.Describe(failure));
             throw PostgresErrors.Translate(failure, statement.IsWrite);
         }

@@ -16,6 +16,9 @@ internal sealed class Transfer(TransferLimit limit, TimeSpan timeout)
     /// <summary>The size of the request, or of the rows so far.</summary>
     public long Bytes { get; set; }
 
+    /// <summary>Whether the server has ended the statement. That counts as a timeout, because its <c>statement_timeout</c> can be the shorter one.</summary>
+    public bool WasCanceled { get; set; }
+
     /// <summary>Called when the statement has got its connection.</summary>
     public void Begin()
     {
@@ -30,7 +33,7 @@ internal sealed class Transfer(TransferLimit limit, TimeSpan timeout)
         Allow(Math.Max(nextBytes, BytesMax));
     }
 
-    public void End() => limit.Record(Bytes, TimeSpan.FromMilliseconds(Environment.TickCount64 - _begunAt), timeout);
+    public void End() => limit.Record(Bytes, WasCanceled ? timeout : TimeSpan.FromMilliseconds(Environment.TickCount64 - _begunAt), timeout);
 
     /// <summary>Waits for a task as long as the transfer counts as making progress. Does not throw.</summary>
     public async Task WaitWhileMovingAsync(Task task, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Chirps.Channels.Stores;
 using Microsoft.Extensions.Logging;
+using Npgsql;
 
 namespace Chirps.Postgres;
 
@@ -34,6 +35,9 @@ internal sealed partial class PendingMover : IAsyncDisposable
     private readonly GuardedLoop _loop;
     private readonly Queue<Sighting> _sightings = new();
     private volatile Sighting? _oldest;
+
+    /// <summary>The first of the polls that the server has refused or canceled since the last good one.</summary>
+    private volatile FailedPoll? _failedPoll;
     private long _askedAt;
 
     /// <summary>When a move last served several transactions, which is the sign of load.</summary>
@@ -50,8 +54,13 @@ internal sealed partial class PendingMover : IAsyncDisposable
     /// <summary>For how long this node has seen the oldest committed message that is not in its channel. The database does not record when it was committed.</summary>
     public TimeSpan Age => _oldest is { } oldest ? _time.GetElapsedTime(oldest.SeenAt) : TimeSpan.Zero;
 
-    /// <summary>Text for operators; <see langword="null"/> unless a message has waited for long.</summary>
-    public string? Problem => Age >= _ageMax ? $"a committed message has waited {Age.TotalSeconds:0} s for its channel: {_failure ?? "there are too many"}" : null;
+    /// <summary>Text for operators; <see langword="null"/> unless a message has waited for long, or may have.</summary>
+    public string? Problem => _failedPoll switch
+    {
+        _ when Age >= _ageMax => $"a committed message has waited {Age.TotalSeconds:0} s for its channel: {_failure ?? "there are too many"}",
+        { } first when _time.GetElapsedTime(first.At) >= _ageMax => $"committed messages cannot be looked up: {first.Why}",
+        _ => null,
+    };
 
     /// <summary>Makes the messages of a transaction move soon after its commit.</summary>
     public void Watch(long transaction, string channel)
@@ -91,6 +100,31 @@ internal sealed partial class PendingMover : IAsyncDisposable
         }
 
         _oldest = _sightings.FirstOrDefault();
+        _failedPoll = null;
+        LogNewProblem();
+        if (_oldest is not null)
+        {
+            _wanted.Raise();
+        }
+    }
+
+    /// <summary>Takes the failure of a poll instead. An outage is reported with the connection.</summary>
+    public void NotFound(StoreException failure)
+    {
+        if (failure.InnerException is not PostgresException error || PostgresErrors.EndsSession(error))
+        {
+            _failedPoll = null;
+            return;
+        }
+
+        _failedPoll ??= new FailedPoll(failure.Message, _time.GetTimestamp());
+        LogNewProblem();
+    }
+
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+
+    private void LogNewProblem()
+    {
         var problem = Problem;
         if (problem is not null && !_isLogged)
         {
@@ -98,13 +132,7 @@ internal sealed partial class PendingMover : IAsyncDisposable
         }
 
         _isLogged = problem is not null;
-        if (_oldest is not null)
-        {
-            _wanted.Raise();
-        }
     }
-
-    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     private async Task MoveAsync(CancellationToken stopping)
     {
@@ -181,4 +209,6 @@ internal sealed partial class PendingMover : IAsyncDisposable
 
     /// <summary>The messages up to a number were pending at a time.</summary>
     private sealed record Sighting(long Newest, long SeenAt);
+
+    private sealed record FailedPoll(string Why, long At);
 }

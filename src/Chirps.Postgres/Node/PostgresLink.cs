@@ -17,6 +17,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     private static readonly TimeSpan _trimInterval = TimeSpan.FromSeconds(10);
 
     private readonly ChangeSignal _connectionChanged = new();
+    private readonly RepeatedTimeouts _timeouts = new(node.Options.Backends.Postgres.ServerTimeout, TimeProvider.System);
     private IAsyncDisposable[] _parts = [];
     private volatile PostgresStore? _store;
     private volatile PendingMover? _mover;
@@ -48,9 +49,11 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
 
     protected override bool IsOnFirstAttempt => _store?.Database is { Last: null, Failure: null };
 
-    protected override string? ConnectionProblem => IsReachable ? _mover?.Problem : $"PostgreSQL at {Address} cannot be used: {_store?.Database.Failure ?? "connecting"}";
+    protected override string? ConnectionProblem => WhyUnusable is { } why ? $"PostgreSQL at {Address} cannot be used: {why}" : _mover?.Problem;
 
     protected override string? Weakness => _store?.Database.Last?.Facts.Weakness;
+
+    private string? WhyUnusable => _timeouts.Problem ?? (IsReachable ? null : _store?.Database.Failure ?? "connecting");
 
     /// <summary>Returns the session that tells which database is the store. Waits for the first one as long as a send would.</summary>
     /// <exception cref="InvalidOperationException">This node has not reached the database since its start.</exception>
@@ -200,6 +203,11 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
                 await Node.SetReservedAsync(StoreKey, Encoding.UTF8.GetBytes($"The database of Backends:Postgres={name.ReplaceLineEndings(" ")}"), stopping).ConfigureAwait(false);
                 var why = await session.Ended.WaitAsync(stopping).ConfigureAwait(false);
                 LogLost(Log, session.Host.Address, why);
+                if (session.HasTimedOut && _timeouts.Add())
+                {
+                    LogUnavailable(Log, session.Host.Address, _timeouts.Problem ?? why);
+                }
+
                 (lostAt, isLogged) = (Time.GetTimestamp(), false);
                 continue;
             }
@@ -246,8 +254,10 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
             {
                 _mover!.Found(await store.PollAsync(stopping).ConfigureAwait(false));
             }
-            catch (StoreException)
+            catch (StoreException failure)
             {
+                _mover!.NotFound(failure);
+
                 // The readers then ask the database themselves, and report the error.
                 store.Waits.WakeAll();
             }

@@ -79,6 +79,12 @@ internal sealed class PendingTable(Database database)
             var (session, polls) = (database.Sessions, Interlocked.Read(ref _polls));
             var position = _position is { } known && known.Session == session ? known : new Position(session, PendingCursor.Start, polls);
             var isFull = polls - position.FullScanAt >= PollsUntilFullScan;
+            if (isFull)
+            {
+                // Beside an old snapshot, it can exceed a timeout. The next scan must then use the cursor again.
+                _position = position = position with { FullScanAt = polls };
+            }
+
             var from = isFull ? PendingCursor.Start : position.Cursor;
             var statement = new Statement(PendingScan.Sql, _cluster, from.Next, from.Open.Keys.ToArray(), from.Open.Values.ToArray());
             var scan = await database.RunAsync(statement, PendingScan.ReadAsync, wait, cancellationToken).ConfigureAwait(false);
@@ -86,7 +92,7 @@ internal sealed class PendingTable(Database database)
             // Another server can have other rows.
             if (database.Sessions == session)
             {
-                return (scan, new Position(session, position.Cursor.After(scan), isFull ? polls : position.FullScanAt));
+                return (scan, position with { Cursor = position.Cursor.After(scan) });
             }
         }
     }
