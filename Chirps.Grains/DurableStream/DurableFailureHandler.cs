@@ -2,7 +2,6 @@ using Chirps.Channels.DeadLetters;
 using Chirps.Channels.Publishing;
 using Chirps.Channels.Retries;
 using Chirps.Channels.Stores;
-using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
@@ -110,9 +109,7 @@ internal sealed partial class DurableFailureHandler(
                 return null;
             }
 
-            return item.Share?.Origin is { MayRepeat: true } origin && DurableCodec.TryRead(message.UserHeaders, out var header, out _)
-                ? DurableCodec.ToIggy(origin.ForDeadLetter(header) with { Dead = headers }, message.Payload.ToArray())
-                : headers.ToIggy(message);
+            return headers.InPass(item.StoredAt, item.Share?.Origin).ToIggy(message);
         }
         catch (StoreException exception) when (exception.IsMissing || exception.Fault == StoreFault.Damaged)
         {

@@ -168,6 +168,22 @@ public class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.PartitionWentBack)]
+    public async Task A_message_that_is_imported_again_into_its_emptied_channel_and_fails_is_a_new_letter()
+    {
+        var options = new SendOptions(MessageId: Guid.NewGuid(), OrderingKey: "import");
+        await using var billing = Consume("billing");
+        await Mesh.PublishAsync("jobs", 7, options);
+        await WaitForAsync(1);
+        await Channels.DiscardDeadLettersAsync(Letters, _all);
+
+        await Host.Services.GetRequiredService<IggyBackendFactory>().Backend!.Link.Store!.EmptyAsync("jobs", CancellationToken.None);
+        await Mesh.PublishAsync("jobs", 7, options);
+
+        await WaitForAsync(1);
+    }
+
+    [Fact]
     public async Task A_letter_of_a_removed_group_is_not_resent_and_still_waits()
     {
         await FailAndRemoveGroupAsync();
@@ -213,6 +229,22 @@ public class DeadLetterTests : IAsyncLifetime
 
         Assert.Contains("is for node 'gone', which does not run", refusal.Message, StringComparison.Ordinal);
         Assert.Single(await ListAsync());
+    }
+
+    [Theory]
+    [InlineData(1, 30, 30)]
+    [InlineData(2, 30, 2)]
+    [InlineData(1, 0, null)]
+    public async Task Dead_letters_with_the_retention_of_their_channel_are_kept_longer_with_it(int daysOfLetters, int days, int? expected)
+    {
+        await Channels.RetainAsync("jobs", TimeSpan.FromDays(1));
+        await Channels.RetainAsync(Letters, TimeSpan.FromDays(daysOfLetters));
+
+        await Channels.RetainAsync("jobs", TimeSpan.FromDays(days));
+        await Channels.RetainAsync("jobs", TimeSpan.FromHours(1));
+
+        var store = Host.Services.GetRequiredService<IggyBackendFactory>().Backend!.Link.Store!;
+        Assert.Equal(expected, (await store.DescribeAsync(Letters, ExactEnds.None, CancellationToken.None))!.Summary.Limit?.Days);
     }
 
     [Fact]

@@ -1,9 +1,11 @@
 using Chirps.Channels.Stores;
+using Chirps.Iggy.Durable;
 using Chirps.Node;
 using Chirps.Postgres;
 using Chirps.Tests.Hosting;
 using Chirps.Tests.Iggy.Stores;
 using Chirps.Tests.Node;
+using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
 
 namespace Chirps.Tests.Postgres;
@@ -128,6 +130,24 @@ public sealed class PostgresDeadLetterTests(SharedServer shared) : DeadLetterTes
         await MeasureAsync(cutOff);
 
         await MeshFixture.Eventually("b measures", async () => (await MeasureAsync()).Contains("chirps_durable_measuring 1\n", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    [Expects(LogEvent.ConsumerGaveUp, LogEvent.DurableHeldUp)]
+    public async Task A_letter_whose_copy_has_only_reached_the_outbox_still_waits()
+    {
+        var (server, options) = (await shared.GetAsync(), new PostgresOptions());
+        Hosts.Postgres!(options);
+        await using var billing = Consume("billing");
+        await FailAsync(1);
+        await server.ExecuteAsync($"alter table {options.Schema}.messages add constraint refuses check (payload <> '0') not valid");
+        var channels = Host.Services.GetRequiredService<IDurableChannels>();
+
+        var failure = await Assert.ThrowsAsync<ChannelException>(() => channels.ResendDeadLettersAsync("jobs.dead", new DeadLetterFilter()));
+
+        await server.ExecuteAsync($"alter table {options.Schema}.messages drop constraint refuses");
+        Assert.Contains("still waits", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(1, Assert.Single(await channels.CountDeadLettersAsync()).Waiting);
     }
 
     [Fact]

@@ -119,8 +119,18 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
         _ = await DiscoverAndRequestAsync(async (backend, store) =>
         {
             _ = await backend.Link.PartitionsAsync(channel, retention, cancellationToken).ConfigureAwait(false); // creates a missing channel, with small segments
+            var letters = channel + DurableChannels.DeadLetterSuffix;
+            var former = await LimitOfAsync(channel).ConfigureAwait(false);
+            if (former is not null && (retention == TimeSpan.Zero || retention > former) && await LimitOfAsync(letters).ConfigureAwait(false) == former)
+            {
+                // They have taken the channel's retention when the first one was stored.
+                await store.RetainAsync(letters, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
+            }
+
             await store.RetainAsync(channel, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
             return true;
+
+            async Task<TimeSpan?> LimitOfAsync(string name) => (await store.DescribeAsync(name, ExactEnds.None, cancellationToken).ConfigureAwait(false))?.Summary.Limit;
         }, cancellationToken).ConfigureAwait(false);
     }
 

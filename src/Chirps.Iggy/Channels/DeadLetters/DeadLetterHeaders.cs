@@ -1,10 +1,13 @@
 using System.Buffers.Binary;
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
 using Chirps.Channels.Format;
+using Chirps.Channels.Steering;
+using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Iggy.Channels;
@@ -54,6 +57,7 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
     /// <summary>The partition value for a message that was sent to a node instead of published to a channel.</summary>
     internal const int NoPartition = -1;
 
+    private const string PassKey = "chirps.dead.pass";
     private const string ReaderKey = "chirps.dead.reader";
     private const string StackTraceKey = "chirps.dead.trace";
     private const int TextBytesMax = 255;
@@ -73,6 +77,9 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
 
     /// <summary>The subscriber of <c>chirps-durable</c> that failed, by the name that finds it again.</summary>
     internal string? Reader { get; init; }
+
+    /// <summary>Tells the letter from an earlier one for the same place, which may be settled.</summary>
+    internal string? Pass { get; init; }
 
     /// <summary>The only group or reader of its channel that gets the resent message; <see langword="null"/> if an older version has not recorded that.</summary>
     internal string? Target => Consumer is null ? Reader : Subscription;
@@ -110,6 +117,7 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
             Consumer = UserHeaders.TryFind(userHeaders, "chirps.dead.consumer"u8, out var consumer) ? consumer.Text : null,
             Attempts = UserHeaders.TryFind(userHeaders, "chirps.dead.attempts"u8, out var attempts) ? attempts.Signed32 : null,
             Reader = UserHeaders.TryFind(userHeaders, "chirps.dead.reader"u8, out var reader) ? reader.Text : null,
+            Pass = UserHeaders.TryFind(userHeaders, "chirps.dead.pass"u8, out var pass) ? pass.Text : null,
             StackTrace = UserHeaders.TryFind(userHeaders, "chirps.dead.trace"u8, out var trace)
                 ? StoredHeaders.ReadText(userHeaders, StackTraceKey, trace.Value, StackTraceBytesMax)
                 : null,
@@ -120,6 +128,12 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
     /// <summary>Returns these headers with the exception of the last attempt.</summary>
     internal DeadLetterHeaders With(Exception exception)
         => this with { Error = $"{exception.GetType()}: {exception.Readable().Message}", StackTrace = TraceOf(exception) };
+
+    /// <summary>Returns these headers for one pass over a channel. Another one begins when the channel is emptied, or its group is moved or removed.</summary>
+    /// <param name="storedAt">When the message was stored.</param>
+    /// <param name="origin">The record of its group, if it has one.</param>
+    internal DeadLetterHeaders InPass(DateTimeOffset storedAt, SteeringRecord? origin)
+        => this with { Pass = string.Create(CultureInfo.InvariantCulture, $"{IggyTime.ToMicroseconds(storedAt)}/{origin?.Revision ?? 0}") };
 
     /// <summary>Adds these headers to those of a message.</summary>
     internal void AddTo(UserHeadersBuilder headers)
@@ -141,15 +155,20 @@ public sealed record DeadLetterHeaders(string Reason, string Channel, int Partit
         {
             headers.Add(ReaderKey, reader);
         }
+
+        if (Pass is { } pass)
+        {
+            headers.Add(PassKey, pass);
+        }
     }
 
     /// <summary>
-    /// Returns the id of the dead letter. It is the same each time that a subscription gives up the same message, so that a server with deduplication stores it once,
+    /// Returns the id of the dead letter. It is the same each time that a subscription gives up the same message in one pass, so that a server with deduplication stores it once,
     /// and different for each subscription.
     /// </summary>
     internal UInt128 IdOf(UInt128 message)
     {
-        var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{message:x}/{Channel}/{Partition}/{Offset}/{Subscription}"));
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{message:x}/{Channel}/{Partition}/{Offset}/{Subscription}{Pass}"));
         return BinaryPrimitives.ReadUInt128BigEndian(hash);
     }
 

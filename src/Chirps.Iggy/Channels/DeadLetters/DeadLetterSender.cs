@@ -29,9 +29,11 @@ internal sealed class DeadLetterSender(ChannelBackend backend, IChannelStore sto
         }
 
         var result = await StoreCopyAsync(letter, cancellationToken).ConfigureAwait(false);
-        if (result.Outcome is not (Outcome.Persisted or Outcome.Queued))
+        if (result.Outcome != Outcome.Persisted)
         {
-            throw new ChannelException(ChannelFault.Unavailable, $"{_sent} messages were resent. The dead letter {letter.Report.Id} was not accepted: {result.Reason}");
+            // The outbox can be lost with its disk. A later copy has the same id as the queued one.
+            var why = result.Outcome == Outcome.Queued ? "its copy is only in the outbox" : $"its copy was not accepted: {result.Reason}";
+            throw new ChannelException(ChannelFault.Unavailable, $"{_sent} messages were resent. The dead letter {letter.Report.Id} still waits, because {why}");
         }
 
         _sent++;

@@ -44,9 +44,8 @@ internal sealed partial class FailureReports(ChannelBackend backend, string chan
         {
             Consumer = backend.Self.ToString(),
             Attempts = attempts,
-        }.With(cause);
+        }.With(cause).InPass(message.StoredAt, origin);
         var header = CompleteHeaderOf(message);
-        header = origin?.ForDeadLetter(header) ?? header;
         var outcome = DeadLetterWriter.WhyNone(channel) ?? (await backend.DeadLetterAsync(header, message.Payload, dead, log, isAbandoned).ConfigureAwait(false))?.ToString();
         if (outcome is not null)
         {

@@ -110,8 +110,14 @@ internal sealed partial class GroupCommands(ChannelBackend backend, IChannelStor
         }
 
         var readers = await store.TryListReadersAsync(channel, cancellationToken).ConfigureAwait(false);
-        var removals = before.Removals + (readers.Any(reader => reader.Kind == ReaderKind.Group && reader.Name == group) ? 1 : 0);
-        await Steering.ChangeAsync(store, channel, group, record => record with { Position = null, Removals = removals }, cancellationToken).ConfigureAwait(false);
+        if (readers.Any(reader => reader.Kind == ReaderKind.Group && reader.Name == group))
+        {
+            // If the group returns, a new revision gives its dead letters new ids.
+            var (current, revision) = await Steering.FindWithRevisionAsync(store, channel, group, cancellationToken).ConfigureAwait(false);
+            await SteeringLog.AppendAsync(store, current with { Revision = revision }, cancellationToken).ConfigureAwait(false);
+        }
+
+        await Steering.ChangeAsync(store, channel, group, static record => record with { Position = null }, cancellationToken).ConfigureAwait(false);
         await ForgetAsync(before.Position, cancellationToken).ConfigureAwait(false);
         return await store.RemoveReaderAsync(channel, group, cancellationToken).ConfigureAwait(false);
     }

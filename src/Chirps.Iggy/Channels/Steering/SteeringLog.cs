@@ -69,7 +69,7 @@ internal sealed class SteeringLog(ReadServices services)
         {
             var (current, revision) = await FindWithRevisionAsync(store, channel, group, cancellationToken).ConfigureAwait(false);
             var changed = change(current) with { Revision = revision };
-            if ((changed.Paused, changed.Position?.Id, changed.Removals) == (current.Paused, current.Position?.Id, current.Removals))
+            if ((changed.Paused, changed.Position?.Id) == (current.Paused, current.Position?.Id))
             {
                 return current;
             }

@@ -1,8 +1,5 @@
-using System.IO.Hashing;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Chirps.Iggy.Backend;
 
 namespace Chirps.Channels.Steering;
 
@@ -17,13 +14,6 @@ internal sealed record SteeringRecord(string Channel, string Group)
     /// <summary>Where the group began, or was last moved to.</summary>
     public GroupPosition? Position { get; init; }
 
-    /// <summary>How often the group was removed.</summary>
-    public int Removals { get; init; }
-
-    /// <summary>Whether the group may get a message that it has given up before.</summary>
-    [JsonIgnore]
-    public bool MayRepeat => Position is not null || Removals > 0;
-
     /// <returns><see langword="null"/> if the bytes are not a record.</returns>
     public static SteeringRecord? Parse(ReadOnlySpan<byte> json)
     {
@@ -37,10 +27,6 @@ internal sealed record SteeringRecord(string Channel, string Group)
             return null;
         }
     }
-
-    /// <summary>Returns the header for a dead letter. If its message has failed in an earlier pass too, the store would drop a second letter with the same id.</summary>
-    public DurableHeader ForDeadLetter(DurableHeader header)
-        => MayRepeat ? header.StoredAs(new Guid(XxHash128.Hash(Encoding.UTF8.GetBytes($"{header.StoredId} {Position?.Id ?? $"{Removals}"}")))) : header;
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, SteeringJson.Default.SteeringRecord);
 }
