@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Chirps.Channels.Groups;
+using Chirps.Channels.Groups.Protocol;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Durable;
@@ -251,6 +252,15 @@ public sealed class GroupOwnershipTests : IAsyncLifetime
         await using var second = Work(b.Mesh);
 
         await MeshFixture.Eventually("it is logged", () => _warnings.Texts.Any(static text => text.Contains("has members on b, which are not in this mesh", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_member_of_an_older_version_is_outside_although_a_node_of_this_mesh_has_its_name()
+    {
+        var backend = (await _hosts.StartHostAsync("a")).Services.GetRequiredService<IggyBackendFactory>().Backend!;
+
+        Assert.NotNull(backend.NodeOfMember(GroupMemberId.New(backend.Membership.Self)));
+        Assert.Null(backend.NodeOfMember("a/0123456789ab/steerable"));
     }
 
     [Fact]

@@ -67,6 +67,6 @@ internal sealed class OutsideReaders(DeliveryServices services)
             return false;
         }
 
-        bool IsOutside(string member) => GroupMemberId.NodeIn(services.Node.Membership, member) is null;
+        bool IsOutside(string member) => GroupMemberId.NodeIn(services.Node, member) is null;
     }
 }

@@ -34,6 +34,9 @@ internal static class MemberVersion
     /// <summary>Returns whether a member runs 0.5 or an older version, from its key-values.</summary>
     public static bool IsAtMost05(NodeStateView? state) => IsAtMost03(state) || Of(state) is ['0', '.', '4' or '5', '.', ..];
 
+    /// <summary>The same for 0.6.</summary>
+    public static bool IsAtMost06(NodeStateView? state) => IsAtMost05(state) || Of(state) is ['0', '.', '6', '.', ..];
+
     /// <summary>Returns the number of present members for each version.</summary>
     public static IEnumerable<(string Version, int Members)> Count(MembershipView view, IReadOnlyList<NodeStateView> states)
     {

@@ -1,5 +1,6 @@
 using Chirps.Channels.DeadLetters;
 using Chirps.Channels.Groups;
+using Chirps.Channels.Groups.Protocol;
 using Chirps.Channels.Monitoring;
 using Chirps.Channels.Publishing;
 using Chirps.Channels.Queuing;
@@ -324,6 +325,9 @@ internal sealed class ChannelBackend(
     /// <exception cref="ObjectDisposedException">The node has stopped.</exception>
     internal OutgoingMessage Create(string channel, ReadOnlyMemory<byte> payload, string topic, in SendSettings settings)
         => (Publisher() ?? throw new ObjectDisposedException("the node")).Create(channel, target: default, payload, topic, settings);
+
+    /// <inheritdoc cref="GroupMemberId.NodeIn"/>
+    internal Member? NodeOfMember(string id) => GroupMemberId.NodeIn(node, id);
 
     /// <summary>Rejects and counts a message that does not reach the <see cref="DurablePublisher"/>.</summary>
     internal ValueTask<SendResult> Reject(string channel, FailureReason reason) => ValueTask.FromResult(DurablePublisher.Count(node, channel, SendResult.Rejected(reason)));

@@ -95,7 +95,7 @@ internal sealed partial class GroupMember : IAsyncDisposable
         if (OnKeptOut is not null && _services.Backend() is { } backend)
         {
             // Unlike the warning, this accepts a dead node: it has crashed, or the mesh is split.
-            _session.Change(() => (_member.IsKeptOut, _member.MayJoin) = (true, other => GroupMemberId.NodeIn(backend.Membership, other) is not null));
+            _session.Change(() => (_member.IsKeptOut, _member.MayJoin) = (true, other => backend.NodeOfMember(other) is not null));
         }
 
         _services.Members[this] = true;
@@ -311,13 +311,13 @@ internal sealed partial class GroupMember : IAsyncDisposable
 
     private void ReportOutsiders(DurableProblem keptOut, bool isAdmitted)
     {
-        if (_services.Backend()?.Membership is not { } mesh)
+        if (_services.Backend() is not { } backend)
         {
             return;
         }
 
         var reported = _outsiders;
-        _outsiders = _session.Read(participant => _outside.Find(_services.Now, participant.State, _member, mesh));
+        _outsiders = _session.Read(participant => _outside.Find(_services.Now, participant.State, _member, backend.NodeOfMember));
         if (isAdmitted)
         {
             keptOut.Clear();

@@ -1,5 +1,5 @@
 using Chirps.Channels.Groups.Protocol;
-using Chirps.Node;
+using Chirps.Engine.Membership;
 
 namespace Chirps.Channels.Groups;
 
@@ -12,10 +12,10 @@ internal sealed class OutsideWatch
     private Dictionary<string, Sighting> _seen = [];
 
     /// <summary>Returns the names of their nodes; an empty text if there are none.</summary>
-    public string Find(long now, GroupState? state, LocalMember local, MembershipView mesh)
+    public string Find(long now, GroupState? state, LocalMember local, Func<string, Member?> nodeInMesh)
     {
         _seen = (state?.MembersOf(local.Channel, local.Group) ?? [])
-            .Where(member => member.Id != local.Id && GroupMemberId.NodeIn(mesh, member.Id) is not { IsPresent: true })
+            .Where(member => member.Id != local.Id && nodeInMesh(member.Id) is not { IsPresent: true })
             .ToDictionary(static member => member.Id, member => See(member.Id, state!.Sessions.GetValueOrDefault(member.Session)?.Sequence));
         var working = _seen.Where(static one => one.Value.RenewedAt - one.Value.Since >= GraceMilliseconds);
         return string.Join(", ", working.Select(static one => GroupMemberId.NodeOf(one.Key)).Distinct().Order(StringComparer.Ordinal));

@@ -19,16 +19,17 @@ internal static class GroupMemberId
 
     public static string NodeOf(string id) => id.Split('/')[0];
 
-    /// <summary>Returns the node of a member if a mesh knows it. Another mesh can have the same names, so its process must be the same too. Up to 0.6, ids do not name that.</summary>
-    public static Member? NodeIn(MembershipView mesh, string id)
+    /// <summary>Returns the node of a member if a node's mesh knows it. Another mesh can have the same names, so its process must be the same too. Up to 0.6, ids do not name that.</summary>
+    public static Member? NodeIn(INodeContext mesh, string id)
     {
-        if (!MemberId.TryParse(NodeOf(id), out var name) || !mesh.TryGet(name, out var node))
+        if (!MemberId.TryParse(NodeOf(id), out var name) || !mesh.Membership.TryGet(name, out var node))
         {
             return null;
         }
 
         var generation = id.Split('/').ElementAtOrDefault(1)?.Split('-').ElementAtOrDefault(1);
-        return generation is null || generation == GenerationOf(node) ? node : null;
+        var isSame = generation is null ? MemberVersion.IsAtMost06(mesh.ClusterState.FirstOrDefault(state => state.Owner == name)) : generation == GenerationOf(node);
+        return isSame ? node : null;
     }
 
     public static bool IsHold(string id) => id.EndsWith(Hold, StringComparison.Ordinal);
