@@ -26,7 +26,7 @@ internal sealed partial class SubscriptionFilter(IServiceProvider services) : II
         (OrleansTypes.Rendezvous, _) => CallRendezvousAsync(context, context.Argument<QualifiedStreamId>()),
         (OrleansTypes.Producer, "AddSubscriber" or "RemoveSubscriber") when context.Argument<QualifiedStreamId>().ProviderName == ChirpsStreams.DurableProvider
             => services.GetRequiredService<DurableStream.LeadFilter>().CallAgentAsync(context),
-        (OrleansTypes.Consumer, "DeliverBatch") when context.Argument<IBatchContainer>() is EventBatch => CountAsync(context),
+        (OrleansTypes.Consumer, "DeliverBatch") when context.Argument<IBatchContainer>() is EventBatch or IBatchContainerBatch { BatchContainers: [EventBatch, ..] } => CountAsync(context),
         (OrleansTypes.Consumer, "GetSequenceToken" or "DeliverBatch") => ResumeAsync(context),
         _ => context.Invoke(),
     };

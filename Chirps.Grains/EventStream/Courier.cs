@@ -113,7 +113,7 @@ internal sealed partial class Courier(ActiveStream stream, Seat seat, Subscriber
     /// <returns>The pause before the next attempt; <see langword="null"/> if the message is given up.</returns>
     private async Task<TimeSpan?> FailAsync(StreamMessage message, Exception failure, CancellationToken cancellationToken)
     {
-        if (failure is not (OrleansException or TimeoutException or OperationCanceledException))
+        if (failure is not (OrleansMessageRejectionException or ClientNotAvailableException or TimeoutException or OperationCanceledException))
         {
             subscriber.UnansweredSince = null; // the exception of a handler is an answer too
         }

@@ -184,6 +184,20 @@ public sealed class ProviderInterruptionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.ConsumerGaveUp)]
+    public async Task An_exception_of_Orleans_in_the_handler_of_a_client_counts_as_an_attempt()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 1 };
+        await _cluster.InitializeAsync();
+        var (inbox, calls) = (await _cluster.SubscribeAsync<int>(_prices), 0);
+        inbox.Handler = _ => ++calls == 1 ? throw new InconsistentStateException("Another activation has written.") : Task.CompletedTask;
+
+        await _cluster.PublishAsync(_prices, 1, 2);
+
+        await inbox.AssertGetsAsync(2);
+    }
+
+    [Fact]
     [Expects(LogEvent.ConsumerFailed, "Orleans")]
     public async Task The_time_in_which_a_handler_throws_does_not_count_as_an_absence_of_its_client()
     {

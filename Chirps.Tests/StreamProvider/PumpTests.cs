@@ -85,11 +85,13 @@ public sealed class PumpTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(300)]
-    [InlineData(12)] // the call times out while the pause waits
+    [InlineData(300, 1)]
+    [InlineData(12, 1)] // the call times out while the pause waits
+    [InlineData(12, 2)]
     [Expects("Orleans.Runtime.CallbackData", "Orleans.Messaging")]
-    public async Task A_pause_waits_for_the_handler_of_a_grain_that_outlasts_the_handover(int responseSeconds)
+    public async Task A_pause_waits_for_the_handler_of_a_grain_that_outlasts_the_handover(int responseSeconds, int eventsPerCall)
     {
+        _cluster.Options = options => options.EventsPerCallMax = eventsPerCall;
         _cluster.Configure = silo => silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(responseSeconds));
         await _cluster.InitializeAsync();
         await _cluster.Auditor("ann").Subscribe(_prices);
@@ -99,14 +101,18 @@ public sealed class PumpTests : IAsyncLifetime
             begun.TrySetResult();
             return release.Task;
         };
-        await Task.WhenAll(_cluster.PublishAsync(_prices, 1), begun.Task.WaitAsync(MeshFixture.WaitTimeout));
+        int[] events = [.. Enumerable.Range(1, eventsPerCall)];
+        await _cluster.DrainAsync();
+        await _cluster.Channels.PauseGroupAsync(_cluster.Channel, "orleans");
+        await _cluster.PublishAsync(_prices, events);
+        await Task.WhenAll(_cluster.Channels.ResumeGroupAsync(_cluster.Channel, "orleans"), begun.Task.WaitAsync(MeshFixture.WaitTimeout));
 
         var isPaused = await _cluster.Channels.PauseGroupAsync(_cluster.Channel, "orleans");
         release.SetResult();
 
         Assert.False(isPaused);
         Assert.True(await _cluster.Channels.PauseGroupAsync(_cluster.Channel, "orleans"));
-        Assert.Equal([1], _cluster.Ledger.Of("ann").Items);
+        Assert.Equal(events, _cluster.Ledger.Of("ann").Items);
     }
 
     [Fact]
