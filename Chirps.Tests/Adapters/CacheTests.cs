@@ -39,6 +39,7 @@ public sealed class CacheTests(WebMesh mesh) : IClassFixture<WebMesh>
     {
         using TestCache writer = Create(0), reader = Create(1);
         await reader.LoadAsync("tea", "old");
+        await reader.HasAsync("tea", "old"); // FusionCache forgets a clear that arrives during the first hit of a cache
 
         await _changes[change](writer);
 

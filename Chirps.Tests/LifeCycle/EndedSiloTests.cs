@@ -17,8 +17,9 @@ public sealed class EndedSiloTests
     [Theory]
     [InlineData(ChirpsStreams.Provider)]
     [InlineData(ChirpsStreams.DurableProvider)]
-    [Expects("Microsoft.Extensions.Hosting")]
-    [Expects("Orleans")] // the silo was never stopped, so its timers and calls run into the services that have ended
+    [Expects("Microsoft.Extensions.Hosting", "Orleans.Runtime.Silo", "Orleans.Runtime.SiloLifecycleSubject")]
+    [Expects("Orleans.Runtime.Messaging.MessageCenter.101540")] // the node still looks for subscribers while the test holds up the disposal
+    [Expects("Orleans.Grain.InvokeException.100322", "Orleans.Runtime.InsideRuntimeClient.101531")] // the silo was never stopped, so its calls run into services that have ended
     public async Task The_subscriptions_of_a_stream_can_be_read_and_written_while_the_services_end(string provider)
     {
         await using var hosts = new MeshHosts();
