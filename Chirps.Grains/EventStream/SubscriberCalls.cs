@@ -1,8 +1,11 @@
+using System.Collections.Concurrent;
 using Chirps.Channels.Groups;
 using Chirps.Channels.Steering;
 using Chirps.Channels.Stores;
 using Chirps.Grains.OrleansInternals;
 using Chirps.Iggy.Backend;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.GrainReferences;
 using Orleans.Streams;
 
 namespace Chirps.Grains.EventStream;
@@ -13,6 +16,7 @@ internal sealed class SubscriberCalls(DeliveryServices services)
     private readonly CallLimit _grains = new(services.Options.ConcurrentCallsMax, TimeProvider.System);
     private readonly CallLimit _clients = new(services.Options.ConcurrentCallsMax, TimeProvider.System);
     private readonly OpenCalls _open = services.Reading.CallsOf(services.Channel, DurableChannels.ProviderGroup);
+    private readonly ConcurrentDictionary<GrainType, IGrainReferenceActivator> _consumers = new();
 
     /// <summary>Limits the pumps that have read their message again, and so their memory.</summary>
     public CallLimit Rereads { get; } = new(services.Options.ConcurrentCallsMax, TimeProvider.System);
@@ -26,7 +30,7 @@ internal sealed class SubscriberCalls(DeliveryServices services)
         cancellationToken.ThrowIfCancellationRequested();
         if (cluster == services.Cluster)
         {
-            var consumer = subscription.Reference ??= services.Orleans.ConsumerOf(subscription.Grain);
+            var consumer = subscription.Reference ??= ConsumerOf(subscription.Grain);
             return _open.CountAsync(services.Orleans.DeliverAsync(consumer, subscription.State, batch, handshake)).WaitAsync(cancellationToken);
         }
 
@@ -65,6 +69,12 @@ internal sealed class SubscriberCalls(DeliveryServices services)
                 throw new NotSupportedException($"This version of Chirps does not know the forwarded call {call.Kind}.");
         }
     }
+
+    /// <summary>Returns a reference with only the application's call filters. Those of Chirps serve the pulling agents of other providers, and would slow each delivery.</summary>
+    private GrainReference ConsumerOf(GrainId subscriber) => _consumers.GetOrAdd(subscriber.Type, CreateActivator).CreateReference(subscriber);
+
+    private IGrainReferenceActivator CreateActivator(GrainType type)
+        => FilteredReferences.Create(services.Silo, type, OrleansTypes.Get(OrleansTypes.Consumer), [.. services.Silo.GetServices<IOutgoingGrainCallFilter>()]);
 
     private async Task<object?> CallAsync(Subscription subscription, ForwardedKind kind, object? argument, CancellationToken cancellationToken)
     {

@@ -16,24 +16,27 @@ internal sealed class FilteredReferences(IServiceProvider services, Type? grainI
     public static void AddTo(IServiceCollection services, Type? grainInterface, Func<IServiceProvider, IOutgoingGrainCallFilter[]> filters)
         => services.Insert(0, ServiceDescriptor.Singleton<IGrainReferenceActivatorProvider>(provider => new FilteredReferences(provider, grainInterface, filters)));
 
-    public bool TryGet(GrainType grainType, GrainInterfaceType interfaceType, [NotNullWhen(true)] out IGrainReferenceActivator? activator)
+    /// <summary>Returns the source of references whose calls pass through exactly these filters.</summary>
+    public static IGrainReferenceActivator Create(IServiceProvider services, GrainType grainType, Type grainInterface, IOutgoingGrainCallFilter[] filters)
     {
-        activator = null;
-        if (grainInterface is null || interfaceType != services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(grainInterface))
-        {
-            return false;
-        }
-
+        var interfaceType = TypeOf(services, grainInterface);
         var orleans = services.GetServices<IGrainReferenceActivatorProvider>()
             .Where(static provider => provider.GetType().Assembly == typeof(IGrainReferenceActivatorProvider).Assembly)
             .Select(provider => provider.TryGet(grainType, interfaceType, out var found) ? found : null)
             .First(static found => found is not null)!;
-        var runtime = (IGrainReferenceRuntime)ActivatorUtilities.CreateInstance(services, services.GetRequiredService<IGrainReferenceRuntime>().GetType(), [filters(services)]);
+        var runtime = (IGrainReferenceRuntime)ActivatorUtilities.CreateInstance(services, services.GetRequiredService<IGrainReferenceRuntime>().GetType(), [filters]);
         var (codecs, copies) = (services.GetRequiredService<CodecProvider>(), services.GetRequiredService<CopyContextPool>());
         var shared = new GrainReferenceShared(grainType, interfaceType, interfaceVersion: 0, runtime, InvokeMethodOptions.None, codecs, copies, services);
-        activator = new Activator(OrleansProxies.ConstructorOf(orleans.CreateReference(GrainId.Create(grainType, "example"))), shared);
-        return true;
+        return new Activator(OrleansProxies.ConstructorOf(orleans.CreateReference(GrainId.Create(grainType, "example"))), shared);
     }
+
+    public bool TryGet(GrainType grainType, GrainInterfaceType interfaceType, [NotNullWhen(true)] out IGrainReferenceActivator? activator)
+    {
+        activator = grainInterface is not null && interfaceType == TypeOf(services, grainInterface) ? Create(services, grainType, grainInterface, filters(services)) : null;
+        return activator is not null;
+    }
+
+    private static GrainInterfaceType TypeOf(IServiceProvider services, Type grainInterface) => services.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(grainInterface);
 
     private sealed class Activator(ConstructorInvoker proxy, GrainReferenceShared shared) : IGrainReferenceActivator
     {

@@ -9,7 +9,18 @@ internal static class RendezvousCalls
     public const string Unregister = "UnregisterConsumer";
 
     /// <summary>Returns the first argument of a type; the default value if there is none.</summary>
-    public static T? Argument<T>(this IGrainCallContext call) => Enumerable.Range(0, call.Request.GetArgumentCount()).Select(call.Request.GetArgument).OfType<T>().FirstOrDefault();
+    public static T? Argument<T>(this IGrainCallContext call)
+    {
+        for (var index = 0; index < call.Request.GetArgumentCount(); index++)
+        {
+            if (call.Request.GetArgument(index) is T argument)
+            {
+                return argument;
+            }
+        }
+
+        return default;
+    }
 
     /// <summary>Returns the subscription of a call of <see cref="Register"/>. For <see cref="Unregister"/>, it has no consumer.</summary>
     public static PubSubSubscriptionState Subscription(this IGrainCallContext call)
