@@ -8,6 +8,9 @@ internal sealed class ServerTopic
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, GroupMembers> _groups = []; // by GroupState.Key
+
+    /// <summary>By the number of a partition, because its object can be replaced during a wait. Several partitions of a large topic share one.</summary>
+    private readonly ChangeSignal[] _arrivalsAt = [.. Enumerable.Range(0, 8).Select(static _ => new ChangeSignal())];
     private uint _roundRobin;
 
     /// <summary>Raised when messages are stored and when the partitions change.</summary>
@@ -41,6 +44,22 @@ internal sealed class ServerTopic
             }
         }
 
+        WakeAll();
+    }
+
+    /// <summary>Returns the same as <see cref="Arrivals"/> for one partition.</summary>
+    public ChangeSignal ArrivalsAt(uint partition) => _arrivalsAt[partition % _arrivalsAt.Length];
+
+    /// <summary>Makes the polls that wait for a partition check again.</summary>
+    public void Wake(uint partition)
+    {
+        ArrivalsAt(partition).Raise();
+        Arrivals.Raise();
+    }
+
+    public void WakeAll()
+    {
+        Array.ForEach(_arrivalsAt, static signal => signal.Raise());
         Arrivals.Raise();
     }
 

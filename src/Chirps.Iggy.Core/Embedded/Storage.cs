@@ -467,7 +467,7 @@ internal sealed partial class Storage : IAsyncDisposable
             {
                 await Task.WhenAll(running.Partitions.Select(static partition => partition.RemoveAsync())).ConfigureAwait(false);
                 // Waiting polls check again and find that the topic is gone.
-                running.Arrivals.Raise();
+                running.WakeAll();
             }
 
             await IgnoreFailures(() => Remove(PathOf(topic))).ConfigureAwait(false);

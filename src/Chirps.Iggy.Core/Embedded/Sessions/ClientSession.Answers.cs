@@ -11,7 +11,8 @@ internal sealed partial class ClientSession
     private const int FailedLoginsMax = 5;
     private const int WriteBytes = 32 * 1024;
 
-    private readonly Channel<Answer> _answers = Channel.CreateBounded<Answer>(new BoundedChannelOptions(AnswersMax) { SingleReader = true });
+    /// <summary>An idle writing task continues on the thread that adds a response, which saves a thread switch.</summary>
+    private readonly Channel<Answer> _answers = Channel.CreateBounded<Answer>(new BoundedChannelOptions(AnswersMax) { SingleReader = true, AllowSynchronousContinuations = true });
     private readonly WireBuffer _out = new(WriteBytes);
 
     // Sends are only started here. Every other request awaits the last send, and thereby all before it, so that a poll after a send finds its message.

@@ -25,7 +25,7 @@ internal sealed partial class CommandHandler
         using var converted = send.Converted;
         var result = await send.Partition.Log.AppendAsync(send.Messages, send.Count, request.Client.IsAlone).ConfigureAwait(false);
         // Raised after the append: waiting polls check again and must find the message.
-        send.Open.Arrivals.Raise();
+        send.Open.Wake(send.Partition.Id);
         if (send.Topic.Name != server.Options.RenewalTopic)
         {
             Storage.Changes.Raise();

@@ -28,7 +28,7 @@ internal sealed partial class CommandHandler
         for (var isWoken = false; TryFind(fetch.Stream, fetch.Topic, out _, out _, out var open) == IggyStatus.Ok; isWoken = true)
         {
             // Taken before the check: a message stored in between ends the wait immediately.
-            var next = open.Arrivals.Next;
+            var next = fetch.Targets is [var only] ? open.ArrivalsAt(only.Partition).Next : open.Arrivals.Next;
             var left = timeout - server.Time.GetElapsedTime(begun);
             if (left <= TimeSpan.Zero || HasEnough(client, fetch, isWoken) || !await EndsAsync(next, left, cancellationToken).ConfigureAwait(false))
             {
