@@ -77,6 +77,22 @@ public abstract class StoreContractTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_reader_starts_again_when_its_channel_was_emptied_in_the_middle_of_a_backlog()
+    {
+        await AppendAsync([.. Enumerable.Range(0, 20)]);
+        var history = await CheckedHistoryAsync();
+        for (var offset = 0ul; offset < 3; offset++)
+        {
+            (await Store.ReadAsync(history, offset, 1, null, _none)).Messages!.Dispose();
+        }
+
+        await Store.EmptyAsync(_channel, _none);
+        await AppendAsync([.. Enumerable.Range(20, 20)]);
+
+        Assert.Equal(PartitionAnswer.Restart(0), await Store.ReadAsync(history, 3, 1, null, _none));
+    }
+
+    [Fact]
     public async Task A_check_notices_other_messages_at_the_offsets_that_were_read()
     {
         await AppendAsync(0, 1);

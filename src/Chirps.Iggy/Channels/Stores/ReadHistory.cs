@@ -26,6 +26,9 @@ internal sealed class ReadHistory(string channel, uint partition)
     /// <summary>The one that was the newest at the last check. A later one may already belong to a partition that was emptied and has grown again.</summary>
     public ReadMark? Earlier => _earlier;
 
+    /// <summary>Messages that were stored until this time, in microseconds, belong to the partition of the last check.</summary>
+    public ulong SameUntil { get; set; }
+
     /// <summary>Used by stores whose times cannot tell where to continue after a loss.</summary>
     public ReadTrail Trail { get; } = new();
 
@@ -102,6 +105,11 @@ internal sealed class ReadHistory(string channel, uint partition)
     {
         lock (_gate)
         {
+            if (isRestart || _checkedOn != connection)
+            {
+                SameUntil = 0;
+            }
+
             _checkedOn = connection;
             _checkDueAt = (Environment.TickCount64 + validMilliseconds) ?? long.MaxValue;
             _earlier = isRestart ? null : newest;

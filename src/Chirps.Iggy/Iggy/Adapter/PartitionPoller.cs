@@ -18,6 +18,9 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
     /// <summary>A larger message is not read again after each poll, only at the interval of checks.</summary>
     private const int SmallMarkBytes = 64 * 1024;
 
+    /// <summary>From this many outstanding polls on, it is cheaper to look up the end of a backlog than to check each of them.</summary>
+    private const ulong BacklogPolls = 4;
+
     /// <summary>The size of an answer that is requested from servers that do not limit it themselves.</summary>
     private const long AnswerBytes = 4 * 1024 * 1024;
 
@@ -135,10 +138,16 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
     {
         try
         {
-            if (from > history.Newest?.Offset && history.Earlier is { Bytes: <= SmallMarkBytes } mark && await CheckAsync(mark, cancellationToken).ConfigureAwait(false) is { } first)
+            if (from > history.Newest?.Offset && history.Earlier is { Bytes: <= SmallMarkBytes } mark && !WasThereAtCheck(polled))
             {
-                polled.Dispose();
-                return PartitionAnswer.Restart(first);
+                var sameUntil = await FindEndOfBacklogAsync(from, polled, cancellationToken).ConfigureAwait(false);
+                if (await CheckAsync(mark, cancellationToken).ConfigureAwait(false) is { } first)
+                {
+                    polled.Dispose();
+                    return PartitionAnswer.Restart(first);
+                }
+
+                history.SameUntil = sameUntil;
             }
         }
         catch
@@ -149,6 +158,29 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
 
         history.Remember(polled);
         return new PartitionAnswer(polled, from);
+    }
+
+    /// <summary>A partition that has replaced the checked one has only later messages. So one check serves a whole backlog.</summary>
+    private bool WasThereAtCheck(PolledMessages polled) => polled.TryGetFirst(out var first) && first.BrokerMicroseconds <= history.SameUntil;
+
+    /// <returns>When the newest message was stored; 0 unless several more polls are needed to reach it.</returns>
+    private async ValueTask<ulong> FindEndOfBacklogAsync(ulong from, PolledMessages polled, CancellationToken cancellationToken)
+    {
+        if (!Client.IsEmbedded || polled.CurrentOffset < from + (BacklogPolls * (ulong)polled.Count))
+        {
+            return 0;
+        }
+
+        try
+        {
+            using var newest = await PollConfirmedAsync(PollingStrategy.FromOffset(polled.CurrentOffset), 1, cancellationToken).ConfigureAwait(false);
+            return newest.TryGetFirst(out var message) ? message.BrokerMicroseconds : 0;
+        }
+        catch (IggyException exception) when (DamageFinder.IsDamage(exception))
+        {
+            // The reader reports that when it gets there.
+            return 0;
+        }
     }
 
     private async Task<PartitionAnswer> WithoutMessagesAsync(ulong from, ulong currentOffset, CancellationToken cancellationToken)
