@@ -22,6 +22,9 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
 
     private bool IsRepeated { get; init; }
 
+    /// <summary>Whether the transaction is known to be in another server process than the node's session.</summary>
+    private bool IsElsewhere { get; init; }
+
     private string Place => $"{Connection.Host}:{Connection.Port}/{Connection.Database}";
 
     public static UserTransaction Of(DbTransaction transaction)
@@ -51,7 +54,11 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
 
         // A call that is not awaited can get here after a rollback.
         ThrowIfEnded(Transaction);
-        var statement = new NpgsqlBatchCommand(link.Schema.Qualify(sql.Replace(IfOwnStore, ClauseFor(store.Facts), StringComparison.Ordinal)));
+
+        // The usual case has a short clause, because the server takes longer to plan the complete one than to run the statement.
+        var isShort = !IsElsewhere && store.Facts.StartedAt != 0;
+        var clause = isShort ? ClauseForProcess(store.Facts) : ClauseFor(store.Facts);
+        var statement = new NpgsqlBatchCommand(store.Qualify(sql).Replace(IfOwnStore, link.Schema.Qualify(clause), StringComparison.Ordinal));
         object[] all = [Encoding.UTF8.GetBytes(link.Stream), store.Created, store.Facts.Database, .. arguments];
         Array.ForEach(all, argument => statement.Parameters.Add(new NpgsqlParameter { Value = argument }));
         using var batch = new NpgsqlBatch(Connection) { BatchCommands = { statement } };
@@ -70,7 +77,13 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
                 return result;
             }
 
-            // The application may have reached a new server before this node. The statement has had no effect, so it can be repeated.
+            // The statement has had no effect, so it can be repeated.
+            if (isShort)
+            {
+                return await (this with { IsElsewhere = true }).RunAsync<T>(link, sql, arguments, cancellationToken).ConfigureAwait(false);
+            }
+
+            // The application may have reached a new server before this node.
             if (!IsRepeated && await link.IsReplacedAsync(store, cancellationToken).ConfigureAwait(false))
             {
                 return await (this with { IsRepeated = true }).RunAsync<T>(link, sql, arguments, cancellationToken).ConfigureAwait(false);
@@ -113,6 +126,9 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
 
     /// <summary>The property throws after a commit or a rollback.</summary>
     private static void ThrowIfEnded(NpgsqlTransaction? transaction) => _ = transaction?.IsolationLevel;
+
+    private static string ClauseForProcess(ServerFacts store)
+        => string.Create(CultureInfo.InvariantCulture, $"where {OfDatabase} and pg_postmaster_start_time() = '{DateTime.UnixEpoch.AddTicks(store.StartedAt * TimeSpan.TicksPerMicrosecond):O}'");
 
     /// <summary>
     /// The store has the row of the cluster, but a snapshot from before the first start does not see that, so the same server process counts too. A former primary that still runs has the row,
