@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Chirps.Rivals.Clients;
 using Chirps.Rivals.Workers;
 using Chirps.Tests.Postgres;
@@ -35,12 +34,7 @@ internal sealed class OrderComparison(Contenders contenders, RowRunner runner, P
         return placed;
     }
 
-    private static async Task<Measurement> UnderLoadAsync(Contender shop, double time)
-    {
-        var start = Stopwatch.GetTimestamp();
-        var placed = await PlaceAsync(shop, OrderClient.Concurrency, time * PostgresComparison.SteadyFactor);
-        return placed with { Seconds = Stopwatch.GetElapsedTime(start).TotalSeconds };
-    }
+    private static Task<Measurement> UnderLoadAsync(Contender shop, double time) => PostgresComparison.UntilHandledAsync(shop, "orders", OrderClient.Concurrency, time);
 
     private async Task RunAsync()
     {
@@ -50,7 +44,7 @@ internal sealed class OrderComparison(Contenders contenders, RowRunner runner, P
             : [chirps, await StartAsync("Wolverine", "wolverine-orders", "wolverine"), await StartAsync("bare SQL", "sql-orders", "bare")];
         var (alone, commit) = (await StartAsync("no message", "chirps-orders", ChirpsOrders.NoMessage, workers: 1), await contenders.StartAsync("one commit", "sql", "", workers: 1));
 
-        await runner.RunAsync(new Row(Name, $"orders placed and handled, {OrderClient.Concurrency} at a time", shops, UnderLoadAsync));
+        await runner.RunAsync(new Row(Name, $"orders placed and handled, {OrderClient.Concurrency} at a time", shops, UnderLoadAsync) { WarmUps = 8 });
         await runner.RunAsync(new Row(Name, "from the start of the transaction to its handler", [.. shops, commit], ToHandlerAsync) { ComparesTimes = true });
         await runner.RunAsync(new Row(Name, "the application's transaction", [.. shops, alone], static (shop, time) => PlaceAsync(shop, 1, time)) { ComparesTimes = true });
         await CountAsync(shops);

@@ -17,7 +17,7 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
     public const string IdleName = "postgres-idle";
 
     /// <summary>Lengthens the rounds with handlers, so that the last poll of a rival counts little.</summary>
-    public const int SteadyFactor = 5;
+    private const int SteadyFactor = 5;
 
     private const int Batch = 64;
     private const int IdleChannels = 200;
@@ -53,15 +53,18 @@ internal sealed class PostgresComparison(Contenders contenders, RowRunner runner
         }
     }
 
-    private static Task<Measurement> PublishAsync(Contender system, string channel, double time, int limit = int.MaxValue) => system.Sender.MeasureAsync($"publish {channel} 256 {time} {limit}");
-
-    private static async Task<Measurement> PublishAndHandleAsync(Contender system, double time)
+    /// <summary>Publishes for one round. The time ends when all messages are handled.</summary>
+    public static async Task<Measurement> UntilHandledAsync(Contender system, string channel, int concurrency, double time)
     {
         var start = Stopwatch.GetTimestamp();
-        var published = await PublishAsync(system, "live", time * SteadyFactor);
+        var published = await system.Sender.MeasureAsync($"publish {channel} {concurrency} {time * SteadyFactor} {int.MaxValue}");
         await system.Receiver.AskAsync($"await-handled {published.Count}");
         return published with { Seconds = Stopwatch.GetElapsedTime(start).TotalSeconds };
     }
+
+    private static Task<Measurement> PublishAsync(Contender system, string channel, double time, int limit = int.MaxValue) => system.Sender.MeasureAsync($"publish {channel} 256 {time} {limit}");
+
+    private static Task<Measurement> PublishAndHandleAsync(Contender system, double time) => UntilHandledAsync(system, "live", 256, time);
 
     private static async Task<Measurement> BacklogAsync(Contender system, double time)
         => await system.Receiver.MeasureAsync($"drain backlog {(await PublishAsync(system, "backlog", time * SteadyFactor)).Count}");
