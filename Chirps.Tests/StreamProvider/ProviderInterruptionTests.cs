@@ -190,7 +190,11 @@ public sealed class ProviderInterruptionTests : IAsyncLifetime
         _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 1 };
         await _cluster.InitializeAsync();
         var (inbox, calls) = (await _cluster.SubscribeAsync<int>(_prices), 0);
-        inbox.Handler = _ => ++calls == 1 ? throw new InconsistentStateException("Another activation has written.") : Task.CompletedTask;
+        inbox.Handler = _ =>
+        {
+            calls++;
+            return calls == 1 ? throw new InconsistentStateException("Another activation has written.") : Task.CompletedTask;
+        };
 
         await _cluster.PublishAsync(_prices, 1, 2);
 
