@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Chirps.Hosting;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Chirps.EntityFrameworkCore;
 
@@ -24,8 +25,13 @@ public static class TransactionalConsumerExtensions
         this IServiceCollection services, string channel, string group, ConsumeOptions? options = null)
         where THandler : class, IMeshHandler<T>
         where TContext : DbContext
-        => services
-            .AddHostedService(_ => new ContextCheck<THandler, TContext>(services))
-            .AddHostedService<StoreCheck>()
-            .AddConsumer<T, THandler, TransactionFilter<TContext>>(channel, group, options);
+    {
+        // A host creates all its hosted services before any handler runs.
+        services.AddSingleton<IHostedService>(provider =>
+        {
+            new ContextCheck<THandler, TContext>(services).ThrowIfUnsafe();
+            return new StoreCheck(provider);
+        });
+        return services.AddConsumer<T, THandler, TransactionFilter<TContext>>(channel, group, options);
+    }
 }

@@ -75,7 +75,7 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
 
         await _shop.Mesh.PublishAsync("carts", "tea");
 
-        await _shop.AssertAsync(orders: ["failure", "tea"], messages: ["tea"]);
+        await _shop.AssertAsync(orders: ["carts 2", "failure", "placed 1", "tea"], messages: ["tea"]);
     }
 
     [Fact]
@@ -173,13 +173,15 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
     {
         public async ValueTask InvokeAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
         {
+            var record = db.Orders.Add(new Order($"{message.Topic} {message.Attempt}"));
+            await db.SaveChangesAsync(cancellationToken);
             try
             {
                 await handle();
             }
             catch
             {
-                db.Orders.Add(new Order("failure"));
+                db.Entry(record.Entity).Property(static order => order.Item).CurrentValue = "failure";
                 await db.SaveChangesAsync(cancellationToken);
                 throw;
             }

@@ -190,7 +190,7 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
 
     [Theory]
     [InlineData("audit", new[] { "tea" })]
-    [InlineData(Shop.Placed, new[] { "tea", "saved", "saved" })]
+    [InlineData(Shop.Placed, new[] { "begun", "tea", "saved", "saved" })]
     public async Task A_block_that_publishes_again_keeps_the_message_of_its_tracked_change(string channel, string[] expected)
     {
         await _shop.StartAsync();
@@ -198,6 +198,7 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
 
         await _shop.UseAsync(db => RunAsync(db, async () =>
         {
+            db.Publish(channel, "begun", Shop.InOrder);
             if (db.Orders.Local.Count == 0)
             {
                 db.Orders.Add(new Order("tea"));
@@ -210,6 +211,23 @@ public sealed class RetryTests(ShopServer server) : IAsyncLifetime
         }));
 
         await _shop.AssertAsync(orders: ["tea"], messages: expected);
+    }
+
+    [Fact]
+    public async Task A_block_that_publishes_another_value_beside_the_tracked_changes_of_its_failed_attempt_saves_nothing()
+    {
+        await _shop.StartAsync();
+        _shop.Commits.FailNext();
+
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => _shop.UseAsync(db => RunAsync(db, async () =>
+        {
+            db.Orders.Add(new Order($"tea {_attempts}"));
+            db.Publish(Shop.Placed, $"tea {_attempts}");
+            await db.SaveChangesAsync();
+        })));
+
+        Assert.Contains("ChangeTracker.Clear()", failure.Message, StringComparison.Ordinal);
+        await _shop.AssertAsync(orders: [], messages: []);
     }
 
     [Fact]

@@ -57,6 +57,8 @@ public sealed class SetupTests
     [InlineData("singleton handler", "Billing is registered as Singleton")]
     [InlineData("second context", "DbContext is registered with its own instance of ShopDb")]
     [InlineData("second context beside a pool", "DbContext is registered with its own instance of ShopDb")]
+    [InlineData("second context beside two names", "IDisposable is registered with its own instance of ShopDb")]
+    [InlineData("second context that is replaced", "AddChirpsPostgres")]
     [InlineData("context with two names", "AddChirpsPostgres")]
     public async Task A_handler_that_may_get_another_context_than_that_of_its_transaction_stops_the_start(string setup, string expected)
     {
@@ -71,11 +73,29 @@ public sealed class SetupTests
             "singleton handler" => AddShop(services).AddSingleton<Billing>(),
             "second context" => AddShop(services).AddScoped<DbContext, ShopDb>(),
             "second context beside a pool" => services.AddDbContextPool<ShopDb>(static db => db.UseNpgsql()).AddScoped<DbContext, ShopDb>(),
+            "second context beside two names" => services.AddDbContext<DbContext, ShopDb>(static db => db.UseNpgsql()).AddScoped<IDisposable, ShopDb>(),
+            "second context that is replaced" => AddShop(services).AddScoped<DbContext, ShopDb>().AddScoped<DbContext>(static scope => scope.GetRequiredService<ShopDb>()),
             _ => services.AddDbContext<DbContext, ShopDb>(static db => db.UseNpgsql()),
         };
     }
 
+    [Fact]
+    public async Task A_handler_whose_singleton_keeps_a_context_stops_the_start()
+    {
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(static () => TestMesh.StartAsync(
+            1, static (builder, _) => AddShop(builder.Services).AddSingleton<OrderBook>().AddTransactionalConsumer<string, Booking, ShopDb>("orders", "booking")));
+
+        Assert.Contains("OrderBook is registered as Singleton", failure.Message, StringComparison.Ordinal);
+    }
+
     private static IServiceCollection AddShop(IServiceCollection services) => services.AddDbContext<ShopDb>(static (provider, db) => db.UseChirps(provider).UseNpgsql());
+
+    private sealed record OrderBook(ShopDb Db);
+
+    private sealed class Booking(OrderBook book) : IMeshHandler<string>
+    {
+        public async ValueTask HandleAsync(string value, MeshMessage<string> message, CancellationToken cancellationToken) => await book.Db.AddAsync(new Order(value), cancellationToken);
+    }
 
     private sealed class Billing : IMeshHandler<string>
     {

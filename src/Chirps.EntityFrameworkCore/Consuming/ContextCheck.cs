@@ -2,43 +2,60 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Internal;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace Chirps.EntityFrameworkCore;
 
-/// <summary>Stops the start of a host whose handler may get another context than that of its transaction. The mark would commit, and the handler's work would be dropped.</summary>
+/// <summary>Finds registrations with which a handler may get another context than that of its transaction. The mark would commit, and the handler's work would be dropped.</summary>
 [SuppressMessage("Usage", "EF1001", Justification = "No public type shows that a context is pooled.")]
-internal sealed class ContextCheck<THandler, TContext>(IServiceCollection services) : IHostedService
+internal sealed class ContextCheck<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler, TContext>(IServiceCollection services)
     where TContext : DbContext
 {
+    /// <summary>The last registration of each service, which is the one that applies.</summary>
+    private readonly Dictionary<Type, ServiceDescriptor> _applied = services.Where(static one => !one.IsKeyedService).Reverse().DistinctBy(static one => one.ServiceType)
+        .ToDictionary(static one => one.ServiceType);
+
     private static string Context => typeof(TContext).Name;
 
-    public Task StartAsync(CancellationToken cancellationToken) => FindProblem() is { } problem
-        ? throw new InvalidOperationException($"The transactional consumer {typeof(THandler).Name} must use the {Context} of its scope, but {problem}.")
-        : Task.CompletedTask;
+    public void ThrowIfUnsafe()
+    {
+        if (FindProblem() is { } problem)
+        {
+            throw new InvalidOperationException($"The transactional consumer {typeof(THandler).Name} must use the {Context} of its scope, but {problem}.");
+        }
+    }
 
-    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    private static IEnumerable<Type> ParametersOf([DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] Type? type)
+        => (type?.GetConstructors() ?? []).SelectMany(static constructor => constructor.GetParameters()).Select(static parameter => parameter.ParameterType);
 
     private string? FindProblem()
     {
-        var context = Find(typeof(TContext));
-        if (context is { Lifetime: not ServiceLifetime.Scoped })
-        {
-            return $"{Context} is registered as {context.Lifetime}. Make it Scoped";
-        }
-
-        if (Find(typeof(THandler)) is { Lifetime: ServiceLifetime.Singleton })
+        if (_applied.GetValueOrDefault(typeof(THandler)) is { Lifetime: ServiceLifetime.Singleton })
         {
             return $"{typeof(THandler).Name} is registered as Singleton. Remove that registration";
         }
 
-        // With AddDbContext<TService, TContext>, the context forwards to the other service.
-        var mayForward = context?.ImplementationType is null && Find(typeof(IScopedDbContextLease<TContext>)) is null;
-        var other = services.FirstOrDefault(static one => !one.IsKeyedService && one.ImplementationType == typeof(TContext) && one.ServiceType != typeof(TContext))?.ServiceType.Name;
-        return other is null || mayForward
-            ? null
-            : $"{other} is registered with its own instance of {Context}. Use AddScoped<{other}>(services => services.GetRequiredService<{Context}>())";
-    }
+        var singletons = ParametersOf(typeof(THandler)).Select(_applied.GetValueOrDefault).Where(static one => one?.Lifetime == ServiceLifetime.Singleton);
+        if (singletons.FirstOrDefault(static one => ParametersOf(one!.ImplementationType).Contains(typeof(TContext))) is { } holder)
+        {
+            return $"{holder.ServiceType.Name} is registered as Singleton, and keeps its own {Context}. Make it Scoped";
+        }
 
-    private ServiceDescriptor? Find(Type service) => services.LastOrDefault(one => !one.IsKeyedService && one.ServiceType == service);
+        // Another container may have the context.
+        if (!_applied.TryGetValue(typeof(TContext), out var context))
+        {
+            return null;
+        }
+
+        if (context.Lifetime != ServiceLifetime.Scoped)
+        {
+            return $"{Context} is registered as {context.Lifetime}. Make it Scoped";
+        }
+
+        // With AddDbContext<TService, TContext>, the context forwards to one other service.
+        var forwards = context.ImplementationFactory?.Method.Module == typeof(DbContext).Module && !_applied.ContainsKey(typeof(IScopedDbContextLease<TContext>));
+        string[] others = [.. _applied.Values.Where(one => one != context && one.ImplementationType == typeof(TContext)).Select(static one => one.ServiceType.Name)];
+        return others.Length > (forwards ? 1 : 0)
+            ? $"{others[0]} is registered with its own instance of {Context}. Use AddScoped<{others[0]}>(services => services.GetRequiredService<{Context}>())"
+            : null;
+    }
 }

@@ -10,14 +10,16 @@ internal sealed class TransactionFilter<TContext>(TContext context) : IMeshFilte
 {
     public async ValueTask InvokeAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
     {
+        var ofFilters = context.ChangeTracker.Entries().Select(static entry => (entry.Entity, entry.State)).ToList();
         try
         {
             await new SingleAttempt(context).ExecuteAsync(stop => HandleOnceAsync(message, handle, stop), cancellationToken).ConfigureAwait(false);
         }
         catch
         {
-            // An outer filter may save the context, for example to record the failure.
+            // An outer filter may save the context, for example to record the failure. Only its own entities stay tracked.
             context.ChangeTracker.Clear();
+            ofFilters.ForEach(tracked => context.Entry(tracked.Entity).State = tracked.State);
             throw;
         }
     }

@@ -29,15 +29,20 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     /// <returns>The id that the message will have.</returns>
     public Guid Add(string channel, PreparedMessage message, Guid? chosenId)
     {
-        // A repeated block replaces only what it publishes again. Other messages may belong to changes that it finds still tracked.
         var attempt = StrategyAttempt.Current;
-        if (attempt.Failures > 0 && _unsaved.FindIndex(entry => entry.Channel == channel && entry.IsRepeatedBy(message, chosenId, attempt)) is >= 0 and var index)
+        var kept = chosenId is null && message.DelayedFor is null ? FindInDoubt(message, attempt) ?? message : message;
+
+        // A repeated block replaces only what it publishes again. Other messages may belong to changes that it finds still tracked.
+        var index = attempt.Failures == 0 ? -1 : _unsaved.FindIndex(entry => entry.Channel == channel && entry.IsRepeatedBy(message, chosenId, attempt));
+        var added = new Entry(channel, kept, chosenId, attempt, IsInTransaction: currentTransaction() is not null, FollowsSave: HasSavedInTransaction) { IsRepeat = index >= 0 };
+        if (added.IsRepeat)
         {
             _unsaved.RemoveAt(index);
         }
 
-        var kept = chosenId is null && message.DelayedFor is null ? FindInDoubt(message, attempt) ?? message : message;
-        _unsaved.Add(new Entry(channel, kept, chosenId, attempt, IsInTransaction: currentTransaction() is not null, FollowsSave: HasSavedInTransaction));
+        // The messages of each attempt keep their order.
+        var keepsPlace = added.IsRepeat && _unsaved.FindLastIndex(entry => entry.Attempt == attempt) < index;
+        _unsaved.Insert(keepsPlace ? index : Count, added);
         return kept.Id;
     }
 
@@ -58,6 +63,7 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     /// Drops the messages of a failed attempt that can name rows of its transaction, such as a generated key. Other messages stay with the changes that are still tracked.
     /// </summary>
     /// <param name="hasChanges">Whether there are such changes. If not, a message is also dropped if it is about the statements of a transaction, or this attempt has used its channel.</param>
+    /// <exception cref="InvalidOperationException">It cannot be known whether a new message replaces one of a failed attempt. A guess would lose a message, or publish a wrong one.</exception>
     public void BeginSave(bool hasChanges)
     {
         if (Count == 0 || StrategyAttempt.Current is not { Failures: > 0 } attempt)
@@ -67,6 +73,14 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
 
         var used = _unsaved.Where(entry => entry.Attempt == attempt).Select(static entry => entry.Channel).ToHashSet();
         _unsaved.RemoveAll(entry => attempt.Repeats(entry.Attempt) && (entry.FollowsSave || (!hasChanges && (entry.IsInTransaction || used.Contains(entry.Channel)))));
+
+        var withNew = _unsaved.Where(entry => entry.Attempt == attempt && !entry.IsRepeat).Select(static entry => entry.Channel);
+        if (withNew.Intersect(_unsaved.Where(entry => attempt.Repeats(entry.Attempt)).Select(static entry => entry.Channel)).FirstOrDefault() is { } channel)
+        {
+            throw new InvalidOperationException(
+                $"The execution strategy has repeated a block, which now publishes other messages to '{channel}' while the changes and messages of its failed attempt are still tracked. "
+                    + "This save has written nothing. Begin the block with ChangeTracker.Clear(), or set MessageId.");
+        }
     }
 
     /// <summary>Records that a save has written its rows and the first messages in the current transaction.</summary>
@@ -129,6 +143,9 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     /// <param name="FollowsSave">Whether it was published after a save, in the same transaction.</param>
     private readonly record struct Entry(string Channel, PreparedMessage Message, Guid? ChosenId, StrategyAttempt Attempt, bool IsInTransaction, bool FollowsSave)
     {
+        /// <summary>Whether it has replaced a message of a failed attempt.</summary>
+        public bool IsRepeat { get; init; }
+
         public bool IsRepeatedBy(PreparedMessage message, Guid? chosenId, StrategyAttempt attempt)
             => attempt.Repeats(Attempt) && ChosenId == chosenId && (chosenId is not null || Message.HasSameContent(message));
     }
