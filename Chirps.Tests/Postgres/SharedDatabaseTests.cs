@@ -62,9 +62,27 @@ public sealed class SharedDatabaseTests(SharedServer shared) : IAsyncLifetime
         await MeshFixture.Eventually("the problem has ended", () => channels.Status.Problem is null);
     }
 
+    [Fact]
+    [Expects(LogEvent.ChannelAcceptsNothing, LogEvent.DurableHeldUp, LogEvent.PartitionUnreadable)]
+    public async Task A_lasting_lock_at_which_the_server_cancels_each_send_is_a_problem()
+    {
+        await _server.ExecuteAsync($"alter role {_name} set lock_timeout = '200ms'");
+        var services = (await _hosts.StartHostAsync("a")).Services;
+        var (mesh, channels) = (services.GetRequiredService<IMesh>(), services.GetRequiredService<IDurableChannels>());
+        await MeshFixture.Eventually("it stores", async () => (await mesh.PublishAsync("orders", 1)).Outcome == SendOutcome.Persisted);
+        await using var locking = await OpenAsync();
+        await locking.ExecuteAsync("begin; lock table chirps.messages in share mode", _none);
+
+        await mesh.PublishAsync("orders", 2);
+
+        await MeshFixture.Eventually("the status names the cause", () => channels.Status.Problem?.Contains("lock timeout", StringComparison.Ordinal) == true);
+        await locking.ExecuteAsync("rollback", _none);
+    }
+
     [Theory]
     [InlineData("lock_timeout")]
     [InlineData("statement_timeout")]
+    [Expects(LogEvent.ChannelAcceptsNothing)]
     public async Task A_delayed_message_is_stored_after_a_lock_that_has_outlasted_a_timeout_of_the_role(string timeout)
     {
         await _server.ExecuteAsync($"alter role {_name} set {timeout} = '1s'");

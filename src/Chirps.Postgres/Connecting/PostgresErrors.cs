@@ -43,7 +43,7 @@ internal static class PostgresErrors
         "CH002" => StoreFault.NoPartition,
         "CH003" => StoreFault.NoSuchOffset,
         PostgresErrorCodes.DataCorrupted or PostgresErrorCodes.IndexCorrupted => StoreFault.Unreadable,
-        PostgresErrorCodes.QueryCanceled or PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.DeadlockDetected => StoreFault.TimedOut,
+        PostgresErrorCodes.QueryCanceled or PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.DeadlockDetected => StoreFault.Canceled,
         _ => StoreFault.Refused,
     };
 }

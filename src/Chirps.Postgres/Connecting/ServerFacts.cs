@@ -36,6 +36,9 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
     /// <summary>Whether commits by default return before they are on disk, so that a crash loses those of the application.</summary>
     public bool CommitsLazily { get; init; }
 
+    /// <summary>The time after which it cancels a statement; zero if it never does.</summary>
+    public TimeSpan StatementTimeout { get; init; }
+
     /// <summary>Why Chirps cannot use the server; <see langword="null"/> if it can.</summary>
     public string? Problem => this switch
     {
@@ -60,7 +63,7 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
         var values = await connection.ScalarAsync<string[]>(
             """
             select array[current_setting('server_version_num'), current_database()::text, current_setting('transaction_read_only'), current_setting('default_transaction_isolation'),
-              current_setting('synchronous_standby_names'), current_setting('fsync'), current_setting('synchronous_commit')]
+              current_setting('synchronous_standby_names'), current_setting('fsync'), current_setting('synchronous_commit'), extract(epoch from current_setting('statement_timeout')::interval)::text]
             """,
             cancellationToken).ConfigureAwait(false);
         var facts = new ServerFacts(int.Parse(values[0], CultureInfo.InvariantCulture) / 10_000, values[1], values[2] == "off", values[3] == "read committed", values[4].Length > 0, values[5] == "on");
@@ -75,6 +78,7 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
             Timeline = await TryAsync($"select {TimelineSql}").ConfigureAwait(false),
             StartedAt = await TryAsync($"select {StartedAtSql}").ConfigureAwait(false),
             CommitsLazily = values[6] == "off",
+            StatementTimeout = TimeSpan.FromSeconds(double.Parse(values[7], CultureInfo.InvariantCulture)),
         };
 
         async Task<long> TryAsync(string sql)

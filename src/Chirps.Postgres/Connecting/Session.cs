@@ -131,7 +131,6 @@ internal sealed class Session
         }
         catch (PostgresException refusal) when (!PostgresErrors.EndsSession(refusal))
         {
-            statement.Transfer?.WasCanceled = refusal.SqlState == PostgresErrorCodes.QueryCanceled;
             pool.Return(connection);
             throw PostgresErrors.Translate(refusal, statement.IsWrite);
         }
@@ -144,7 +143,7 @@ internal sealed class Session
         }
         finally
         {
-            statement.Transfer?.End();
+            statement.Transfer?.End(Facts.StatementTimeout);
         }
 
         Task<T> WorkAsync(CancellationToken limited) => statement.RunAsync(connection, sql, !Facts.IsReadCommitted, read, limited);

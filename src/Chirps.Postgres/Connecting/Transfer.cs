@@ -16,9 +16,6 @@ internal sealed class Transfer(TransferLimit limit, TimeSpan timeout)
     /// <summary>The size of the request, or of the rows so far.</summary>
     public long Bytes { get; set; }
 
-    /// <summary>Whether the server has ended the statement. That counts as a timeout, because its <c>statement_timeout</c> can be the shorter one.</summary>
-    public bool WasCanceled { get; set; }
-
     /// <summary>Called when the statement has got its connection.</summary>
     public void Begin()
     {
@@ -33,7 +30,10 @@ internal sealed class Transfer(TransferLimit limit, TimeSpan timeout)
         Allow(Math.Max(nextBytes, BytesMax));
     }
 
-    public void End() => limit.Record(Bytes, WasCanceled ? timeout : TimeSpan.FromMilliseconds(Environment.TickCount64 - _begunAt), timeout);
+    /// <summary>Called when the statement has ended, in any way.</summary>
+    /// <param name="allowed">The time after which the server cancels a statement; zero if it never does.</param>
+    public void End(TimeSpan allowed)
+        => limit.Record(Bytes, TimeSpan.FromMilliseconds(Environment.TickCount64 - _begunAt), allowed > TimeSpan.Zero && allowed < timeout ? allowed : timeout);
 
     /// <summary>Waits for a task as long as the transfer counts as making progress. Does not throw.</summary>
     public async Task WaitWhileMovingAsync(Task task, CancellationToken cancellationToken)

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Chirps.Channels.Stores;
 using Microsoft.Extensions.Logging;
-using Npgsql;
 
 namespace Chirps.Postgres;
 
@@ -111,7 +110,7 @@ internal sealed partial class PendingMover : IAsyncDisposable
     /// <summary>Takes the failure of a poll instead. An outage is reported with the connection.</summary>
     public void NotFound(StoreException failure)
     {
-        if (failure.InnerException is not PostgresException error || PostgresErrors.EndsSession(error))
+        if (!failure.IsAnswer)
         {
             _failedPoll = null;
             return;

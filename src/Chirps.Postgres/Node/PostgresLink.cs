@@ -276,7 +276,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
                 await (store.IsConnected && Node.IsCaretaker() ? store.TrimAsync(stopping) : Task.CompletedTask).ConfigureAwait(false);
                 isLogged = false;
             }
-            catch (StoreException failure) when (failure.IsRefusal && !isLogged)
+            catch (StoreException failure) when (failure.IsAnswer && !isLogged)
             {
                 isLogged = true;
                 LogNotTrimmed(Log, failure.Message);

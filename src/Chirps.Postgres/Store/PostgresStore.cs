@@ -220,7 +220,7 @@ internal sealed partial record PostgresStore(Database Database) : IChannelStore,
         {
             await (MayHavePending(channel) ? MovePendingAsync(limit, cancellationToken) : Task.CompletedTask).ConfigureAwait(false);
         }
-        catch (StoreException failure) when (failure.IsRefusal || failure.IsOfMessages)
+        catch (StoreException failure) when (failure.IsAnswer)
         {
             // That is about other messages, and their mover reports it.
         }

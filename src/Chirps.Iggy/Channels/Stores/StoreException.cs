@@ -14,8 +14,8 @@ internal sealed class StoreException(StoreFault fault, string message, Exception
     /// <summary>Whether the store has answered, rather than being away or silent.</summary>
     public bool IsAnswer => fault is not (StoreFault.NotConnected or StoreFault.ConnectionLost or StoreFault.TimedOut or StoreFault.Replaced);
 
-    /// <summary>Whether the store has answered with an error.</summary>
-    public bool IsRefusal => IsAnswer && fault != StoreFault.InvalidAnswer;
+    /// <summary>Whether the store has answered with an error that the same request would probably get again.</summary>
+    public bool IsRefusal => IsAnswer && fault is not (StoreFault.InvalidAnswer or StoreFault.Canceled);
 
     /// <summary>Whether the channel or the partition does not exist.</summary>
     public bool IsMissing => fault is StoreFault.NoChannel or StoreFault.NoPartition;
@@ -43,6 +43,9 @@ internal enum StoreFault
 
     /// <summary>A refusal that no other value describes, such as a missing right or a full disk. It may pass.</summary>
     Refused,
+
+    /// <summary>The store has ended the request without an effect, because it took too long or waited for a lock.</summary>
+    Canceled,
 
     NoChannel,
 

@@ -182,7 +182,7 @@ internal abstract partial class StoreLink(INodeContext node, TimeProvider time, 
     public virtual Task RetireReaderAsync(string reader, CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Whether other channels may work in spite of a failure.</summary>
-    protected virtual bool ConcernsOneChannel(StoreException failure) => failure.IsRefusal;
+    protected virtual bool ConcernsOneChannel(StoreException failure) => failure.IsRefusal || failure.Fault == StoreFault.Canceled;
 
     /// <inheritdoc/>
     public ValueTask<int> PartitionsAsync(string channel, CancellationToken cancellationToken = default) => PartitionsAsync(channel, null, cancellationToken);
