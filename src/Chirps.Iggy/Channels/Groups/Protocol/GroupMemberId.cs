@@ -28,8 +28,11 @@ internal static class GroupMemberId
         }
 
         var generation = id.Split('/').ElementAtOrDefault(1)?.Split('-').ElementAtOrDefault(1);
-        var isSame = generation is null ? MemberVersion.IsAtMost06(mesh.ClusterState.FirstOrDefault(state => state.Owner == name)) : generation == GenerationOf(node);
+        var isSame = generation is null ? MayBeOlder() : generation == GenerationOf(node);
         return isSame ? node : null;
+
+        // The key-values of a present node may not have arrived yet.
+        bool MayBeOlder() => mesh.ClusterState.FirstOrDefault(state => state.Owner == name) is { } known ? MemberVersion.IsAtMost06(known) : node.IsPresent;
     }
 
     public static bool IsHold(string id) => id.EndsWith(Hold, StringComparison.Ordinal);
