@@ -232,12 +232,13 @@ public class DeadLetterTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(1, 30, 30)]
-    [InlineData(2, 30, 2)]
-    [InlineData(1, 0, null)]
-    public async Task Dead_letters_with_the_retention_of_their_channel_are_kept_longer_with_it(int daysOfLetters, int days, int? expected)
+    [InlineData(2, 30, 30)]
+    [InlineData(7, 30, 30)]
+    [InlineData(1, 30, 1)]
+    [InlineData(2, 0, null)]
+    public async Task Dead_letters_that_last_as_long_as_their_channel_are_kept_longer_with_it(int daysOfLetters, int days, int? expected)
     {
-        await Channels.RetainAsync("jobs", TimeSpan.FromDays(1));
+        await Channels.RetainAsync("jobs", TimeSpan.FromDays(2));
         await Channels.RetainAsync(Letters, TimeSpan.FromDays(daysOfLetters));
 
         await Channels.RetainAsync("jobs", TimeSpan.FromDays(days));

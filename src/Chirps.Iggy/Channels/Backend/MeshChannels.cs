@@ -120,10 +120,10 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
         {
             _ = await backend.Link.PartitionsAsync(channel, retention, cancellationToken).ConfigureAwait(false); // creates a missing channel, with small segments
             var letters = channel + DurableChannels.DeadLetterSuffix;
-            var former = await LimitOfAsync(channel).ConfigureAwait(false);
-            if (former is not null && (retention == TimeSpan.Zero || retention > former) && await LimitOfAsync(letters).ConfigureAwait(false) == former)
+            var ofLetters = await LimitOfAsync(letters).ConfigureAwait(false);
+            if ((retention == TimeSpan.Zero || retention > ofLetters) && ofLetters >= await LimitOfAsync(channel).ConfigureAwait(false))
             {
-                // They have taken the channel's retention when the first one was stored.
+                // Dead letters that are kept at least as long as their channel remain so.
                 await store.RetainAsync(letters, retention, isExplicit: true, cancellationToken).ConfigureAwait(false);
             }
 
