@@ -50,7 +50,7 @@ public sealed class SharedDatabaseTests(SharedServer shared) : IAsyncLifetime
     [Expects(LogEvent.PostgresUnavailable)]
     public async Task A_lock_that_makes_one_session_after_the_other_time_out_is_a_problem_until_it_ends()
     {
-        _hosts.Postgres += static options => options.ServerTimeout = TimeSpan.FromSeconds(1);
+        _hosts.Postgres += static options => options.ServerTimeout = TimeSpan.FromSeconds(2);
         var channels = (await _hosts.StartHostAsync("a")).Services.GetRequiredService<IDurableChannels>();
         await MeshFixture.Eventually("it is connected", () => channels.Status.IsConnected);
         await using var locking = await OpenAsync();
