@@ -54,7 +54,8 @@ internal sealed class ContextCheck<[DynamicallyAccessedMembers(DynamicallyAccess
         // With AddDbContext<TService, TContext>, the context forwards to one other service.
         var forwards = context.ImplementationFactory?.Method.Module == typeof(DbContext).Module && !_applied.ContainsKey(typeof(IScopedDbContextLease<TContext>));
         string[] others = [.. _applied.Values.Where(one => one != context && one.ImplementationType == typeof(TContext)).Select(static one => one.ServiceType.Name)];
-        return others.Length > (forwards ? 1 : 0)
+        var allowed = forwards ? 1 : 0;
+        return others.Length > allowed
             ? $"{others[0]} is registered with its own instance of {Context}. Use AddScoped<{others[0]}>(services => services.GetRequiredService<{Context}>())"
             : null;
     }
