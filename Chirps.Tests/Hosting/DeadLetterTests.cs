@@ -249,6 +249,17 @@ public class DeadLetterTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_channel_whose_name_is_too_long_for_dead_letters_can_change_its_retention()
+    {
+        var channel = new string('c', 255);
+
+        await Channels.RetainAsync(channel, TimeSpan.FromDays(2));
+
+        var store = Host.Services.GetRequiredService<IggyBackendFactory>().Backend!.Link.Store!;
+        Assert.Equal(2, (await store.DescribeAsync(channel, ExactEnds.None, CancellationToken.None))!.Summary.Limit?.Days);
+    }
+
+    [Fact]
     public async Task The_record_of_settled_letters_outlasts_their_retention()
     {
         await using var billing = Consume("billing");

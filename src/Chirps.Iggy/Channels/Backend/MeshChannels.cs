@@ -120,7 +120,7 @@ internal sealed partial class MeshChannels(Func<ChannelBackend?> find, OutboxFee
         {
             _ = await backend.Link.PartitionsAsync(channel, retention, cancellationToken).ConfigureAwait(false); // creates a missing channel, with small segments
             var letters = channel + DurableChannels.DeadLetterSuffix;
-            var ofLetters = await LimitOfAsync(letters).ConfigureAwait(false);
+            var ofLetters = DeadLetterWriter.WhyNone(channel) is null ? await LimitOfAsync(letters).ConfigureAwait(false) : null;
             if ((retention == TimeSpan.Zero || retention > ofLetters) && ofLetters >= await LimitOfAsync(channel).ConfigureAwait(false))
             {
                 // Dead letters that are kept at least as long as their channel remain so.
