@@ -53,7 +53,7 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
 
     protected override string? Weakness => _store?.Database.Last?.Facts.Weakness;
 
-    private string? WhyUnusable => _timeouts.Problem ?? (IsReachable ? null : _store?.Database.Failure ?? "connecting");
+    private string? WhyUnusable => IsReachable ? _timeouts.Problem : _store?.Database.Failure ?? "connecting";
 
     /// <summary>Returns the session that tells which database is the store. Waits for the first one as long as a send would.</summary>
     /// <exception cref="InvalidOperationException">This node has not reached the database since its start.</exception>
