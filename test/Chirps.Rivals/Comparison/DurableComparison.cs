@@ -75,7 +75,8 @@ internal static class DurableComparison
             stored[contender] = (await contender.Sender.MeasureAsync($"publish backlog 256 2 {backlog}")).Count;
         }
 
-        await runner.RunAsync(new Row("consume", title, contenders, (system, time) => system.Receiver.MeasureAsync($"consume backlog {stored[system]} {time}")) { TimeName = "first message" });
+        var row = new Row("consume", title, contenders, (system, time) => system.Receiver.MeasureAsync($"consume backlog {stored[system]} {time}"));
+        await runner.RunAsync(row with { TimeName = "first message", WarmUps = 8 });
     }
 
     private static async Task<Measurement> PublishToHandlerAsync(Contender contender, double seconds)
