@@ -82,13 +82,29 @@ public sealed class CostTests(SharedServer shared, ITestOutputHelper output) : I
     }
 
     [Fact]
+    public async Task A_node_keeps_the_plan_of_its_check_of_marks_and_that_stays_cheap_as_the_table_fills()
+    {
+        await RunAsync("alter table chirps.handled set (autovacuum_enabled = false)");
+        await RunAsync("analyze chirps.handled");
+        for (var check = 0; check < 10; check++)
+        {
+            await CheckAsync();
+        }
+
+        await RunAsync("insert into chirps.handled select gen_random_uuid(), 'shop', 'jobs', 'billing', now() from generate_series(1, 20000)");
+
+        Assert.InRange(await BuffersAsync("handled", CheckAsync), 1, 5);
+        Assert.Equal(11, await RunAsync("select generic_plans from pg_prepared_statements where statement like '%handled%'"));
+
+        Task CheckAsync() => _kit.Store.IsMarkedAsync("jobs", "billing", Guid.NewGuid(), _none);
+    }
+
+    [Fact]
     public async Task A_node_does_not_keep_reading_the_rows_that_another_one_has_moved()
     {
         await using var dump = await _server.OpenAsync();
         await dump.ExecuteAsync($"begin isolation level repeatable read; select from {_schema}.version", _none);
-        await RunAsync(Publish("other", "", 20_000));
-        await RunAsync("delete from chirps.pending");
-        await _kit.Store.PollAsync(_none);
+        await PollAfterMoveElsewhereAsync();
 
         Assert.InRange(await BuffersAsync("pending", () => _kit.Store.PollAsync(_none)), 1, 20);
     }
@@ -98,9 +114,7 @@ public sealed class CostTests(SharedServer shared, ITestOutputHelper output) : I
     {
         await using var dump = await _server.OpenAsync();
         await dump.ExecuteAsync($"begin isolation level repeatable read; select from {_schema}.version", _none);
-        await RunAsync(Publish("other", "", 20_000));
-        await RunAsync("delete from chirps.pending");
-        await _kit.Store.PollAsync(_none);
+        await PollAfterMoveElsewhereAsync();
         await RunAsync("alter table chirps.pending rename payload to hidden");
         for (var second = 0; second < 60; second++)
         {
@@ -218,6 +232,13 @@ public sealed class CostTests(SharedServer shared, ITestOutputHelper output) : I
         {
             mayHaveMore = await _kit.Store.MovePendingAsync(_none);
         }
+    }
+
+    private async Task PollAfterMoveElsewhereAsync()
+    {
+        await RunAsync(Publish("other", "", 20_000));
+        await RunAsync("delete from chirps.pending");
+        await _kit.Store.PollAsync(_none);
     }
 
     private Task<long> RunAsync(string sql) => _kit.Store.Database.RunAsync(new Statement(sql), Rows.ValueAsync<long>, default, _none);

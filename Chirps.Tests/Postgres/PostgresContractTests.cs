@@ -28,6 +28,18 @@ public class PostgresContractTests(SharedServer shared) : StoreContractTests
 
     public override Task DisposeAsync() => _kit?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
+    [Fact]
+    public async Task Checks_of_marks_work_on_any_connection()
+    {
+        var (store, marked) = (_kit!.Store, Guid.NewGuid());
+        await store.AddHandledAsync([new HandledMark(marked, "jobs", "billing", DateTime.UtcNow.AddDays(1))], CancellationToken.None);
+        Guid[] ids = [.. Enumerable.Range(0, 200).Select(index => index % 2 == 0 ? marked : Guid.NewGuid())];
+
+        var found = await Task.WhenAll(ids.Select(id => store.IsMarkedAsync("jobs", "billing", id, CancellationToken.None)));
+
+        Assert.Equal(ids.Select(id => id == marked), found);
+    }
+
     private protected virtual Task<DatabaseSettings> PrepareAsync(PostgresServer server) => Task.FromResult(StoreKit.SettingsOf(server.ConnectionString));
 }
 

@@ -39,6 +39,9 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
     /// <summary>The time after which it cancels a statement; zero if it never does.</summary>
     public TimeSpan StatementTimeout { get; init; }
 
+    /// <summary>Whether the connection has one server process for its whole life. A pooler that changes the process cannot name it at the login.</summary>
+    public bool IsDirect { get; init; }
+
     /// <summary>Why Chirps cannot use the server; <see langword="null"/> if it can.</summary>
     public string? Problem => this switch
     {
@@ -63,7 +66,8 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
         var values = await connection.ScalarAsync<string[]>(
             """
             select array[current_setting('server_version_num'), current_database()::text, current_setting('transaction_read_only'), current_setting('default_transaction_isolation'),
-              current_setting('synchronous_standby_names'), current_setting('fsync'), current_setting('synchronous_commit'), extract(epoch from current_setting('statement_timeout')::interval)::text]
+              current_setting('synchronous_standby_names'), current_setting('fsync'), current_setting('synchronous_commit'), extract(epoch from current_setting('statement_timeout')::interval)::text,
+              pg_backend_pid()::text]
             """,
             cancellationToken).ConfigureAwait(false);
         var facts = new ServerFacts(int.Parse(values[0], CultureInfo.InvariantCulture) / 10_000, values[1], values[2] == "off", values[3] == "read committed", values[4].Length > 0, values[5] == "on");
@@ -79,6 +83,7 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
             StartedAt = await TryAsync($"select {StartedAtSql}").ConfigureAwait(false),
             CommitsLazily = values[6] == "off",
             StatementTimeout = TimeSpan.FromSeconds(double.Parse(values[7], CultureInfo.InvariantCulture)),
+            IsDirect = int.Parse(values[8], CultureInfo.InvariantCulture) == ProcessAtLogin(connection),
         };
 
         async Task<long> TryAsync(string sql)
@@ -106,5 +111,17 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
     public bool Continues(ServerFacts other) => !other.CommitsLazily && !CommitsLazily && IsSameServer(other) && (Timeline != 0 || StartedAt != 0);
 
     /// <summary>Whether a connection with these facts can be used beside one with the others.</summary>
-    public bool Matches(ServerFacts other) => IsSameServer(other) && (IsWritable, IsReadCommitted) == (other.IsWritable, other.IsReadCommitted);
+    public bool Matches(ServerFacts other) => IsSameServer(other) && (IsWritable, IsReadCommitted, IsDirect) == (other.IsWritable, other.IsReadCommitted, other.IsDirect);
+
+    private static int? ProcessAtLogin(NpgsqlConnection connection)
+    {
+        try
+        {
+            return connection.ProcessID;
+        }
+        catch (InvalidOperationException)
+        {
+            return null; // the application's data source multiplexes
+        }
+    }
 }

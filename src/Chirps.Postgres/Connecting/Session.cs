@@ -78,7 +78,7 @@ internal sealed class Session
             await settings.Schema.PrepareAsync(connection, createsSchema, limited).ConfigureAwait(false);
             comesFirst = await settings.Schema.ComesFirstAsync(connection, limited).ConfigureAwait(false);
             var enter = new Statement("select chirps.enter($1)", Encoding.UTF8.GetBytes(settings.Cluster)) { IsWrite = true };
-            return await enter.RunAsync(connection, settings.Schema.Qualify(enter.Sql), !primary.Facts.IsReadCommitted, Rows.ValueAsync<long>, limited).ConfigureAwait(false);
+            return await enter.RunAsync(connection, settings.Schema.Qualify(enter.Sql), primary.Facts, Rows.ValueAsync<long>, limited).ConfigureAwait(false);
         }
     }
 
@@ -94,7 +94,8 @@ internal sealed class Session
     public string Qualify(string sql) => _qualified.GetOrAdd(sql, static (text, schema) => schema.Qualify(text), _settings.Schema);
 
     /// <summary>Takes over the settings that a reload of the server can change.</summary>
-    public void Refresh(ServerFacts current) => Facts = Facts with { HasSynchronousStandby = current.HasSynchronousStandby, SyncsToDisk = current.SyncsToDisk };
+    public void Refresh(ServerFacts current)
+        => Facts = Facts with { HasSynchronousStandby = current.HasSynchronousStandby, SyncsToDisk = current.SyncsToDisk, StatementTimeout = current.StatementTimeout };
 
     public void End(string why)
     {
@@ -146,7 +147,7 @@ internal sealed class Session
             statement.Transfer?.End(Facts.StatementTimeout);
         }
 
-        Task<T> WorkAsync(CancellationToken limited) => statement.RunAsync(connection, sql, !Facts.IsReadCommitted, read, limited);
+        Task<T> WorkAsync(CancellationToken limited) => statement.RunAsync(connection, sql, Facts, read, limited);
 
         // If the server is frozen, a poll or a renewal ends the session.
         Task WaitLongerAsync(Task running) => statement.Transfer?.WaitWhileMovingAsync(Task.WhenAny(running, Ended), _stopping) ?? Task.CompletedTask;

@@ -9,7 +9,16 @@ namespace Chirps.Postgres;
 /// <param name="Arguments">The values of <c>$1</c> and following. The statement owns them, because it can outlive its caller's wait.</param>
 internal sealed record Statement(string Sql, params object[] Arguments)
 {
+    /// <summary>Lasts until the statement's commit. A session keeps its plans, and one that was made for an empty table would scan it for ever.</summary>
+    private const string PreferIndexes = """
+        select set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('jit', 'off', true),
+          set_config('plan_cache_mode', 'force_generic_plan', true)
+        """;
+
     public bool IsWrite { get; init; }
+
+    /// <summary>Whether it runs often, and takes longer to plan than to run. It is prepared where no pooler is in between.</summary>
+    public bool KeepsPlan { get; init; }
 
     public string? Channel { get; init; }
 
@@ -22,16 +31,22 @@ internal sealed record Statement(string Sql, params object[] Arguments)
     /// <summary>Runs the statement up to the end of its commit.</summary>
     /// <param name="connection">An open connection.</param>
     /// <param name="sql">The text for the actual schema.</param>
-    /// <param name="setsIsolation">Whether the server has a stricter default than read committed.</param>
+    /// <param name="server">What the server of the connection has said about itself.</param>
     /// <param name="read">Reads the rows.</param>
     /// <param name="cancellationToken">Cancels it at the server.</param>
     /// <exception cref="TimeoutException">The server has committed it, but perhaps no standby has it.</exception>
     [SuppressMessage("Security", "CA2100", Justification = "The SQL contains only constants and the checked name of the schema.")]
-    public async Task<T> RunAsync<T>(NpgsqlConnection connection, string sql, bool setsIsolation, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
+    public async Task<T> RunAsync<T>(NpgsqlConnection connection, string sql, ServerFacts server, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
     {
         var command = new NpgsqlBatchCommand(sql);
         Array.ForEach(Arguments, argument => command.Parameters.Add(new NpgsqlParameter { Value = argument }));
         using var batch = new NpgsqlBatch(connection) { Timeout = 0, BatchCommands = { command } };
+        var (prepares, setsIsolation) = (KeepsPlan && server.IsDirect, !server.IsReadCommitted);
+        if (prepares)
+        {
+            batch.BatchCommands.Insert(0, new NpgsqlBatchCommand(PreferIndexes));
+        }
+
         if (setsIsolation)
         {
             batch.BatchCommands.Insert(0, new NpgsqlBatchCommand("begin isolation level read committed"));
@@ -43,12 +58,15 @@ internal sealed record Statement(string Sql, params object[] Arguments)
         connection.Notice += Note;
         try
         {
+            // Only the first call on a connection asks the server.
+            await (prepares ? batch.PrepareAsync(cancellationToken) : Task.CompletedTask).ConfigureAwait(false);
             T result;
             var reader = await batch.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
             await using (reader.ConfigureAwait(false))
             {
                 // The callback has no token, so this one must reach the server in another way.
                 using var canceling = cancellationToken.Register(batch.Cancel);
+                await (prepares ? reader.NextResultAsync(cancellationToken) : Task.CompletedTask).ConfigureAwait(false);
                 result = await read(reader).ConfigureAwait(false);
                 await reader.NextResultAsync(cancellationToken).ConfigureAwait(false);
             }

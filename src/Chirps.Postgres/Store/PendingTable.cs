@@ -61,7 +61,7 @@ internal sealed class PendingTable(Database database)
             return (await RunAsync(new Statement("select * from chirps.move_pending($1)", _cluster)).ConfigureAwait(false), true);
         }
 
-        var changed = scan.Numbers.Length == 0 ? [] : await RunAsync(new Statement(MoveSql, _cluster, scan.Numbers)).ConfigureAwait(false);
+        var changed = scan.Numbers.Length == 0 ? [] : await RunAsync(new Statement(MoveSql, _cluster, scan.Numbers) { KeepsPlan = true }).ConfigureAwait(false);
         _position = after;
         return (changed, false);
 
@@ -86,7 +86,7 @@ internal sealed class PendingTable(Database database)
             }
 
             var from = isFull ? PendingCursor.Start : position.Cursor;
-            var statement = new Statement(PendingScan.Sql, _cluster, from.Next, from.Open.Keys.ToArray(), from.Open.Values.ToArray());
+            var statement = new Statement(PendingScan.Sql, _cluster, from.Next, from.Open.Keys.ToArray(), from.Open.Values.ToArray()) { KeepsPlan = true };
             var scan = await database.RunAsync(statement, PendingScan.ReadAsync, wait, cancellationToken).ConfigureAwait(false);
 
             // Another server can have other rows.

@@ -70,7 +70,7 @@ internal sealed partial record PostgresStore
     public Task<bool> IsMarkedAsync(string channel, string group, Guid id, CancellationToken cancellationToken)
     {
         var find = Read("select exists (select from chirps.handled where cluster = $1 and channel = $2 and consumer_group = $3 and id = $4)", channel, Bytes(group), id);
-        return RunAsync(find, Rows.ValueAsync<bool>, cancellationToken);
+        return RunAsync(find with { KeepsPlan = true }, Rows.ValueAsync<bool>, cancellationToken);
     }
 
     public Task<bool> HasPendingAsync(CancellationToken cancellationToken)
