@@ -100,6 +100,18 @@ public sealed class CostTests(SharedServer shared, ITestOutputHelper output) : I
     }
 
     [Fact]
+    public async Task The_application_may_discard_the_state_of_a_connection_that_it_has_lent()
+    {
+        await using var pool = NpgsqlDataSource.Create(_server.ConnectionString);
+        await using var kit = await StoreKit.OpenAsync(Settings with { Hosts = [PostgresHost.Of(pool)] });
+        await kit.Store.IsMarkedAsync("jobs", "billing", Guid.NewGuid(), _none);
+
+        await kit.Store.Database.RunAsync(new Statement("deallocate all"), Rows.NoneAsync, default, _none);
+
+        Assert.False(await kit.Store.IsMarkedAsync("jobs", "billing", Guid.NewGuid(), _none));
+    }
+
+    [Fact]
     public async Task A_node_does_not_keep_reading_the_rows_that_another_one_has_moved()
     {
         await using var dump = await _server.OpenAsync();

@@ -1,5 +1,3 @@
-using Npgsql;
-
 namespace Chirps.Postgres;
 
 /// <summary>
@@ -8,24 +6,24 @@ namespace Chirps.Postgres;
 /// <param name="first">An open connection.</param>
 /// <param name="countMax">The maximum number of connections.</param>
 /// <param name="open">Opens another one.</param>
-internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<Task<NpgsqlConnection>> open)
+internal sealed class ConnectionPool(ServerConnection first, int countMax, Func<Task<ServerConnection>> open)
 {
     private const int IdleMilliseconds = 30_000;
     private const int OpenPauseMilliseconds = 5000;
 
     private readonly Lock _gate = new();
-    private readonly List<(NpgsqlConnection Connection, long Since)> _idle = [(first, 0)];
+    private readonly List<(ServerConnection Server, long Since)> _idle = [(first, 0)];
 
     /// <summary>Hundreds of readers of one channel must delay neither its publishers nor other channels. A canceled caller stays until its turn.</summary>
-    private readonly FairQueue<(string? Channel, string Sql), TaskCompletionSource<NpgsqlConnection?>> _waiting = new();
+    private readonly FairQueue<(string? Channel, string Sql), TaskCompletionSource<ServerConnection?>> _waiting = new();
     private int _count = 1;
     private long _mayOpenAt;
     private bool _isClosed;
 
     /// <returns>A connection, which the caller returns; <see langword="null"/> if the pool was closed.</returns>
-    public async ValueTask<NpgsqlConnection?> RentAsync(Statement statement, CancellationToken cancellationToken)
+    public async ValueTask<ServerConnection?> RentAsync(Statement statement, CancellationToken cancellationToken)
     {
-        TaskCompletionSource<NpgsqlConnection?> waiter;
+        TaskCompletionSource<ServerConnection?> waiter;
         lock (_gate)
         {
             if (_isClosed)
@@ -36,7 +34,7 @@ internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<
             if (_idle is [.., var newest])
             {
                 _idle.RemoveAt(_idle.Count - 1);
-                return newest.Connection;
+                return newest.Server;
             }
 
             waiter = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -48,21 +46,21 @@ internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<
         return await waiter.Task.ConfigureAwait(false);
     }
 
-    public void Return(NpgsqlConnection connection)
+    public void Return(ServerConnection server)
     {
         lock (_gate)
         {
             if (_isClosed)
             {
-                connection.CloseSoon();
+                server.Connection.CloseSoon();
             }
-            else if (!TryPass(connection))
+            else if (!TryPass(server))
             {
                 var now = Environment.TickCount64;
-                _idle.Add((connection, now));
+                _idle.Add((server, now));
                 if (now - _idle[0].Since > IdleMilliseconds)
                 {
-                    _idle[0].Connection.CloseSoon();
+                    _idle[0].Server.Connection.CloseSoon();
                     _idle.RemoveAt(0);
                     _count--;
                 }
@@ -76,7 +74,7 @@ internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<
         lock (_gate)
         {
             _isClosed = true;
-            _idle.ForEach(static idle => idle.Connection.CloseSoon());
+            _idle.ForEach(static idle => idle.Server.Connection.CloseSoon());
             _idle.Clear();
             while (_waiting.TryTake(out var waiter))
             {
@@ -85,11 +83,11 @@ internal sealed class ConnectionPool(NpgsqlConnection first, int countMax, Func<
         }
     }
 
-    private bool TryPass(NpgsqlConnection connection)
+    private bool TryPass(ServerConnection server)
     {
         while (_waiting.TryTake(out var waiter))
         {
-            if (waiter.TrySetResult(connection))
+            if (waiter.TrySetResult(server))
             {
                 return true;
             }

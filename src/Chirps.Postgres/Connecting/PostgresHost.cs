@@ -114,4 +114,11 @@ internal sealed record PostgresHost(string Address, NpgsqlDataSource Source, boo
 }
 
 /// <summary>An open connection, and what its server has said about itself.</summary>
-internal sealed record ServerConnection(PostgresHost Host, NpgsqlConnection Connection, ServerFacts Facts);
+internal sealed record ServerConnection(PostgresHost Host, NpgsqlConnection Connection, ServerFacts Facts)
+{
+    /// <summary>
+    /// Whether a prepared statement lasts as long as the connection. A pooler that changes the server process cannot name it at the login, and the application may discard the
+    /// statements of a connection from its own pool.
+    /// </summary>
+    public bool KeepsStatements { get; } = Host.IsOwned && Connection.ProcessID == Facts.Process;
+}

@@ -39,8 +39,8 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
     /// <summary>The time after which it cancels a statement; zero if it never does.</summary>
     public TimeSpan StatementTimeout { get; init; }
 
-    /// <summary>Whether the connection has one server process for its whole life. A pooler that changes the process cannot name it at the login.</summary>
-    public bool IsDirect { get; init; }
+    /// <summary>The server process that has answered.</summary>
+    public int Process { get; init; }
 
     /// <summary>Why Chirps cannot use the server; <see langword="null"/> if it can.</summary>
     public string? Problem => this switch
@@ -83,7 +83,7 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
             StartedAt = await TryAsync($"select {StartedAtSql}").ConfigureAwait(false),
             CommitsLazily = values[6] == "off",
             StatementTimeout = TimeSpan.FromSeconds(double.Parse(values[7], CultureInfo.InvariantCulture)),
-            IsDirect = int.Parse(values[8], CultureInfo.InvariantCulture) == ProcessAtLogin(connection),
+            Process = int.Parse(values[8], CultureInfo.InvariantCulture),
         };
 
         async Task<long> TryAsync(string sql)
@@ -111,17 +111,5 @@ internal sealed record ServerFacts(int Version, string Database, bool IsWritable
     public bool Continues(ServerFacts other) => !other.CommitsLazily && !CommitsLazily && IsSameServer(other) && (Timeline != 0 || StartedAt != 0);
 
     /// <summary>Whether a connection with these facts can be used beside one with the others.</summary>
-    public bool Matches(ServerFacts other) => IsSameServer(other) && (IsWritable, IsReadCommitted, IsDirect) == (other.IsWritable, other.IsReadCommitted, other.IsDirect);
-
-    private static int? ProcessAtLogin(NpgsqlConnection connection)
-    {
-        try
-        {
-            return connection.ProcessID;
-        }
-        catch (InvalidOperationException)
-        {
-            return null; // the application's data source multiplexes
-        }
-    }
+    public bool Matches(ServerFacts other) => IsSameServer(other) && (IsWritable, IsReadCommitted) == (other.IsWritable, other.IsReadCommitted);
 }

@@ -15,14 +15,14 @@ internal sealed class Session
     private readonly ConnectionPool _others;
     private readonly CancellationToken _stopping;
 
-    private Session(DatabaseSettings settings, ServerConnection first, NpgsqlConnection second, long created, CancellationToken stopping)
+    private Session(DatabaseSettings settings, ServerConnection first, ServerConnection second, long created, CancellationToken stopping)
     {
         (_settings, Host, Facts, Created, _stopping) = (settings, first.Host, first.Facts, created, stopping);
         _claims = new ConnectionPool(second, 1, OpenAsync);
 
         // The remaining connection is for the search for a successor.
         var heldMax = Math.Min(settings.ConnectionsMax - 1, Host.HeldMax);
-        _others = new ConnectionPool(first.Connection, heldMax - 1, OpenAsync);
+        _others = new ConnectionPool(first, heldMax - 1, OpenAsync);
     }
 
     public PostgresHost Host { get; }
@@ -78,7 +78,7 @@ internal sealed class Session
             await settings.Schema.PrepareAsync(connection, createsSchema, limited).ConfigureAwait(false);
             comesFirst = await settings.Schema.ComesFirstAsync(connection, limited).ConfigureAwait(false);
             var enter = new Statement("select chirps.enter($1)", Encoding.UTF8.GetBytes(settings.Cluster)) { IsWrite = true };
-            return await enter.RunAsync(connection, settings.Schema.Qualify(enter.Sql), primary.Facts, Rows.ValueAsync<long>, limited).ConfigureAwait(false);
+            return await enter.RunAsync(primary, settings.Schema.Qualify(enter.Sql), Rows.ValueAsync<long>, limited).ConfigureAwait(false);
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class Session
     public async ValueTask<Task<T>?> StartAsync<T>(Statement statement, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
     {
         var pool = statement.IsClaim ? _claims : _others;
-        return await pool.RentAsync(statement, cancellationToken).ConfigureAwait(false) is { } connection ? RunAsync(pool, connection, statement, read) : null;
+        return await pool.RentAsync(statement, cancellationToken).ConfigureAwait(false) is { } server ? RunAsync(pool, server, statement, read) : null;
     }
 
     /// <summary>Returns the text of a constant statement for the actual schema.</summary>
@@ -105,7 +105,7 @@ internal sealed class Session
     }
 
     /// <exception cref="InvalidOperationException">Another server has answered, because the name of the host has moved.</exception>
-    private static async Task<NpgsqlConnection> OpenSameAsync(PostgresHost host, ServerFacts facts, TimeSpan timeout, CancellationToken stopping)
+    private static async Task<ServerConnection> OpenSameAsync(PostgresHost host, ServerFacts facts, TimeSpan timeout, CancellationToken stopping)
     {
         var opened = await host.OpenAsync(timeout, stopping).ConfigureAwait(false);
         if (!opened.Facts.Matches(facts))
@@ -115,29 +115,29 @@ internal sealed class Session
             throw new InvalidOperationException("its name leads to another server now");
         }
 
-        return opened.Connection;
+        return opened;
     }
 
-    private Task<NpgsqlConnection> OpenAsync() => OpenSameAsync(Host, Facts, _settings.Timeout, _stopping);
+    private Task<ServerConnection> OpenAsync() => OpenSameAsync(Host, Facts, _settings.Timeout, _stopping);
 
-    private async Task<T> RunAsync<T>(ConnectionPool pool, NpgsqlConnection connection, Statement statement, Func<NpgsqlDataReader, Task<T>> read)
+    private async Task<T> RunAsync<T>(ConnectionPool pool, ServerConnection server, Statement statement, Func<NpgsqlDataReader, Task<T>> read)
     {
         var sql = Qualify(statement.Sql);
         statement.Transfer?.Begin();
         try
         {
-            var result = await connection.WithinAsync(_settings.Timeout, WorkAsync, WaitLongerAsync, _stopping).ConfigureAwait(false);
-            pool.Return(connection);
+            var result = await server.Connection.WithinAsync(_settings.Timeout, WorkAsync, WaitLongerAsync, _stopping).ConfigureAwait(false);
+            pool.Return(server);
             return result;
         }
         catch (PostgresException refusal) when (!PostgresErrors.EndsSession(refusal))
         {
-            pool.Return(connection);
+            pool.Return(server);
             throw PostgresErrors.Translate(refusal, statement.IsWrite);
         }
         catch (Exception failure)
         {
-            connection.CloseAfter(failure);
+            server.Connection.CloseAfter(failure);
             HasTimedOut |= failure is TimeoutException && !_stopping.IsCancellationRequested;
             End(PostgresErrors.Describe(failure));
             throw PostgresErrors.Translate(failure, statement.IsWrite);
@@ -147,7 +147,7 @@ internal sealed class Session
             statement.Transfer?.End(Facts.StatementTimeout);
         }
 
-        Task<T> WorkAsync(CancellationToken limited) => statement.RunAsync(connection, sql, Facts, read, limited);
+        Task<T> WorkAsync(CancellationToken limited) => statement.RunAsync(server, sql, read, limited);
 
         // If the server is frozen, a poll or a renewal ends the session.
         Task WaitLongerAsync(Task running) => statement.Transfer?.WaitWhileMovingAsync(Task.WhenAny(running, Ended), _stopping) ?? Task.CompletedTask;

@@ -17,7 +17,7 @@ internal sealed record Statement(string Sql, params object[] Arguments)
 
     public bool IsWrite { get; init; }
 
-    /// <summary>Whether it runs often, and takes longer to plan than to run. It is prepared where no pooler is in between.</summary>
+    /// <summary>Whether it runs often, and takes longer to plan than to run. It is prepared if its connection keeps statements.</summary>
     public bool KeepsPlan { get; init; }
 
     public string? Channel { get; init; }
@@ -29,19 +29,18 @@ internal sealed record Statement(string Sql, params object[] Arguments)
     public bool IsClaim => Channel == DurableChannels.GroupLog;
 
     /// <summary>Runs the statement up to the end of its commit.</summary>
-    /// <param name="connection">An open connection.</param>
+    /// <param name="server">An open connection.</param>
     /// <param name="sql">The text for the actual schema.</param>
-    /// <param name="server">What the server of the connection has said about itself.</param>
     /// <param name="read">Reads the rows.</param>
     /// <param name="cancellationToken">Cancels it at the server.</param>
     /// <exception cref="TimeoutException">The server has committed it, but perhaps no standby has it.</exception>
     [SuppressMessage("Security", "CA2100", Justification = "The SQL contains only constants and the checked name of the schema.")]
-    public async Task<T> RunAsync<T>(NpgsqlConnection connection, string sql, ServerFacts server, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
+    public async Task<T> RunAsync<T>(ServerConnection server, string sql, Func<NpgsqlDataReader, Task<T>> read, CancellationToken cancellationToken)
     {
+        var (connection, prepares, setsIsolation) = (server.Connection, KeepsPlan && server.KeepsStatements, !server.Facts.IsReadCommitted);
         var command = new NpgsqlBatchCommand(sql);
         Array.ForEach(Arguments, argument => command.Parameters.Add(new NpgsqlParameter { Value = argument }));
         using var batch = new NpgsqlBatch(connection) { Timeout = 0, BatchCommands = { command } };
-        var (prepares, setsIsolation) = (KeepsPlan && server.IsDirect, !server.IsReadCommitted);
         if (prepares)
         {
             batch.BatchCommands.Insert(0, new NpgsqlBatchCommand(PreferIndexes));

@@ -14,7 +14,7 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
     /// <summary>Stands for the clause with which a statement has an effect only in the database that the node uses.</summary>
     public const string IfOwnStore = "@ifOwnStore";
 
-    /// <summary>Fails outside of a transaction, where the statement would commit by itself. The statement takes this lock anyway.</summary>
+    /// <summary>Fails outside of a transaction, where the statement would commit by itself. Only a change of the table waits for this lock.</summary>
     private const string RequireTransaction = "lock table chirps.clusters in access share mode";
 
     private const string OfDatabase = "current_database()::text = $3";
