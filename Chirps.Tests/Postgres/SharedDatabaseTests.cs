@@ -79,6 +79,21 @@ public sealed class SharedDatabaseTests(SharedServer shared) : IAsyncLifetime
         await locking.ExecuteAsync("rollback", _none);
     }
 
+    [Fact]
+    [Expects(LogEvent.NotTrimmed)]
+    public async Task A_lock_at_which_the_server_cancels_the_removal_of_expired_rows_causes_a_warning()
+    {
+        await _server.ExecuteAsync($"alter role {_name} set lock_timeout = '200ms'");
+        var channels = (await StartAsync()).GetRequiredService<IDurableChannels>();
+        await MeshFixture.Eventually("it is connected", () => channels.Status.IsConnected);
+        await using var locking = await OpenAsync();
+
+        await locking.ExecuteAsync("begin; lock table chirps.handled", _none);
+
+        await MeshFixture.Eventually("it warns", () => _warnings.Count(LogEvent.NotTrimmed) == 1);
+        Assert.Contains(_warnings.Texts, static text => text.Contains("lock timeout", StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData("lock_timeout")]
     [InlineData("statement_timeout")]

@@ -134,6 +134,7 @@ internal static class LogEvent
     public const int HostAbandonsStore = 3299;
     public const int PostgresUnavailable = 3301;
     public const int PendingMessagesLate = 3302;
+    public const int NotTrimmed = 3303;
     public const int MarkNotChecked = 3305;
     public const int GroupStartNotStored = 3306;
     public const int GroupMembersOutside = 3308;
