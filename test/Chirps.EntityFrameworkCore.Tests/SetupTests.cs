@@ -79,22 +79,31 @@ public sealed class SetupTests
         };
     }
 
-    [Fact]
-    public async Task A_handler_whose_singleton_keeps_a_context_stops_the_start()
+    [Theory]
+    [InlineData(ServiceLifetime.Singleton, ServiceLifetime.Scoped, "OrderBook is registered as Singleton")]
+    [InlineData(ServiceLifetime.Scoped, ServiceLifetime.Singleton, "Repository`1 is registered as Singleton")]
+    [InlineData(ServiceLifetime.Transient, ServiceLifetime.Scoped, "AddChirpsPostgres")]
+    public async Task A_handler_that_reaches_a_context_through_a_singleton_stops_the_start(ServiceLifetime book, ServiceLifetime repository, string expected)
     {
-        var failure = await Assert.ThrowsAsync<InvalidOperationException>(static () => TestMesh.StartAsync(
-            1, static (builder, _) => AddShop(builder.Services).AddSingleton<OrderBook>().AddTransactionalConsumer<string, Booking, ShopDb>("orders", "booking")));
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => TestMesh.StartAsync(1, (builder, _) =>
+        {
+            builder.Services.Add(new ServiceDescriptor(typeof(OrderBook), typeof(OrderBook), book));
+            builder.Services.Add(new ServiceDescriptor(typeof(Repository<>), typeof(Repository<>), repository));
+            AddShop(builder.Services).AddTransactionalConsumer<string, Booking, ShopDb>("orders", "booking");
+        }));
 
-        Assert.Contains("OrderBook is registered as Singleton", failure.Message, StringComparison.Ordinal);
+        Assert.Contains(expected, failure.Message, StringComparison.Ordinal);
     }
 
     private static IServiceCollection AddShop(IServiceCollection services) => services.AddDbContext<ShopDb>(static (provider, db) => db.UseChirps(provider).UseNpgsql());
 
-    private sealed record OrderBook(ShopDb Db);
+    private sealed record Repository<TContext>(TContext Db);
+
+    private sealed record OrderBook(Repository<ShopDb> Orders);
 
     private sealed class Booking(OrderBook book) : IMeshHandler<string>
     {
-        public async ValueTask HandleAsync(string value, MeshMessage<string> message, CancellationToken cancellationToken) => await book.Db.AddAsync(new Order(value), cancellationToken);
+        public async ValueTask HandleAsync(string value, MeshMessage<string> message, CancellationToken cancellationToken) => await book.Orders.Db.AddAsync(new Order(value), cancellationToken);
     }
 
     private sealed class Billing : IMeshHandler<string>

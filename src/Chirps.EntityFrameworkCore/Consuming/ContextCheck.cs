@@ -27,6 +27,27 @@ internal sealed class ContextCheck<[DynamicallyAccessedMembers(DynamicallyAccess
     private static IEnumerable<Type> ParametersOf([DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] Type? type)
         => (type?.GetConstructors() ?? []).SelectMany(static constructor => constructor.GetParameters()).Select(static parameter => parameter.ParameterType);
 
+    private ServiceDescriptor? RegistrationOf(Type service)
+        => _applied.GetValueOrDefault(service) ?? (service.IsGenericType ? _applied.GetValueOrDefault(service.GetGenericTypeDefinition()) : null);
+
+    private bool IsContext(Type service) => service == typeof(TContext) || (service.IsAssignableFrom(typeof(TContext)) && RegistrationOf(service)?.Lifetime == ServiceLifetime.Scoped);
+
+    /// <summary>What a factory asks for cannot be seen.</summary>
+    private IEnumerable<Type> DirectNeedsOf(Type service)
+        => ParametersOf(RegistrationOf(service)?.ImplementationType).Select(need => need.IsGenericParameter ? service.GetGenericArguments()[need.GenericParameterPosition] : need);
+
+    /// <summary>Returns some services and all that their constructors lead to, the nearest first.</summary>
+    private List<Type> NeedsOf(IEnumerable<Type> first)
+    {
+        var all = first.ToList();
+        for (var index = 0; index < all.Count; index++)
+        {
+            all.AddRange([.. DirectNeedsOf(all[index]).Except(all)]);
+        }
+
+        return all;
+    }
+
     private string? FindProblem()
     {
         if (_applied.GetValueOrDefault(typeof(THandler)) is { Lifetime: ServiceLifetime.Singleton })
@@ -34,10 +55,10 @@ internal sealed class ContextCheck<[DynamicallyAccessedMembers(DynamicallyAccess
             return $"{typeof(THandler).Name} is registered as Singleton. Remove that registration";
         }
 
-        var singletons = ParametersOf(typeof(THandler)).Select(_applied.GetValueOrDefault).Where(static one => one?.Lifetime == ServiceLifetime.Singleton);
-        if (singletons.FirstOrDefault(static one => ParametersOf(one!.ImplementationType).Contains(typeof(TContext))) is { } holder)
+        var singletons = NeedsOf(ParametersOf(typeof(THandler))).Where(service => RegistrationOf(service)?.Lifetime == ServiceLifetime.Singleton);
+        if (singletons.FirstOrDefault(singleton => NeedsOf(DirectNeedsOf(singleton)).Exists(IsContext)) is { } holder)
         {
-            return $"{holder.ServiceType.Name} is registered as Singleton, and keeps its own {Context}. Make it Scoped";
+            return $"{holder.Name} is registered as Singleton, and keeps its own {Context}. Make it Scoped";
         }
 
         // Another container may have the context.
