@@ -58,6 +58,7 @@ public sealed class SetupTests
     [InlineData("second context", "DbContext is registered with its own instance of ShopDb")]
     [InlineData("second context beside a pool", "DbContext is registered with its own instance of ShopDb")]
     [InlineData("second context beside two names", "IDisposable is registered with its own instance of ShopDb")]
+    [InlineData("second context before two names", "IDisposable is registered with its own instance of ShopDb")]
     [InlineData("second context that is replaced", "AddChirpsPostgres")]
     [InlineData("context with two names", "AddChirpsPostgres")]
     public async Task A_handler_that_may_get_another_context_than_that_of_its_transaction_stops_the_start(string setup, string expected)
@@ -74,9 +75,24 @@ public sealed class SetupTests
             "second context" => AddShop(services).AddScoped<DbContext, ShopDb>(),
             "second context beside a pool" => services.AddDbContextPool<ShopDb>(static db => db.UseNpgsql()).AddScoped<DbContext, ShopDb>(),
             "second context beside two names" => services.AddDbContext<DbContext, ShopDb>(static db => db.UseNpgsql()).AddScoped<IDisposable, ShopDb>(),
+            "second context before two names" => services.AddScoped<IDisposable, ShopDb>().AddDbContext<DbContext, ShopDb>(static db => db.UseNpgsql()),
             "second context that is replaced" => AddShop(services).AddScoped<DbContext, ShopDb>().AddScoped<DbContext>(static scope => scope.GetRequiredService<ShopDb>()),
             _ => services.AddDbContext<DbContext, ShopDb>(static db => db.UseNpgsql()),
         };
+    }
+
+    [Theory]
+    [InlineData(true, "IDisposable is registered with its own instance of ShopDb")]
+    [InlineData(false, "AddChirpsPostgres")]
+    public async Task A_second_context_is_also_found_if_the_consumer_names_a_base_class(bool hasSecond, string expected)
+    {
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => TestMesh.StartAsync(1, (builder, _) =>
+        {
+            var services = hasSecond ? builder.Services.AddScoped<IDisposable, ShopDb>() : builder.Services;
+            services.AddDbContext<DbContext, ShopDb>(static db => db.UseNpgsql()).AddTransactionalConsumer<string, Billing, DbContext>("orders", "billing");
+        }));
+
+        Assert.Contains(expected, failure.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -72,12 +72,13 @@ internal sealed class ContextCheck<[DynamicallyAccessedMembers(DynamicallyAccess
             return $"{Context} is registered as {context.Lifetime}. Make it Scoped";
         }
 
-        // With AddDbContext<TService, TContext>, the context forwards to one other service.
-        var forwards = context.ImplementationFactory?.Method.Module == typeof(DbContext).Module && !_applied.ContainsKey(typeof(IScopedDbContextLease<TContext>));
-        string[] others = [.. _applied.Values.Where(one => one != context && one.ImplementationType == typeof(TContext)).Select(static one => one.ServiceType.Name)];
-        var allowed = forwards ? 1 : 0;
-        return others.Length > allowed
-            ? $"{others[0]} is registered with its own instance of {Context}. Use AddScoped<{others[0]}>(services => services.GetRequiredService<{Context}>())"
+        // With AddDbContext<TService, TContext>, the context forwards to TService, which is a type argument of its factory.
+        var factory = context.ImplementationFactory?.Method;
+        var forwards = factory?.Module == typeof(DbContext).Module && !_applied.ContainsKey(typeof(IScopedDbContextLease<TContext>));
+        Type[] own = forwards ? factory!.DeclaringType!.GenericTypeArguments : [typeof(TContext)];
+        var implementation = context.ImplementationType ?? typeof(TContext);
+        return _applied.Values.FirstOrDefault(one => one.ImplementationType == implementation && !own.Contains(one.ServiceType)) is { ServiceType.Name: var other }
+            ? $"{other} is registered with its own instance of {implementation.Name}. Use AddScoped<{other}>(services => services.GetRequiredService<{implementation.Name}>())"
             : null;
     }
 }
