@@ -79,6 +79,21 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.ConsumerFailed)]
+    public async Task After_a_failure_a_filter_finds_its_unsaved_rows_and_messages_without_the_changes_of_the_handler()
+    {
+        await _shop.StartAsync(services => AddCheckout(services.AddMeshFilter<AttemptLog>(), static (db, attempt) =>
+        {
+            db.Orders.Local.Single(order => order.Item == $"attempt {attempt}").Item += " done";
+            return attempt == 1 ? FailAsync(db, "save and throw") : Task.CompletedTask;
+        }));
+
+        await _shop.Mesh.PublishAsync("carts", "tea");
+
+        await _shop.AssertAsync(orders: ["attempt 1", "attempt 2 done", "tea"], messages: ["attempt 1", "attempt 2", "tea"]);
+    }
+
+    [Fact]
     public async Task What_is_published_after_the_save_commits_too()
     {
         await StartAsync(static (db, _) =>
@@ -184,6 +199,27 @@ public sealed class ConsumerTests(ShopServer server) : IAsyncLifetime
                 db.Entry(record.Entity).Property(static order => order.Item).CurrentValue = "failure";
                 await db.SaveChangesAsync(cancellationToken);
                 throw;
+            }
+        }
+    }
+
+    private sealed class AttemptLog(ShopDb db) : IMeshFilter
+    {
+        public async ValueTask InvokeAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
+        {
+            if (message.Topic != Shop.Placed)
+            {
+                db.Orders.Add(new Order($"attempt {message.Attempt}"));
+                db.Publish(Shop.Placed, $"attempt {message.Attempt}", Shop.InOrder);
+            }
+
+            try
+            {
+                await handle();
+            }
+            finally
+            {
+                await db.SaveChangesAsync(cancellationToken);
             }
         }
     }

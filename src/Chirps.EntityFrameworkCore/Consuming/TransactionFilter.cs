@@ -10,16 +10,17 @@ internal sealed class TransactionFilter<TContext>(TContext context) : IMeshFilte
 {
     public async ValueTask InvokeAsync<T>(MeshMessage<T> message, Func<ValueTask> handle, CancellationToken cancellationToken)
     {
-        var ofFilters = context.ChangeTracker.Entries().Select(static entry => (entry.Entity, entry.State)).ToList();
+        var (entities, restoreMessages) = (TrackedEntity.AllOf(context), PublishingStateManager.MessagesOf(context)?.Remember());
         try
         {
             await new SingleAttempt(context).ExecuteAsync(stop => HandleOnceAsync(message, handle, stop), cancellationToken).ConfigureAwait(false);
         }
         catch
         {
-            // An outer filter may save the context, for example to record the failure. Only its own entities stay tracked.
+            // An outer filter may save the context, for example to record the failure. It must find only its own changes there.
             context.ChangeTracker.Clear();
-            ofFilters.ForEach(tracked => context.Entry(tracked.Entity).State = tracked.State);
+            entities.ForEach(entity => entity.RestoreIn(context));
+            restoreMessages?.Invoke();
             throw;
         }
     }

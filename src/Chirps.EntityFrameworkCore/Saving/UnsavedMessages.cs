@@ -113,6 +113,13 @@ internal sealed class UnsavedMessages(Func<object?> currentTransaction)
     /// <summary>Removes the first messages, because they are saved or not wanted.</summary>
     public void Remove(int count) => _unsaved.RemoveRange(0, count);
 
+    /// <returns>An action that adds the current messages again, after all were removed.</returns>
+    public Action Remember()
+    {
+        Entry[] current = [.. _unsaved];
+        return () => _unsaved.AddRange(current);
+    }
+
     /// <summary>Forgets the earlier transactions, for the next user of a pooled context.</summary>
     public void ForgetSaves()
     {
