@@ -1,10 +1,14 @@
 using Chirps.EntityFrameworkCore;
+using Chirps.Tests.Postgres;
 using Microsoft.EntityFrameworkCore;
 
 namespace Chirps.Tests.EntityFrameworkCore;
 
-/// <summary>After a failed attempt, the entities of a filter are as they were, whatever their model. These tests open no connection.</summary>
-public sealed class TrackedEntityTests
+/// <summary>After a failed attempt, the entities of a filter are as they were, whatever their model.</summary>
+[Collection(ShopServer.Collection)]
+[Trait("Group", "postgres")]
+[NeedsPostgres]
+public sealed class TrackedEntityTests(ShopServer server)
 {
     [Theory]
     [InlineData(EntityState.Unchanged, false)]
@@ -34,6 +38,29 @@ public sealed class TrackedEntityTests
         Assert.Equal(before, Describe(db, account));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task New_entities_and_their_parts_can_be_saved_after_a_rollback(bool handlerSaves)
+    {
+        await using var db = new BankDb($"{(await server.GetAsync()).ConnectionString};Database=t{Guid.NewGuid():N};Pooling=false");
+        await db.Database.EnsureCreatedAsync();
+        var account = db.Add(new Account { Owners = [new Owner(), new Owner()] }).Entity;
+        var entities = TrackedEntity.AllOf(db);
+        await using (await db.Database.BeginTransactionAsync())
+        {
+            account.Home.City = "Rome";
+            await (handlerSaves ? db.SaveChangesAsync() : Task.CompletedTask);
+        }
+
+        db.ChangeTracker.Clear();
+        entities.ForEach(entity => entity.RestoreIn(db));
+        await db.SaveChangesAsync();
+
+        var stored = await db.Set<Account>().AsNoTracking().Include(static one => one.Owners).SingleAsync();
+        Assert.Equal((handlerSaves ? 2 : 1, "Oslo", 2), (stored.Id, stored.Home.City, stored.Owners.Count));
+    }
+
     private static string[] Describe(BankDb db, Account account) =>
     [
         $"{account.Limit.Daily} [{string.Join(' ', account.Tags)}] was version {db.Entry(account).Property(static one => one.Version).OriginalValue}",
@@ -42,9 +69,9 @@ public sealed class TrackedEntityTests
             .Order(StringComparer.Ordinal),
     ];
 
-    private sealed class BankDb : DbContext
+    private sealed class BankDb(string? connectionString = null) : DbContext
     {
-        protected override void OnConfiguring(DbContextOptionsBuilder optionsBuilder) => optionsBuilder.UseNpgsql();
+        protected override void OnConfiguring(DbContextOptionsBuilder optionsBuilder) => optionsBuilder.UseNpgsql(connectionString);
 
         protected override void OnModelCreating(ModelBuilder modelBuilder)
         {

@@ -15,30 +15,22 @@ internal sealed class TrackedEntity
     private readonly IEntityType _type;
     private readonly EntityState _state;
     private readonly PropertyValues _values;
-    private readonly List<IProperty> _modified = [];
-    private readonly List<(IProperty Property, object? Original)> _tokens = [];
+    private readonly IProperty[] _modified;
+    private readonly IProperty[] _temporary;
+    private readonly (IProperty Property, object? Original)[] _tokens;
 
     private TrackedEntity(EntityEntry entry)
     {
         (_entity, _type, _state, _values) = (entry.Entity, entry.Metadata, entry.State, entry.CurrentValues.Clone());
-        foreach (var property in _values.Properties.Select(entry.Property))
+        var properties = _values.Properties;
+        _modified = [.. properties.Where(property => entry.Property(property).IsModified)];
+        _temporary = [.. properties.Where(property => entry.Property(property).IsTemporary)];
+        _tokens = [.. properties.Where(static property => property.IsConcurrencyToken).Select(token => (token, entry.Property(token).OriginalValue))];
+
+        // A list can be changed in place.
+        foreach (var property in properties.Where(property => _values[property] is not null))
         {
-            var metadata = property.Metadata;
-            if (_values[metadata] is { } value)
-            {
-                // A list can be changed in place, and a temporary key must be generated again.
-                _values[metadata] = property.IsTemporary ? metadata.Sentinel : metadata.GetValueComparer().Snapshot(value);
-            }
-
-            if (property.IsModified)
-            {
-                _modified.Add(metadata);
-            }
-
-            if (metadata.IsConcurrencyToken)
-            {
-                _tokens.Add((metadata, property.OriginalValue));
-            }
+            _values[property] = property.GetValueComparer().Snapshot(_values[property]);
         }
     }
 
@@ -54,7 +46,8 @@ internal sealed class TrackedEntity
 
         // The state Modified would write all columns.
         entry.State = _state == EntityState.Modified ? EntityState.Unchanged : _state;
-        _modified.ForEach(property => entry.Property(property).IsModified = true);
-        _tokens.ForEach(token => entry.Property(token.Property).OriginalValue = token.Original);
+        Array.ForEach(_modified, property => entry.Property(property).IsModified = true);
+        Array.ForEach(_temporary, property => entry.Property(property).IsTemporary = true);
+        Array.ForEach(_tokens, token => entry.Property(token.Property).OriginalValue = token.Original);
     }
 }
