@@ -14,6 +14,9 @@ public sealed class Worker(IConfiguration settings, JournalWriter journal, IHost
 
     public string Node { get; } = settings["Chirps:Mesh:NodeId"]!;
 
+    /// <summary>How many nodes start the deployment together; 0 for a later process.</summary>
+    public int FirstNodes { get; } = settings.GetValue<int>("FirstNodes");
+
     /// <summary>Canceled when the workloads must start no more work. Their handlers continue.</summary>
     public CancellationToken LoadEnded => _loadEnded.Token;
 

@@ -228,6 +228,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             $"--Gateway={node.GatewayAddress}",
             $"--Cluster={node.Cluster}",
             $"--IsLater={History.Faults.Count > 0}",
+            $"--FirstNodes={(History.Faults.Count > 0 ? 0 : Nodes.Length)}",
             $"--IsUnlike={node.Name == "n2"}",
             $"--Careless={(History.Nodes.Contains(node.Name) ? Careless?.Next() : null)}",
             $"--FailsToStart={node.FailsToStart}",

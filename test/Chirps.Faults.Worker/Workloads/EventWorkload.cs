@@ -10,8 +10,11 @@ public sealed class EventWorkload(Worker worker, IMesh mesh, IClusterClient clie
 
     private long _published;
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken)
-        => Task.WhenAll(PublishAsync<ImplicitGrain>("a"), PublishAsync<ExplicitGrain>("b"), PublishAsync<RareGrain>("c"));
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        await AwaitFirstNodesAsync();
+        await Task.WhenAll(PublishAsync<ImplicitGrain>("a"), PublishAsync<ExplicitGrain>("b"), PublishAsync<RareGrain>("c"));
+    }
 
     private Task PublishAsync<TGrain>(string key)
     {

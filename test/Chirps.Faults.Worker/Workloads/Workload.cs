@@ -38,6 +38,15 @@ public abstract class Workload(Worker worker, IMesh mesh) : BackgroundService
         => mesh.Members.Where(member => member.State is MemberState.Alive or MemberState.Suspect && mesh.TryGetState<string>(member.Id, Worker.StartedKey, out _))
             .Select(static member => member.Id.Value);
 
+    /// <summary>While silos join, Orleans can activate a grain twice. If it has no subscription yet, both activations would make one.</summary>
+    protected async Task AwaitFirstNodesAsync()
+    {
+        while (Peers().Count() < worker.FirstNodes && !worker.LoadEnded.IsCancellationRequested)
+        {
+            await Task.Delay(_period, worker.LoadEnded).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     /// <summary>Runs a step three times a second until the load ends. A slow step delays the next one.</summary>
     protected async Task RepeatAsync(Func<Task> step)
     {
