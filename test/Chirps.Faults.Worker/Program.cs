@@ -10,7 +10,7 @@ using Chirps.SignalR;
 using Orleans.Configuration;
 
 // Settings beside those of Chirps: Process (its name), Journal (a file), Role (Mesh, Web, Orleans or Idle), and for a silo its Silo and Gateway endpoints,
-// its Cluster, IsLater (than the first start), FirstNodes (that it waits for) and IsUnlike (it lacks a grain class). See Habits for Careless and FailsToStart.
+// its Cluster, IsLater (than the first start), AwaitedNodes and IsUnlike (it lacks a grain class). See Habits for Careless and FailsToStart.
 var builder = WebApplication.CreateSlimBuilder(args);
 var settings = builder.Configuration;
 using var journal = new JournalWriter(settings["Journal"]!);

@@ -14,8 +14,8 @@ public sealed class Worker(IConfiguration settings, JournalWriter journal, IHost
 
     public string Node { get; } = settings["Chirps:Mesh:NodeId"]!;
 
-    /// <summary>How many nodes start the deployment together; 0 for a later process.</summary>
-    public int FirstNodes { get; } = settings.GetValue<int>("FirstNodes");
+    /// <summary>How many nodes must have started before the first subscriptions of a cluster; 0 for a later process.</summary>
+    public int AwaitedNodes { get; } = settings.GetValue<int>("AwaitedNodes");
 
     /// <summary>Canceled when the workloads must start no more work. Their handlers continue.</summary>
     public CancellationToken LoadEnded => _loadEnded.Token;

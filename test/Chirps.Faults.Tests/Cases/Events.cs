@@ -150,7 +150,7 @@ internal static class Events
         var green = Array.ConvertAll(blue, _ => deployment.Add());
         Array.ForEach(green, node => node.Cluster = $"green-{green[0].Name}");
         green[0].Signs = true;
-        await deployment.StartAsync(green);
+        await deployment.StartClusterAsync(green);
         await deployment.ResumedAsync();
         await deployment.WaitAsync(AwaySeconds);
         foreach (var node in blue.Reverse())

@@ -56,7 +56,7 @@ internal static class Trial
             await deployment.Authority.ExportAsync();
         }
 
-        await deployment.StartAsync(revoked is null ? nodes : [.. nodes, revoked]);
+        await deployment.StartClusterAsync(revoked is null ? nodes : [.. nodes, revoked]);
         if (revoked is not null)
         {
             using var fault = deployment.Begin(FaultKind.Revocation, revoked);

@@ -20,6 +20,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     private readonly List<ChildProcess> _helpers = [];
     private readonly Stack<IAsyncDisposable> _owned = [];
     private int _added;
+    private int _awaitedNodes;
 
     public Network Network { get; } = new();
 
@@ -98,6 +99,15 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     public async Task StartAsync(params Node[] nodes)
     {
         Array.ForEach(nodes, Start);
+        await ReadyAsync(nodes);
+    }
+
+    /// <summary>Starts the first nodes of an Orleans cluster, whose workloads wait for all nodes before they subscribe.</summary>
+    public async Task StartClusterAsync(params Node[] nodes)
+    {
+        _awaitedNodes = Nodes.Length;
+        Array.ForEach(nodes, Start);
+        _awaitedNodes = 0;
         await ReadyAsync(nodes);
     }
 
@@ -228,7 +238,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             $"--Gateway={node.GatewayAddress}",
             $"--Cluster={node.Cluster}",
             $"--IsLater={History.Faults.Count > 0}",
-            $"--FirstNodes={(History.Faults.Count > 0 ? 0 : Nodes.Length)}",
+            $"--AwaitedNodes={_awaitedNodes}",
             $"--IsUnlike={node.Name == "n2"}",
             $"--Careless={(History.Nodes.Contains(node.Name) ? Careless?.Next() : null)}",
             $"--FailsToStart={node.FailsToStart}",

@@ -12,7 +12,7 @@ public sealed class EventWorkload(Worker worker, IMesh mesh, IClusterClient clie
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        await AwaitFirstNodesAsync();
+        await WaitForNodesAsync();
         await Task.WhenAll(PublishAsync<ImplicitGrain>("a"), PublishAsync<ExplicitGrain>("b"), PublishAsync<RareGrain>("c"));
     }
 

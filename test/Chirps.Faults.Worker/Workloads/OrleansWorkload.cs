@@ -12,7 +12,7 @@ public sealed class OrleansWorkload(Worker worker, IMesh mesh, IClusterClient cl
     {
         var orders = client.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
         var node = client.GetGrain<IMeshGrain>(IMeshGrain.LocalKey);
-        await AwaitFirstNodesAsync();
+        await WaitForNodesAsync();
         await SubscribeReaderAsync();
         await Task.WhenAll(
             SendAsync(Flow.GrainCall, static () => [ReaderGrain.Key, "a", "b", "c"], CallAsync),

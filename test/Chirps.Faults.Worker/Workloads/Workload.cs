@@ -39,9 +39,9 @@ public abstract class Workload(Worker worker, IMesh mesh) : BackgroundService
             .Select(static member => member.Id.Value);
 
     /// <summary>While silos join, Orleans can activate a grain twice. If it has no subscription yet, both activations would make one.</summary>
-    protected async Task AwaitFirstNodesAsync()
+    protected async Task WaitForNodesAsync()
     {
-        while (Peers().Count() < worker.FirstNodes && !worker.LoadEnded.IsCancellationRequested)
+        while (Peers().Count() < worker.AwaitedNodes && !worker.LoadEnded.IsCancellationRequested)
         {
             await Task.Delay(_period, worker.LoadEnded).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
