@@ -37,8 +37,23 @@ internal sealed class ChildProcess : IDisposable
     /// <param name="ready">The start of the line with which it reports that it is ready.</param>
     public static async Task<ChildProcess> StartProgramAsync(string[] command, string ready = Ready)
     {
-        var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
         var process = Process.Start(start)!;
+
+        // A test run does not show the error output, so its first lines are kept.
+        var errors = new List<string>();
+        process.ErrorDataReceived += (_, error) =>
+        {
+            if (error.Data is { } line)
+            {
+                Console.Error.WriteLine(line);
+                lock (errors)
+                {
+                    errors.AddRange(errors.Count < 10 ? [line] : []);
+                }
+            }
+        };
+        process.BeginErrorReadLine();
         while (await process.StandardOutput.ReadLineAsync() is { } line)
         {
             if (line.StartsWith(ready, StringComparison.Ordinal))
@@ -47,7 +62,11 @@ internal sealed class ChildProcess : IDisposable
             }
         }
 
-        throw new InvalidOperationException("The other process ended before it was ready.");
+        await process.WaitForExitAsync();
+        lock (errors)
+        {
+            throw new InvalidOperationException($"The other process ended with code {process.ExitCode} before it was ready. {string.Join(' ', errors)}");
+        }
     }
 
     /// <summary>Runs in the other process: reports that it is ready, then answers until its input ends.</summary>

@@ -12,8 +12,8 @@ namespace Chirps.Benchmarks.Network;
 /// <summary>A node in a separate process that constantly sends small and large messages to its peer, and measures the longest time in which none of a topic was delivered.</summary>
 public sealed class TalkingNode : IDisposable
 {
-    /// <summary>The port of every node of a lab.</summary>
-    public const int Port = 42000;
+    /// <summary>The port of every node of a lab. Bystanders have the following ones, so it is below those that the system gives to outgoing connections.</summary>
+    public const int Port = 22000;
 
     /// <summary>Enough topics for every lane to have some; the first one has the large messages.</summary>
     private const int Topics = 10;
