@@ -54,9 +54,19 @@ public sealed class FailoverTests(ITestOutputHelper output)
         await using var cluster = await PostgresCluster.StartAsync(standbys: 1);
         await using var hosts = new MeshHosts { Postgres = options => options.ConnectionString = cluster.ConnectionString };
         var mesh = (await hosts.StartAsync("a"))[0];
-        var (began, detached, committed) = (new TaskCompletionSource(), new TaskCompletionSource(), new TaskCompletionSource());
-        await using var consumer = mesh.Consume<int>("orders", "billing", async (_, message, _) =>
+        var (began, detached, isChecked) = (new TaskCompletionSource(), new TaskCompletionSource(), new TaskCompletionSource());
+
+        // The second message of a key begins only when the mark of the first one has been checked.
+        await mesh.PublishAsync("orders", 1, new SendOptions { OrderingKey = "k" });
+        await mesh.PublishAsync("orders", 2, new SendOptions { OrderingKey = "k" });
+        await using var consumer = mesh.Consume<int>("orders", "billing", async (order, message, _) =>
         {
+            if (order == 2)
+            {
+                isChecked.TrySetResult();
+                return;
+            }
+
             began.TrySetResult();
             await detached.Task;
             await using var connection = await cluster.Primary.OpenAsync();
@@ -66,19 +76,17 @@ public sealed class FailoverTests(ITestOutputHelper output)
             await using var transaction = await connection.BeginTransactionAsync(_none);
             await message.TryMarkHandledAsync(transaction, _none);
             await transaction.CommitAsync(_none);
-            committed.TrySetResult();
         });
-        await mesh.PublishAsync("orders", 1);
         await began.Task.WaitAsync(MeshFixture.WaitTimeout);
         await cluster.DetachAsync();
         detached.SetResult();
-        await committed.Task.WaitAsync(MeshFixture.WaitTimeout);
+        await isChecked.Task.WaitAsync(MeshFixture.WaitTimeout);
 
         await cluster.Primary.CrashAsync();
         await cluster.FailOverAsync();
         await cluster.Primary.SetAsync("synchronous_standby_names", "");
 
-        await cluster.Primary.UntilAsync("select exists (select from chirps.progress where done = 1)");
+        await cluster.Primary.UntilAsync("select exists (select from chirps.progress where done = 2)");
         Assert.Equal(1, await cluster.Primary.ScalarAsync<long>("select count(*) from chirps.handled"));
     }
 

@@ -106,7 +106,8 @@ internal sealed partial class PostgresLink(INodeContext node, IReadOnlyList<Post
     {
         if (ConsumedIn.Of(message) is { Marked: { } id } consumed && !await IsMarkedAsync(consumed, id, cancellationToken).ConfigureAwait(false))
         {
-            throw new InvalidOperationException("The handler has returned, but its mark is not committed. It left its transaction open, rolled it back, or caught a database error.");
+            throw new InvalidOperationException(
+                "The handler has returned, but its mark is not committed. It left its transaction open, rolled it back, or caught a database error; or a failover has lost its commit.");
         }
     }
 
