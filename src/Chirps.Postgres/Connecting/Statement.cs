@@ -9,12 +9,6 @@ namespace Chirps.Postgres;
 /// <param name="Arguments">The values of <c>$1</c> and following. The statement owns them, because it can outlive its caller's wait.</param>
 internal sealed record Statement(string Sql, params object[] Arguments)
 {
-    /// <summary>Lasts until the statement's commit. A session keeps its plans, and one that was made for an empty table would scan it for ever.</summary>
-    private const string PreferIndexes = """
-        select set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('jit', 'off', true),
-          set_config('plan_cache_mode', 'force_generic_plan', true)
-        """;
-
     public bool IsWrite { get; init; }
 
     /// <summary>Whether it runs often, and takes longer to plan than to run. It is prepared if its connection keeps statements.</summary>
@@ -43,7 +37,7 @@ internal sealed record Statement(string Sql, params object[] Arguments)
         using var batch = new NpgsqlBatch(connection) { Timeout = 0, BatchCommands = { command } };
         if (prepares)
         {
-            batch.BatchCommands.Insert(0, new NpgsqlBatchCommand(PreferIndexes));
+            batch.BatchCommands.Insert(0, new NpgsqlBatchCommand(PlannerSettings.UntilCommit));
         }
 
         if (setsIsolation)

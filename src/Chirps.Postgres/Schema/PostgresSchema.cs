@@ -24,8 +24,6 @@ internal sealed partial class PostgresSchema(string name)
 
     private const string Tables = "'version', 'clusters', 'channels', 'partitions', 'messages', 'progress', 'readers', 'pending', 'handled'";
 
-    private const string PlannerSettings = "set enable_seqscan = off set enable_bitmapscan = off set jit = off set plan_cache_mode = force_generic_plan";
-
     /// <summary>The key of the advisory lock for creating a schema: "chirps" in ASCII.</summary>
     private const long LockKey = 0x636869727073;
 
@@ -48,7 +46,7 @@ internal sealed partial class PostgresSchema(string name)
 
             // "create schema if not exists" needs the right to create one even if it exists.
             var schema = $"do $$ begin\n  if not exists (select from pg_namespace where nspname = '{name}') then\n    create schema {_quoted};\n  end if;\nend $$;\n\n";
-            return schema + Qualify(file.ReadToEnd()).Replace("@indexes", PlannerSettings, StringComparison.Ordinal);
+            return schema + Qualify(file.ReadToEnd()).Replace("@indexes", PlannerSettings.OfFunction, StringComparison.Ordinal);
         }
     }
 

@@ -20,7 +20,6 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     private readonly List<ChildProcess> _helpers = [];
     private readonly Stack<IAsyncDisposable> _owned = [];
     private int _added;
-    private int _awaitedNodes;
 
     public Network Network { get; } = new();
 
@@ -86,14 +85,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     /// <summary>Returns a part that was passed to <see cref="Own"/>.</summary>
     public T Owned<T>() => _owned.OfType<T>().Single();
 
-    public void Start(Node node)
-    {
-        var name = $"{node.Name}.{History.Processes.Count(process => process.Node == node.Name) + 1}";
-        node.Process = new WorkerProcess(name, CommandOf(node), directory);
-        node.Process.Record.IsReleased = node.IsReleased;
-        _processes.Add(node.Process);
-        History.Processes.Add(node.Process.Record);
-    }
+    public void Start(Node node) => Start(node, awaitedNodes: 0);
 
     /// <summary>Starts nodes at the same time, and waits until they are ready.</summary>
     public async Task StartAsync(params Node[] nodes)
@@ -105,9 +97,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
     /// <summary>Starts the first nodes of an Orleans cluster, whose workloads wait for all nodes before they subscribe.</summary>
     public async Task StartClusterAsync(params Node[] nodes)
     {
-        _awaitedNodes = Nodes.Length;
-        Array.ForEach(nodes, Start);
-        _awaitedNodes = 0;
+        Array.ForEach(nodes, node => Start(node, awaitedNodes: Nodes.Length));
         await ReadyAsync(nodes);
     }
 
@@ -203,6 +193,15 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
         }
     }
 
+    private void Start(Node node, int awaitedNodes)
+    {
+        var name = $"{node.Name}.{History.Processes.Count(process => process.Node == node.Name) + 1}";
+        node.Process = new WorkerProcess(name, CommandOf(node, awaitedNodes), directory);
+        node.Process.Record.IsReleased = node.IsReleased;
+        _processes.Add(node.Process);
+        History.Processes.Add(node.Process.Record);
+    }
+
     private Dictionary<string, string> SettingsOf(Node node)
     {
         var settings = new Dictionary<string, string>(Settings) { ["Mesh:NodeId"] = node.Name, ["Mesh:DataDirectory"] = node.Disk.Path };
@@ -226,7 +225,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
         return settings;
     }
 
-    private IEnumerable<string> CommandOf(Node node)
+    private IEnumerable<string> CommandOf(Node node, int awaitedNodes)
     {
         var settings = SettingsOf(node);
         return
@@ -238,7 +237,7 @@ internal sealed class Deployment(Setup setup, string directory) : Orchestrator(s
             $"--Gateway={node.GatewayAddress}",
             $"--Cluster={node.Cluster}",
             $"--IsLater={History.Faults.Count > 0}",
-            $"--AwaitedNodes={_awaitedNodes}",
+            $"--AwaitedNodes={awaitedNodes}",
             $"--IsUnlike={node.Name == "n2"}",
             $"--Careless={(History.Nodes.Contains(node.Name) ? Careless?.Next() : null)}",
             $"--FailsToStart={node.FailsToStart}",
