@@ -97,7 +97,7 @@ public sealed class SetupTests
 
     [Theory]
     [InlineData(ServiceLifetime.Singleton, ServiceLifetime.Scoped, "OrderBook is registered as Singleton")]
-    [InlineData(ServiceLifetime.Scoped, ServiceLifetime.Singleton, "Repository`1 is registered as Singleton")]
+    [InlineData(ServiceLifetime.Scoped, ServiceLifetime.Singleton, "Repository<ShopDb> is registered as Singleton")]
     [InlineData(ServiceLifetime.Transient, ServiceLifetime.Scoped, "AddChirpsPostgres")]
     public async Task A_handler_that_reaches_a_context_through_a_singleton_stops_the_start(ServiceLifetime book, ServiceLifetime repository, string expected)
     {

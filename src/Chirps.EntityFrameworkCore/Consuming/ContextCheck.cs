@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Internal;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -58,7 +59,7 @@ internal sealed class ContextCheck<[DynamicallyAccessedMembers(DynamicallyAccess
         var singletons = NeedsOf(ParametersOf(typeof(THandler))).Where(service => RegistrationOf(service)?.Lifetime == ServiceLifetime.Singleton);
         if (singletons.FirstOrDefault(singleton => NeedsOf(DirectNeedsOf(singleton)).Exists(IsContext)) is { } holder)
         {
-            return $"{holder.Name} is registered as Singleton, and keeps its own {Context}. Make it Scoped";
+            return $"{holder.ShortDisplayName()} is registered as Singleton, and keeps its own {Context}. Make it Scoped";
         }
 
         // Another container may have the context.

@@ -14,40 +14,53 @@ internal sealed class TrackedEntity
     private readonly object _entity;
     private readonly IEntityType _type;
     private readonly EntityState _state;
-    private readonly PropertyValues _values;
+    private readonly RememberedFields _fields;
+    private readonly (IProperty Property, object? Value)[] _values;
     private readonly IProperty[] _modified;
+    private readonly string[] _modifiedLists;
     private readonly IProperty[] _temporary;
-    private readonly (IProperty Property, object? Original)[] _tokens;
+    private readonly (IProperty Property, object? Value)[] _originals;
 
     private TrackedEntity(EntityEntry entry)
     {
-        (_entity, _type, _state, _values) = (entry.Entity, entry.Metadata, entry.State, entry.CurrentValues.Clone());
-        var properties = _values.Properties;
-        _modified = [.. properties.Where(property => entry.Property(property).IsModified)];
-        _temporary = [.. properties.Where(property => entry.Property(property).IsTemporary)];
-        _tokens = [.. properties.Where(static property => property.IsConcurrencyToken).Select(token => (token, entry.Property(token).OriginalValue))];
+        (_entity, _type, _state, _fields) = (entry.Entity, entry.Metadata, entry.State, new RememberedFields(entry.Entity, entry.Metadata));
 
-        // A list can be changed in place.
-        foreach (var property in properties.Where(property => _values[property] is not null))
-        {
-            _values[property] = property.GetValueComparer().Snapshot(_values[property]);
-        }
+        // Shadow properties and temporary keys are in no field.
+        _values = [.. entry.Properties.Select(static one => (one.Metadata, RememberedFields.SnapshotOf(one.Metadata, one.CurrentValue)))];
+        var properties = entry.CurrentValues.Properties;
+        _modified = [.. properties.Where(property => entry.Property(property).IsModified)];
+        _modifiedLists = [.. entry.Members.Where(static one => one is not ComplexPropertyEntry and { Metadata: IComplexProperty, IsModified: true }).Select(static one => one.Metadata.Name)];
+        _temporary = [.. properties.Where(property => entry.Property(property).IsTemporary)];
+        _originals = [.. properties.Where(static property => property.IsConcurrencyToken).Union(_modified).Select(property => (property, entry.Property(property).OriginalValue))];
     }
 
-    /// <summary>The rows that join two entities come first, or EF Core would create its own.</summary>
+    /// <summary>The rows that join two entities come first, or EF Core would create its own. A deleted entity precedes the one that takes its key.</summary>
     public static List<TrackedEntity> AllOf(DbContext context)
-        => [.. context.ChangeTracker.Entries().OrderByDescending(static entry => entry.Metadata.HasSharedClrType).Select(static entry => new TrackedEntity(entry))];
+    {
+        var entries = context.ChangeTracker.Entries().OrderByDescending(static entry => (entry.Metadata.HasSharedClrType, entry.State == EntityState.Deleted));
+        return [.. entries.Select(static entry => new TrackedEntity(entry))];
+    }
 
-    /// <summary>Gives the object its former values, and tracks it again in a context that was cleared.</summary>
-    public void RestoreIn(DbContext context)
+    /// <summary>Gives the objects their former values, and lets the context track only them.</summary>
+    public static void Restore(List<TrackedEntity> entities, DbContext context)
+    {
+        context.ChangeTracker.Clear();
+
+        // All objects first, because EF Core follows the navigations of the one that it attaches.
+        entities.ForEach(static entity => entity._fields.Restore());
+        entities.ForEach(entity => entity.AttachTo(context));
+    }
+
+    private void AttachTo(DbContext context)
     {
         var entry = new EntityEntry(context.GetService<IStateManager>().GetOrCreateEntry(_entity, _type));
-        entry.CurrentValues.SetValues(_values);
+        Array.ForEach(_values, one => entry.Property(one.Property).CurrentValue = one.Value);
 
         // The state Modified would write all columns.
         entry.State = _state == EntityState.Modified ? EntityState.Unchanged : _state;
         Array.ForEach(_modified, property => entry.Property(property).IsModified = true);
+        Array.ForEach(_modifiedLists, name => entry.Member(name).IsModified = true);
         Array.ForEach(_temporary, property => entry.Property(property).IsTemporary = true);
-        Array.ForEach(_tokens, token => entry.Property(token.Property).OriginalValue = token.Original);
+        Array.ForEach(_originals, one => entry.Property(one.Property).OriginalValue = one.Value);
     }
 }

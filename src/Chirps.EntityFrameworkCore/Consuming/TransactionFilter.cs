@@ -15,11 +15,19 @@ internal sealed class TransactionFilter<TContext>(TContext context) : IMeshFilte
         {
             await new SingleAttempt(context).ExecuteAsync(stop => HandleOnceAsync(message, handle, stop), cancellationToken).ConfigureAwait(false);
         }
-        catch
+        catch (Exception failure)
         {
             // An outer filter may save the context, for example to record the failure. It must find only its own changes there.
-            context.ChangeTracker.Clear();
-            entities.ForEach(entity => entity.RestoreIn(context));
+            try
+            {
+                TrackedEntity.Restore(entities, context);
+            }
+            catch (Exception another)
+            {
+                context.ChangeTracker.Clear();
+                throw new AggregateException("The handler has failed, and the changes of its filters could not be restored.", failure, another);
+            }
+
             restoreMessages?.Invoke();
             throw;
         }
