@@ -67,8 +67,10 @@ public sealed class HostedServerTests : IAsyncLifetime
 
         var node = await _mesh.StartAsync(options);
 
-        await _mesh.ReachesServer(node);
-        Assert.Equal($"127.0.0.1:{options.Backends.Iggy.Port}", _mesh.Link(node).Address);
+        // The host itself uses no port.
+        var user = await _mesh.StartAsync(_mesh.Options("user", node));
+        await _mesh.ReachesServer(user);
+        Assert.Equal($"127.0.0.1:{options.Backends.Iggy.Port}", _mesh.Link(user).Address);
     }
 
     /// <summary>All nodes log in with the same password, so the certificate must identify the node.</summary>

@@ -22,6 +22,11 @@ internal static class ConnectionOpener
     /// <inheritdoc cref="OpenAsync"/>
     public static async Task<(Stream Stream, SourceAddress? Source)> OpenWithSourceAsync(IggyClientOptions options, CancellationToken cancellationToken)
     {
+        if (options.ConnectInProcess is { } connect)
+        {
+            return (connect() ?? throw new IOException($"{options} cannot be reached: the server of this process does not run"), null);
+        }
+
         var socket = options.LocalAddress is { } local
             ? new Socket(local.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
             : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };

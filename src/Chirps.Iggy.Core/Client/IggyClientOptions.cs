@@ -140,6 +140,9 @@ public sealed record IggyClientOptions
     /// <summary>The local address to connect from; <see langword="null"/> to let the system choose.</summary>
     internal System.Net.IPAddress? LocalAddress { get; init; }
 
+    /// <summary>Opens a connection to a server in this process, instead of a socket. Returns <see langword="null"/> while that server does not run.</summary>
+    internal Func<Stream?>? ConnectInProcess { get; init; }
+
     /// <summary>The name of this client in its <see cref="SearchOffset"/>, which no other running client has; <see langword="null"/> for a random one.</summary>
     internal string? SearchName { get; init; }
 

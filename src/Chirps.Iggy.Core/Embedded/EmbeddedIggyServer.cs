@@ -113,6 +113,24 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
         return server;
     }
 
+    /// <summary>Opens a connection for the mesh node in this process, which needs neither a socket nor TLS.</summary>
+    /// <returns><see langword="null"/> if the server has stopped.</returns>
+    internal Stream? ConnectInProcess(string node)
+    {
+        // Under the lock, so that a stop waits for every session.
+        lock (_gate)
+        {
+            if (_isStopped)
+            {
+                return null;
+            }
+
+            var (client, server) = InProcessStream.CreatePair();
+            Track(ServeAsync(server, id => RunSessionAsync(id, server, node)));
+            return client;
+        }
+    }
+
     /// <summary>Closes the connections of a mesh node whose certificates were revoked. New connections are checked against the current revocations.</summary>
     internal void CutOff(string node)
     {
@@ -207,7 +225,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
     {
         if (MakeRoom())
         {
-            Track(socket);
+            Track(ServeAsync(socket, id => RunSessionAsync(id, socket)));
         }
         else
         {
@@ -231,10 +249,8 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
         return _server.Clients.Count - unauthenticated.Length < _options.ConnectionsMax;
     }
 
-    private void Track(Socket socket)
+    private void Track(Task connection)
     {
-        var id = ++_lastClient;
-        var connection = ServeAsync(id, socket);
         lock (_gate)
         {
             _connections.Add(connection);
@@ -253,33 +269,13 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
             TaskScheduler.Default);
     }
 
-    private async Task ServeAsync(uint id, Socket socket)
+    private async Task ServeAsync(IDisposable connection, Func<uint, Task> runSession)
     {
-        using var owned = socket;
-        var begun = _server.Time.GetTimestamp();
+        using var owned = connection;
+        var id = Interlocked.Increment(ref _lastClient);
         try
         {
-            socket.NoDelay = true;
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            var remote = (IPEndPoint)socket.RemoteEndPoint!;
-            var local = (IPEndPoint)socket.LocalEndPoint!;
-            using var plain = new NetworkStream(socket, ownsSocket: false);
-            using var secured = _options.Tls is null ? null : new SslStream(plain, leaveInnerStreamOpen: true);
-            using var session = new ClientSession(id, (Stream?)secured ?? plain, remote, local, _server, _stopping.Token, _abort.Token);
-
-            // Registered before the handshake, so that a connection counts from its start.
-            _server.Clients[id] = session;
-            if (secured is not null)
-            {
-                await HandshakeAsync(secured, remote, session.Aborted).ConfigureAwait(false);
-                session.Node = _options.Ownership?.NodeOf(secured.RemoteCertificate);
-                if (session.Node is { } node && _cutOff.TryGetValue(node, out var since) && begun <= since)
-                {
-                    return; // the handshake started before the revocation
-                }
-            }
-
-            await session.RunAsync().ConfigureAwait(false);
+            await runSession(id).ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is AuthenticationException or IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
@@ -297,6 +293,39 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
                 topic.Leave(id);
             }
         }
+    }
+
+    private async Task RunSessionAsync(uint id, Stream inProcess, string node)
+    {
+        using var session = new ClientSession(id, inProcess, LocalEndPoint, LocalEndPoint, _server, _stopping.Token, _abort.Token) { Node = node };
+        _server.Clients[id] = session;
+        await session.RunAsync().ConfigureAwait(false);
+    }
+
+    private async Task RunSessionAsync(uint id, Socket socket)
+    {
+        var begun = _server.Time.GetTimestamp();
+        socket.NoDelay = true;
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        var remote = (IPEndPoint)socket.RemoteEndPoint!;
+        var local = (IPEndPoint)socket.LocalEndPoint!;
+        using var plain = new NetworkStream(socket, ownsSocket: false);
+        using var secured = _options.Tls is null ? null : new SslStream(plain, leaveInnerStreamOpen: true);
+        using var session = new ClientSession(id, (Stream?)secured ?? plain, remote, local, _server, _stopping.Token, _abort.Token);
+
+        // Registered before the handshake, so that a connection counts from its start.
+        _server.Clients[id] = session;
+        if (secured is not null)
+        {
+            await HandshakeAsync(secured, remote, session.Aborted).ConfigureAwait(false);
+            session.Node = _options.Ownership?.NodeOf(secured.RemoteCertificate);
+            if (session.Node is { } node && _cutOff.TryGetValue(node, out var since) && begun <= since)
+            {
+                return; // the handshake started before the revocation
+            }
+        }
+
+        await session.RunAsync().ConfigureAwait(false);
     }
 
     private async Task HandshakeAsync(SslStream stream, IPEndPoint client, CancellationToken aborted)

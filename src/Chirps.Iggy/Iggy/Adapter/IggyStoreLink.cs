@@ -34,6 +34,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
 
     // Set by the node's own host: use its server, or wait. Otherwise, the link looks for a server.
     private volatile AnnouncedServer? _own;
+    private volatile Func<Stream?>? _connectOwn;
     private volatile bool _isHeld;
     private MemberId _awaited;
 
@@ -152,8 +153,11 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
     public void AcceptServer() => _protocolRecord?.Forget();
 
     /// <summary>Uses the server that this node hosts.</summary>
-    public void Use(AnnouncedServer own)
+    /// <param name="own">Its announcement.</param>
+    /// <param name="connect">Connects to it within the process, also after it was started again.</param>
+    public void Use(AnnouncedServer own, Func<Stream?> connect)
     {
+        _connectOwn = connect;
         (_own, _isHeld) = (own, false);
         Announced.Raise();
         Changed.Raise();
@@ -186,6 +190,7 @@ internal sealed partial class IggyStoreLink(INodeContext node, TimeProvider time
             Port = endpoint.Port,
             // Use the same local address as the node's other traffic, unless it listens on all addresses.
             LocalAddress = listening.AddressFamily == endpoint.AddressFamily && !listening.Equals(IPAddress.Any) && !listening.Equals(IPAddress.IPv6Any) ? listening : null,
+            ConnectInProcess = server.Host == Node.Self ? _connectOwn : null,
             UseTls = true,
             Tls = () => StreamTls.ForClient(Node.Material, endpoint.Address.ToString(), server.Host.ToString()),
             Password = HostedPassword,

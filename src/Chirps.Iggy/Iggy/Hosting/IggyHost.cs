@@ -254,7 +254,7 @@ internal sealed partial class IggyHost : IAsyncDisposable
         }
 
         Tell(core => core.Opened(catalog.SinceMicroseconds, AddressOf(server), _candidacy.Current.Disk));
-        _link.Use(_core.Offer!);
+        _link.Use(_core.Offer!, () => _server?.ConnectInProcess(_node.Self.ToString()));
     }
 
     private async Task CloseAsync()
