@@ -132,7 +132,9 @@ public sealed class DualTests : IDisposable
     {
         using var server = OpenWithoutUdp(FreePort.Take(), provider);
         var log = new RecordingLogger();
-        using var client = Open(TransportProvider.Auto, TestPki.Client, _client, log: log);
+
+        // The server names its provider after the handshake. An attempt that starts before that would treat it as a peer of 0.3.0.
+        using var client = Open(TransportProvider.Auto, TestPki.Client, _client, log: log, againAfter: TimeSpan.FromSeconds(2));
 
         client.Connect(server.LocalEndPoint, "server");
 
@@ -347,14 +349,15 @@ public sealed class DualTests : IDisposable
 
     private static DualDial Dial() => new(new IPEndPoint(IPAddress.Loopback, 1), "server", TimeSpan.Zero) { Preferred = null! };
 
-    private static ITransportEndpoint Open(TransportProvider provider, TlsMaterial tls, Recorder recorder, int port = 0, RecordingLogger? log = null, TimeSpan? handshake = null)
+    private static ITransportEndpoint Open(
+        TransportProvider provider, TlsMaterial tls, Recorder recorder, int port = 0, RecordingLogger? log = null, TimeSpan? handshake = null, TimeSpan? againAfter = null)
         => QuicTransport.Open(
             Pair.Options(tls) with
             {
                 Provider = provider,
                 Bind = new IPEndPoint(IPAddress.Loopback, port),
                 HandshakeTimeout = handshake ?? Expect.WaitTimeout,
-                QuicAgainAfter = TimeSpan.FromMilliseconds(50),
+                QuicAgainAfter = againAfter ?? TimeSpan.FromMilliseconds(50),
             },
             recorder,
             log);
