@@ -10,8 +10,6 @@ internal static class Trial
     /// <summary>How long the revoked node may try to join.</summary>
     private const double IntrusionSeconds = 3;
 
-    private const int OrleansFatalError = 100002;
-
     public static async Task<History> RunAsync(Run run, string directory)
     {
         await using var deployment = new Deployment(run.Setup, directory);
@@ -92,8 +90,8 @@ internal static class Trial
         }
         while (Clock.Now < deadline && (AwaitsRestart() || checkers.Any(checker => checker.Stalled(history, history.LoadEnded - Checker.SteadySeconds, history.LoadEnded).Any())));
 
-        // Such a silo works for two more seconds. The checkers judge its successor, which needs load.
-        bool AwaitsRestart() => history.Of<Logged>().Any(line => line.EventId == OrleansFatalError && history.Workers.Contains(line.Process));
+        // The checkers judge the successor of such a silo, which needs load.
+        bool AwaitsRestart() => history.Workers.Any(history.IsAborting);
     }
 
     public static async Task EndLoadAsync(Orchestrator deployment)

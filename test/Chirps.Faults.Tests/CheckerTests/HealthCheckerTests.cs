@@ -50,6 +50,21 @@ public sealed class HealthCheckerTests
         Assert.Equal([rule], Rules);
     }
 
+    [Theory]
+    [InlineData(FaultKind.Freeze, true, null)]
+    [InlineData(FaultKind.Freeze, false, "bad-stop")]
+    [InlineData(FaultKind.Stop, true, "exited")]
+    public void A_silo_that_was_declared_dead_after_a_failure_may_abort_while_it_stops(FaultKind fault, bool isDeclaredDead, string? rule)
+    {
+        _story.Fault(fault, "n3", 135, 147).History.Processes.Insert(0, new ProcessRecord("n3.1", 0) { Ended = 150, Ending = Ending.StoppedBadly });
+        if (isDeclaredDead)
+        {
+            _story.Add("n3.1", 148, new Logged(true, "Orleans.Runtime.FatalErrorHandler", History.OrleansFatalError, "I have been told I am dead"));
+        }
+
+        Assert.Equal(rule, _story.Rules(new HealthChecker(Setup.Orleans)).SingleOrDefault());
+    }
+
     [Fact]
     public void Events_that_could_not_be_completed_are_rejected()
     {

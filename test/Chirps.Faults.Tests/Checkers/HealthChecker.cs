@@ -65,14 +65,16 @@ internal sealed class HealthChecker(Setup setup) : Checker(
     {
         foreach (var process in history.Processes.Where(static process => process.Node != CertificateChecker.RevokedNode))
         {
-            if (process.Ending == Ending.StoppedBadly)
+            // SIGTERM does not prevent the abort.
+            var ending = process.Ending == Ending.StoppedBadly && history.IsAborting(process.Name) ? Ending.Exited : process.Ending;
+            if (ending == Ending.StoppedBadly)
             {
                 yield return new Finding("bad-stop", process.Ended, $"{process.Name} did not stop in time after SIGTERM, or failed: exit code {process.ExitCode}");
             }
 
             // A silo ends its process when Orleans has declared it dead. The fault that begins at its end is that end itself.
             var mayEnd = setup == Setup.Orleans && Causes(history, process.Ended, process.Ended).Any(fault => !fault.IsGraceful && fault.From < process.Ended);
-            if (process.Ending == Ending.Exited && !mayEnd)
+            if (ending == Ending.Exited && !mayEnd)
             {
                 yield return new Finding("exited", process.Ended, $"{process.Name} ended by itself with code {process.ExitCode}");
             }

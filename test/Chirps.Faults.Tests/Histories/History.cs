@@ -5,6 +5,8 @@ namespace Chirps.Faults.Histories;
 /// <summary>Everything that a checker knows of a run: the journals of the workers, and what the suite did to them. Times are those of <see cref="Clock"/>.</summary>
 internal sealed class History
 {
+    public const int OrleansFatalError = 100002;
+
     private readonly Dictionary<Type, IList> _entries = [];
 
     public List<ProcessRecord> Processes { get; } = [];
@@ -52,6 +54,9 @@ internal sealed class History
 
         list.Add(entry);
     }
+
+    /// <summary>Whether a silo has learned that it was declared dead. It works for two more seconds, and then aborts its process.</summary>
+    public bool IsAborting(string process) => Of<Logged>().Any(line => line.EventId == OrleansFatalError && line.Process == process);
 
     /// <summary>Returns the faults that were in effect at some time between two instants.</summary>
     public IEnumerable<Fault> FaultsDuring(double from, double until) => Faults.Where(fault => fault.From <= until && from <= fault.Until);
