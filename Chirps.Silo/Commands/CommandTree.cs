@@ -118,7 +118,7 @@ internal static class CommandTree
 
         var path = HelpText.PathOf(parsed.CommandResult.Command);
         var hint = parsed.UnmatchedTokens.Count > 0 ? Similar.Hint(parsed.UnmatchedTokens[0], Words(parsed.CommandResult.Command)) : "";
-        await configuration.Error.WriteLineAsync(DisplayFormat.Line($"{path}: {Message(parsed)}{hint} See: {path} --help"));
+        await configuration.Error.WriteLineAsync(DisplayFormat.Line($"{path}: {Message(parsed)}{hint} See: {path} --help"), CancellationToken.None);
         return ExitCode.Usage;
     }
 
@@ -139,7 +139,7 @@ internal static class CommandTree
         }
         catch (CommandException exception)
         {
-            await configuration.Error.WriteLineAsync(DisplayFormat.Line($"chirps: {exception.Message}"));
+            await configuration.Error.WriteLineAsync(DisplayFormat.Line($"chirps: {exception.Message}"), CancellationToken.None);
             return exception.ExitCode;
         }
         catch (OperationCanceledException)
@@ -148,7 +148,7 @@ internal static class CommandTree
         }
         catch (Exception exception)
         {
-            await configuration.Error.WriteLineAsync($"{HelpText.PathOf(parsed.CommandResult.Command)} failed: {exception}");
+            await configuration.Error.WriteLineAsync($"{HelpText.PathOf(parsed.CommandResult.Command)} failed: {exception}", CancellationToken.None);
             return ExitCode.Failed;
         }
     }
@@ -159,11 +159,12 @@ internal static class CommandTree
         if (parsed.UnmatchedTokens is [var word, ..] && !word.StartsWith('-'))
         {
             var hint = Similar.Hint(word, root.Subcommands.Select(command => command.Name));
-            await parsed.InvocationConfiguration.Error.WriteLineAsync(DisplayFormat.Line($"{HelpText.Program}: unknown command '{UrlSecrets.Hide(word)}'.{hint} See: {HelpText.Program} --help"));
+            await parsed.InvocationConfiguration.Error.WriteLineAsync(
+                DisplayFormat.Line($"{HelpText.Program}: unknown command '{UrlSecrets.Hide(word)}'.{hint} See: {HelpText.Program} --help"), CancellationToken.None);
             return ExitCode.Usage;
         }
 
-        await parsed.InvocationConfiguration.Error.WriteLineAsync($"Starting a node (the same as {HelpText.Program} run). Other commands: {HelpText.Program} --help");
+        await parsed.InvocationConfiguration.Error.WriteLineAsync($"Starting a node (the same as {HelpText.Program} run). Other commands: {HelpText.Program} --help", CancellationToken.None);
         return await RunCommand.RunAsync([.. parsed.UnmatchedTokens], cancellationToken, parsed.InvocationConfiguration.Error);
     }
 

@@ -40,7 +40,7 @@ public sealed class BlockedLoggerTests : IDisposable
         Assert.True(thread.Join(MeshFixture.WaitTimeout));
         _hold.Release();
 
-        await MeshFixture.Eventually("the loss is reported", () => _written.At(LogLevel.Warning).Any());
+        await MeshFixture.Eventually("the loss is reported", () => _written.At(LogLevel.Warning).Count > 0);
         Assert.Equal(numbers[..LogQueue.EventsMax], _written.At(LogLevel.Information));
         Assert.StartsWith("2 log events", Assert.Single(_written.At(LogLevel.Warning)), StringComparison.Ordinal);
     }

@@ -79,7 +79,7 @@ internal sealed partial class BuiltImage : IDisposable
             case "FROM":
                 _root = words[0] switch
                 {
-                    "mcr.microsoft.com/dotnet/sdk:10.0" => await CreateSdkRootAsync(),
+                    "mcr.microsoft.com/dotnet/sdk:11.0" => await CreateSdkRootAsync(),
                     var image when image == $"debian:{MinimalRoot.Release}-slim" => await MinimalRoot.CreateAsync(),
                     var image => throw new NotSupportedException($"There is nothing that stands in for the image {image}."),
                 };
@@ -136,7 +136,7 @@ internal sealed partial class BuiltImage : IDisposable
             return;
         }
 
-        Assert.Equal(("mcr.microsoft.com/dotnet/aspnet:10.0", "/usr/share/dotnet"), (image, source));
+        Assert.Equal(("mcr.microsoft.com/dotnet/aspnet:11.0", "/usr/share/dotnet"), (image, source));
         await _root.CopyAsync(null, _dotnet, target, _withoutSdk);
     }
 

@@ -28,7 +28,7 @@ public sealed record OutsideProject(string Name, string Sdk, IReadOnlyDictionary
             <Project Sdk="{Sdk}">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <Nullable>enable</Nullable>
                 <ImplicitUsings>enable</ImplicitUsings>
               </PropertyGroup>

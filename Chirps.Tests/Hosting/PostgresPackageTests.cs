@@ -37,12 +37,13 @@ public sealed class PostgresPackageTests(OutsideFolder outside)
     {
         var printed = await outside.FailToBuildAsync("ef-8", _postgres, (Provider, "8.0.11"));
 
-        Assert.Matches($"error CHIRPS003: .*{Provider} 8.0.11 .* to version 9 or 10", printed);
+        Assert.Matches($"error CHIRPS003: .*{Provider} 8.0.11 .* to version 9 or later", printed);
     }
 
     [Theory]
     [InlineData("9.0.4")]
     [InlineData("10.0.3")]
+    [InlineData("11.0.0")]
     [NeedsPostgres]
     public async Task A_later_provider_queries_and_publishes_in_its_transaction(string version)
     {

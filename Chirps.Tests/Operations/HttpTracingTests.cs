@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net.Http.Json;
 using Chirps.Node;
 using Chirps.Tests.Node;
 using Orleans.Diagnostics;

@@ -111,7 +111,7 @@ public sealed class LogTests : IAsyncLifetime
             {
                 using var text = new StringWriter();
                 owner._formatter.Write(new LogEntry<TState>(logLevel, category, eventId, state, exception, formatter), null, text);
-                owner._all.Enqueue(JsonDocument.Parse(text.ToString()).RootElement);
+                owner._all.Enqueue(JsonElement.Parse(text.ToString()));
             }
         }
     }

@@ -124,7 +124,7 @@ public sealed class LiveFeedTests
             var (name, value) = line.IndexOf(": ", StringComparison.Ordinal) is > 0 and var colon ? (line[..colon], line[(colon + 2)..]) : (line, "");
             if (name == "data")
             {
-                return new Frame(id, type, JsonDocument.Parse(value).RootElement);
+                return new Frame(id, type, JsonElement.Parse(value));
             }
 
             if (name == "id")

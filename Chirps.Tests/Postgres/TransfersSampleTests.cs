@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Chirps.Tests.Architecture;
 using Chirps.Tests.Node;
 using DemoTools;

@@ -125,5 +125,5 @@ public sealed class ReleasedCommandTests
         return (await following.Ended, following.Output);
     }
 
-    private static JsonElement Json(IEnumerable<string> lines) => JsonDocument.Parse($"[{string.Join(',', lines)}]").RootElement;
+    private static JsonElement Json(IEnumerable<string> lines) => JsonElement.Parse($"[{string.Join(',', lines)}]");
 }

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Net.ServerSentEvents;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -94,7 +93,7 @@ public sealed class ReleasedHttpTests : IAsyncLifetime
                 recording.Content["answer"] = JsonNode.Parse(answer);
             }
 
-            recording.Problems = JsonShape.Missing(recording.Answer, JsonDocument.Parse(answer).RootElement);
+            recording.Problems = JsonShape.Missing(recording.Answer, JsonElement.Parse(answer));
         }
     }
 
@@ -175,7 +174,7 @@ public sealed class ReleasedHttpTests : IAsyncLifetime
                 return;
             }
 
-            Problems = JsonShape.Missing(Expected.GetProperty("data"), JsonDocument.Parse(one.Data).RootElement);
+            Problems = JsonShape.Missing(Expected.GetProperty("data"), JsonElement.Parse(one.Data));
             if (one.EventType != Expected.GetProperty("event").GetString() || Problems.Count > 0)
             {
                 return;

@@ -260,7 +260,7 @@ public sealed class ReleasedNodeTests : IDisposable
         await using var stream = await node.FollowAsync("/api/leases/hold?name=nightly");
         using var timeout = new CancellationTokenSource(MeshFixture.WaitTimeout);
         var held = await SseParser.Create(stream).EnumerateAsync(timeout.Token).FirstAsync(static one => one.EventType == "held", timeout.Token);
-        return JsonDocument.Parse(held.Data).RootElement.GetProperty("fence").GetInt64();
+        return JsonElement.Parse(held.Data).GetProperty("fence").GetInt64();
     }
 
     /// <summary>Since 0.3, the server of durable messages starts with the first message.</summary>
@@ -333,7 +333,7 @@ public sealed class ReleasedNodeTests : IDisposable
     private static async Task<string?> NextAsync(IAsyncEnumerator<SseItem<string>> events, string sender)
     {
         Assert.True(await events.MoveNextAsync());
-        var message = JsonDocument.Parse(events.Current.Data).RootElement;
+        var message = JsonElement.Parse(events.Current.Data);
         Assert.Equal((sender, "hello"), (message.GetProperty("from").GetString(), message.GetProperty("text").GetString()));
         return message.GetProperty("profile").GetString();
     }

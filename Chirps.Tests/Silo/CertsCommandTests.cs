@@ -160,7 +160,7 @@ public sealed class CertsCommandTests : IDisposable
         Run("init");
         Run("issue", "node-1", "--cluster", "prod", "--days", "7", "--ip", "10.0.0.1");
 
-        var certificates = JsonDocument.Parse(Run("show", "--json").Output).RootElement.GetProperty("certificates");
+        var certificates = JsonElement.Parse(Run("show", "--json").Output).GetProperty("certificates");
 
         Assert.Equal(["authority", "node"], certificates.EnumerateArray().Select(one => one.GetProperty("kind").GetString()));
         var node = certificates[1];
@@ -190,7 +190,7 @@ public sealed class CertsCommandTests : IDisposable
         Assert.Equal([Path.Combine(_directory, "ca.crt")], third.GetProperty("distribute").EnumerateArray().Select(file => file.GetString()));
         Assert.Equal(3, shown.GetProperty("certificates").GetArrayLength());
 
-        JsonElement Json(params string[] arguments) => JsonDocument.Parse(Assert.Single(Run([.. arguments, "--json"]).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries))).RootElement;
+        JsonElement Json(params string[] arguments) => JsonElement.Parse(Assert.Single(Run([.. arguments, "--json"]).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
         static string? Text(JsonElement element, string name) => element.GetProperty(name).GetString();
     }
 

@@ -122,7 +122,7 @@ public sealed class KeysCommandTests : IDisposable
         Assert.Equal(["key", "fingerprint", "made", "inUse"], left[0].EnumerateObject().Select(one => one.Name));
         Assert.DoesNotContain(File.ReadAllLines(KeyPath)[1].Split(' ')[1][..16], left.ToString(), StringComparison.Ordinal);
 
-        JsonElement Json(params string[] arguments) => JsonDocument.Parse(Assert.Single(Run([.. arguments, "--json"]).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries))).RootElement;
+        JsonElement Json(params string[] arguments) => JsonElement.Parse(Assert.Single(Run([.. arguments, "--json"]).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
     }
 
     [Fact]

@@ -188,7 +188,7 @@ public sealed class MeshHttpTests : IAsyncLifetime
         // The answer is larger than the window, so that a part of it waits at the server until it is read.
         var stopping = server.StopAsync();
         await MeshFixture.Eventually("the server has left", () => caller.Members.Any(static member => member.State == MemberState.Left));
-        await Task.WhenAny(stopping, Task.Delay(TimeSpan.FromMilliseconds(300))); // a server that does not wait has ended by then
+        await Base.Waits.ForAnyAsync([stopping], TimeSpan.FromMilliseconds(300)); // a server that does not wait has ended by then
 
         Assert.Equal(LargeBytes, (await response.Content.ReadAsByteArrayAsync()).Length);
         await stopping;

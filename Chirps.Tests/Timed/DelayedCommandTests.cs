@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using Chirps.Channels.Timed;
 using Chirps.Iggy.Backend;
 using Chirps.Tests.Node;

@@ -16,5 +16,5 @@ await host.WaitForShutdownAsync();
 sealed class Printer : IMeshHandler<string>
 {
     public async ValueTask HandleAsync(string value, MeshMessage<string> message, CancellationToken cancellationToken)
-        => await Console.Out.WriteLineAsync($"{message.From} says {value}");
+        => await Console.Out.WriteLineAsync($"{message.From} says {value}", cancellationToken);
 }

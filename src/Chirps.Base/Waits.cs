@@ -13,6 +13,9 @@ internal static class Waits
         ended.SetResult();
     }
 
+    /// <summary>Waits until one of the tasks has completed, or the timeout has passed. Never throws.</summary>
+    public static Task ForAnyAsync(Task[] tasks, TimeSpan timeout) => ForAnyAsync(tasks, timeout, TimeProvider.System, CancellationToken.None);
+
     /// <summary>Waits until one of two tasks has completed, and throws its exception.</summary>
     public static async Task ForEitherAsync(Task first, Task second, CancellationToken cancellationToken)
     {

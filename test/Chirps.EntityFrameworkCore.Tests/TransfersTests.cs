@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Chirps.Testing;
 using Chirps.Tests.Postgres;
 using Chirps.Tests.Quic;

@@ -37,7 +37,7 @@ inside() {
 
 build() {
   tar -C "$TOOLS/root" -c . | docker import - debian:trixie-slim
-  tar -C "$(dirname "$(realpath "$(command -v dotnet)")")" -c --transform 's,^,usr/share/dotnet/,' dotnet host shared | docker import - mcr.microsoft.com/dotnet/aspnet:10.0
+  tar -C "$(dirname "$(realpath "$(command -v dotnet)")")" -c --transform 's,^,usr/share/dotnet/,' dotnet host shared | docker import - mcr.microsoft.com/dotnet/aspnet:11.0
   tar -c --transform 's,^\.,app,;s,^image,src/deploy/image,' -C "$(realpath "$1")" . -C "$DEPLOY" image | docker import - localhost/build
   { echo 'FROM localhost/build AS build'; sed -n '/^FROM debian/,$p' "$DEPLOY/Dockerfile"; } | docker build -q --network none -t localhost/chirps:local -
 }

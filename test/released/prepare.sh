@@ -23,6 +23,7 @@ build() {
   rm -rf "$source"
   mkdir "$source"
   git -C "$root" archive "$commit" | tar -x -C "$source"
+  cp "$root/global.json" "$source"
 
   # The script of 0.3 cannot build its library with glibc 2.38 or newer. The library of this checkout has the same functions.
   [ "$version" != 0.3 ] || "$root/eng/quic/build.sh" x64 "$source/artifacts/natives/linux-x64"
@@ -43,5 +44,9 @@ for release in "${releases[@]}"; do
     # Moved as a whole, so that the cache is never incomplete.
     mv -T "$work/node" "$cache/$commit"
   fi
+
+  # The releases ask for .NET 10. They run on a later one where that is missing.
+  config=$cache/$commit/Chirps.Silo.runtimeconfig.json
+  grep -q rollForward "$config" || sed -i 's/"runtimeOptions": {/& "rollForward": "Major",/' "$config"
   ln -sfn "$cache/$commit" "$root/artifacts/released/$version"
 done

@@ -36,9 +36,10 @@ if [ ! -d "$built" ]; then
   rm -rf "$source/test" "$built.new"
   mkdir "$source/test"
   cp -r "$worker" "$source/test"
+  cp "$root/global.json" "$source"
   # The packages keep asking for their oldest Orleans, so only the worker's version is replaced.
   sed -i "0,/<OrleansVersion>[^<]*/s//<OrleansVersion>$orleans/" "$source/Directory.Packages.props"
-  dotnet publish "$source/test/Chirps.Faults.Worker" -c Release --output "$built.new" --nologo -v quiet -p:RunAnalyzers=false -p:NuGetAudit=false >&2 9>&-
+  dotnet publish "$source/test/Chirps.Faults.Worker" -c Release --output "$built.new" --nologo -v quiet -p:RunAnalyzers=false -p:NuGetAudit=false -p:RollForward=Major >&2 9>&-
   mv -T "$built.new" "$built"
 fi
 ln -s "$built" "$root/artifacts/released/worker"

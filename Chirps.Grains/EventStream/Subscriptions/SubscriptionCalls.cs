@@ -16,7 +16,7 @@ internal sealed class SubscriptionCalls(DeliveryServices services, EventStreamAd
 {
     private static readonly TimeSpan _storePause = TimeSpan.FromMilliseconds(250);
 
-    private readonly Lazy<Task> _loadedOrLate = new(() => Task.WhenAny(services.Registry.Loaded, Task.Delay(services.Messaging.ResponseTimeout / 3)));
+    private readonly Lazy<Task> _loadedOrLate = new(() => Waits.ForAnyAsync([services.Registry.Loaded], services.Messaging.ResponseTimeout / 3));
 
     private SubscriptionRegistry Registry => services.Registry;
 

@@ -87,7 +87,7 @@ internal static class InviteCommand
                 1 => ", for 1 certificate",
                 var most => $", for {most} certificates",
             };
-            await call.Error.WriteLineAsync($"Keep it secret: it is valid {validity}{uses}. To revoke it: chirps certs revoke --invitation {reply.Id}");
+            await call.Error.WriteLineAsync($"Keep it secret: it is valid {validity}{uses}. To revoke it: chirps certs revoke --invitation {reply.Id}", CancellationToken.None);
             return ExitCode.Ok;
         });
     }

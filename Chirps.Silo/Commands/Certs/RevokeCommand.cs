@@ -50,7 +50,8 @@ internal static class RevokeCommand
             if (reply.IsUnknownNode)
             {
                 await call.Error.WriteLineAsync(
-                    $"chirps: warning: this node knows no member named '{reply.Node}', and remembers none. The name is revoked anyway; check its spelling with 'chirps members'.");
+                    $"chirps: warning: this node knows no member named '{reply.Node}', and remembers none. The name is revoked anyway; check its spelling with 'chirps members'.",
+                    CancellationToken.None);
             }
 
             if (request.Invitation is { } id && !InvitationId.HasCheckDigit(id))

@@ -116,18 +116,20 @@ internal static partial class CopyCommand
             {
                 var damage = report.Damaged == 0 ? "" : $". Skipped {DisplayFormat.Count(report.Damaged, "message")}: damaged in the source";
                 await console.Output.WriteLineAsync(
-                    DisplayFormat.Line($"{channel}: copied {DisplayFormat.Count(report.Copied, "message")}, and the progress of {DisplayFormat.Count(report.Readers, "reader")}{damage}"));
+                    DisplayFormat.Line($"{channel}: copied {DisplayFormat.Count(report.Copied, "message")}, and the progress of {DisplayFormat.Count(report.Readers, "reader")}{damage}"),
+                    CancellationToken.None);
             }
 
             foreach (var (reader, count) in report.Missed)
             {
-                await console.Error.WriteLineAsync(DisplayFormat.Line($"{channel}: {DisplayFormat.Count(count, "message")} expired in the source, and {reader} has not processed them"));
+                await console.Error.WriteLineAsync(
+                    DisplayFormat.Line($"{channel}: {DisplayFormat.Count(count, "message")} expired in the source, and {reader} has not processed them"), CancellationToken.None);
             }
 
             if (report.HasOtherOffsets)
             {
                 await console.Error.WriteLineAsync(
-                    DisplayFormat.Line($"{channel}: the messages have other offsets in the target, so stream tokens and offsets that applications have stored are invalid"));
+                    DisplayFormat.Line($"{channel}: the messages have other offsets in the target, so stream tokens and offsets that applications have stored are invalid"), CancellationToken.None);
             }
         }
 

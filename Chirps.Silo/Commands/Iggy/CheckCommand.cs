@@ -20,7 +20,7 @@ internal static class CheckCommand
             var isUsable = await new ServerCheck(Parse(parsed.GetRequiredValue(url)), parsed.GetRequiredValue(stream), report).RunAsync(cancellationToken);
             if (!parsed.GetValue(json))
             {
-                await output.WriteLineAsync(isUsable ? "Nodes can use this server." : "Nodes cannot use this server yet. Steps that depend on a failed one were not run.");
+                await output.WriteLineAsync(isUsable ? "Nodes can use this server." : "Nodes cannot use this server yet. Steps that depend on a failed one were not run.", CancellationToken.None);
             }
 
             return isUsable ? ExitCode.Ok : ExitCode.Negative;

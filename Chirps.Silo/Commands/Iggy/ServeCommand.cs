@@ -75,13 +75,13 @@ internal static class ServeCommand
             var chosen = options();
             RunFolder.HideFromGit(chosen.DataDirectory);
             await using var server = await EmbeddedIggyServer.StartAsync(chosen, TimeProvider.System, loggers);
-            await parsed.InvocationConfiguration.Output.WriteLineAsync($"{ReadyMark} {server.LocalEndPoint}");
+            await parsed.InvocationConfiguration.Output.WriteLineAsync($"{ReadyMark} {server.LocalEndPoint}", CancellationToken.None);
             await Stopped(cancellationToken);
             return 0;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException or SocketException or ArgumentException or CommandException)
         {
-            await parsed.InvocationConfiguration.Error.WriteLineAsync(DisplayFormat.Line($"chirps: {exception.Message}"));
+            await parsed.InvocationConfiguration.Error.WriteLineAsync(DisplayFormat.Line($"chirps: {exception.Message}"), CancellationToken.None);
             return RunCommand.ExitNotStarted;
         }
     }

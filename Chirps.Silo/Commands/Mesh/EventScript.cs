@@ -50,7 +50,7 @@ internal sealed class EventScript : IAsyncDisposable
     {
         while (await _events.Reader.WaitToReadAsync())
         {
-            await Task.WhenAny(Task.Delay(_burst), _events.Reader.Completion);
+            await _events.Reader.Completion.WaitAsync(_burst).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var batch = new List<string>();
             while (_events.Reader.TryRead(out var json))
             {

@@ -31,7 +31,7 @@ internal static class PostgresCommands
         {
             var schema = new PostgresSchema(parsed.GetRequiredValue(name));
             var grants = parsed.GetValue(role) is { Length: > 0 } grantee ? schema.GrantsTo(grantee) + "\n" : "";
-            await parsed.InvocationConfiguration.Output.WriteLineAsync($"begin;\n\n{schema.Script}\n{grants}commit;");
+            await parsed.InvocationConfiguration.Output.WriteLineAsync($"begin;\n\n{schema.Script}\n{grants}commit;", CancellationToken.None);
             return ExitCode.Ok;
         });
     }
@@ -58,7 +58,7 @@ internal static class PostgresCommands
 
             if (!isJson)
             {
-                await output.WriteLineAsync(isUsable ? "Nodes can use this database." : "Nodes cannot use this database yet.");
+                await output.WriteLineAsync(isUsable ? "Nodes can use this database." : "Nodes cannot use this database yet.", CancellationToken.None);
             }
 
             return isUsable ? ExitCode.Ok : ExitCode.Negative;

@@ -48,7 +48,7 @@ public sealed class RefusedMessagesTests : IDisposable
 
         var path = new RefusedMessages(_directory, _time).TryAdd(new OutboxMessage(0, "orders", "t", DurableCodec.ToIggy(header, default), 0), "why");
 
-        Assert.Equal("42", JsonDocument.Parse(File.ReadAllText(path!)).RootElement.GetProperty("headers").GetProperty("tenant").GetString());
+        Assert.Equal("42", JsonElement.Parse(File.ReadAllText(path!)).GetProperty("headers").GetProperty("tenant").GetString());
     }
 
     private static OutboxMessage Message(ulong place)

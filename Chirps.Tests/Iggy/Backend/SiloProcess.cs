@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Text.Json;
 using Chirps.Silo.Commands;
 using Chirps.Tests.Silo;
@@ -125,7 +124,7 @@ internal sealed class SiloProcess : IDisposable
     /// <summary>Returns the texts of all messages in a channel, in order.</summary>
     public async Task<string[]> ReplayAsync(string channel)
         => [.. (await _http.GetStringAsync($"/api/replay?channel={channel}")).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => JsonDocument.Parse(line).RootElement)
+            .Select(line => JsonElement.Parse(line))
             .Where(line => !line.TryGetProperty("end", out _))
             .Select(line => line.GetProperty("message").GetProperty("text").GetString()!)];
 

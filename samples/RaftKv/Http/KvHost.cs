@@ -43,13 +43,13 @@ internal static class KvHost
                 return 0;
             }
 
-            await Console.Error.WriteLineAsync($"The disk failed, so this node stops: {(await failure).Message}");
+            await Console.Error.WriteLineAsync($"The disk failed, so this node stops: {(await failure).Message}", CancellationToken.None);
             await app.StopAsync(CancellationToken.None);
             return ExitDiskFailed;
         }
         catch (Exception exception) when (Explain(exception) is { } message)
         {
-            await Console.Error.WriteLineAsync(message);
+            await Console.Error.WriteLineAsync(message, CancellationToken.None);
             return ExitNotStarted;
         }
     }

@@ -39,7 +39,7 @@ internal sealed class HierarchyWriter<T>(JsonSerializerOptions options) : JsonCo
             var isListed = type == typeof(T) || polymorphism.DerivedTypes.Any(derived => derived.DerivedType == type);
             return isListed
                 ? Complete(DefaultContracts.Draft(type, _options), Discriminator.DeclaredBy(typeof(T), type))
-                : DefaultContracts.ByDeclaredType.GetTypeInfo(typeof(T));
+                : DefaultContracts.ByDeclaredType.GetTypeInfo<T>();
         }
 
         if (type != typeof(T) && !OptionalMembers.IsWritable(type))

@@ -262,10 +262,10 @@ internal sealed partial class NodeStreams : IDisposable
                 connection.State ??= dial;
             }
 
-            await Task.WhenAny(next, dial.Task, Task.Delay(_reverseDialDelay)).ConfigureAwait(false);
+            await Waits.ForAnyAsync([next, dial.Task], _reverseDialDelay).ConfigureAwait(false);
             if (mayAsk && !next.IsCompleted && !dial.IsRefused && await TryAskAsync(peer.Id).ConfigureAwait(false))
             {
-                await Task.WhenAny(next, Task.Delay(_openingMax)).ConfigureAwait(false);
+                await Waits.ForAnyAsync([next], _openingMax).ConfigureAwait(false);
             }
 
             if (await Task.WhenAny(next, dial.Task).ConfigureAwait(false) != next)

@@ -23,7 +23,7 @@ internal sealed class FrameSender(IMesh mesh, HubTopics topics, UnconfirmedFrame
     private uint _locationsAdded;
 
     /// <summary>Completes when the node has joined, and the frames that waited for that are on their way. A node without a reachable seed must still serve its own clients.</summary>
-    private volatile Task _started = Task.WhenAny(mesh.Joined, Task.Delay(_joinWait));
+    private volatile Task _started = Base.Waits.ForAnyAsync([mesh.Joined], _joinWait);
 
     public NodeId? LocationOf(string connectionId) => _locations.TryGetValue(connectionId, out var node) ? node : null;
 

@@ -73,7 +73,8 @@ internal sealed class GroupCases(IHost host) : IAsyncDisposable
 
             return default;
         }, new ConsumeOptions { Concurrency = 16 });
-        while (await Task.WhenAny(done.Task, Task.Delay(500)) != done.Task)
+        using var samples = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+        while (await Task.WhenAny(done.Task, samples.WaitForNextTickAsync().AsTask()) != done.Task)
         {
             most = Math.Max(most, GC.GetTotalMemory(forceFullCollection: true) - before);
         }

@@ -38,7 +38,7 @@ internal sealed class RealProvider(TransportProvider provider) : IProviderUnderT
                 throw new TimeoutException($"Did not happen within {Expect.WaitTimeout.TotalSeconds} s: {name}.");
             }
 
-            await Task.WhenAny(beat, Task.Delay(_look));
+            await beat.WaitAsync(_look).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class OlderConsumers : IAsyncDisposable
         _node = node;
         _topic = TopicPrefix + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{channel}\0{group}")).AsSpan(0, 16));
         _responding = RespondAsync(formerLeft);
-        _joined = Task.WhenAny(node.Joined, Task.Delay(_joinTimeout));
+        _joined = Waits.ForAnyAsync([node.Joined], _joinTimeout);
     }
 
     /// <summary>The member on this node.</summary>
