@@ -1,3 +1,6 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Chirps.Silo.Commands;
 using Chirps.Silo.Commands.Client;
@@ -58,6 +61,24 @@ public sealed class NodeClientTests : IAsyncLifetime
 
         Assert.Equal((code, ""), (typed.Code, typed.Output));
         Assert.Contains(error, typed.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_untrusted_certificate_and_a_port_without_TLS_have_different_remedies()
+    {
+        using var key = ECDsa.Create();
+        using var made = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        using var certificate = X509CertificateLoader.LoadPkcs12(made.Export(X509ContentType.Pfx), null);
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listener => listener.UseHttps(certificate)));
+        await using var secured = builder.Build();
+        await secured.StartAsync();
+
+        var untrusted = await RunningSilo.TypeAsync(CancellationToken.None, "members", "--node", secured.Urls.First());
+        var plain = await RunningSilo.TypeAsync(CancellationToken.None, "members", "--node", _address.Replace("http:", "https:", StringComparison.Ordinal));
+
+        Assert.Contains("specify the authority with --ca (The remote certificate is invalid", untrusted.Error, StringComparison.Ordinal);
+        Assert.Contains("if it serves plain HTTP, use http://", plain.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -280,7 +301,7 @@ public sealed class NodeClientTests : IAsyncLifetime
         Assert.Equal(ExitCode.Ok, words.Code);
         Assert.Equal("0:4         2026-01-31 12:00:00.000Z  node-1        [k] hi", Assert.Single(words.Lines).TrimEnd());
         Assert.Contains("offsets 0 to 3 are no longer stored", words.Error, StringComparison.Ordinal);
-        Assert.Equal(["gap", "message"], json.Lines.Select(line => System.Text.Json.JsonDocument.Parse(line).RootElement.EnumerateObject().Single().Name));
+        Assert.Equal(["gap", "message"], json.Lines.Select(line => System.Text.Json.JsonElement.Parse(line).EnumerateObject().Single().Name));
     }
 
     [Fact]

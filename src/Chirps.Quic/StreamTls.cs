@@ -10,7 +10,7 @@ namespace Chirps.Quic;
 
 /// <summary>
 /// Options for mutual TLS over a byte stream with the certificates of the mesh. Chain, time, purpose and identity are checked by the same rules as for
-/// its QUIC connections. The handshake with a refused peer throws an <see cref="AuthenticationException"/> that begins with the <see cref="PeerRefusal"/>. Any thread.
+/// its QUIC connections. The handshake with a refused peer throws an <see cref="AuthenticationException"/> whose inner one begins with the <see cref="PeerRefusal"/>. Any thread.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class StreamTls

@@ -11,6 +11,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Chirps.Base;
 using Chirps.Hosting.Http;
 
 namespace Chirps.Silo.Commands.Client;
@@ -67,7 +68,7 @@ internal sealed class NodeClient : IDisposable
     /// <exception cref="CommandException">It is not the response of a node.</exception>
     public T Read<T>(JsonElement reply)
     {
-        var fields = Json.GetTypeInfo(typeof(T)).Properties;
+        var fields = Json.GetTypeInfo<T>().Properties;
         var isExpected = fields.Count == 0 || (reply.ValueKind == JsonValueKind.Object && fields.Any(one => reply.TryGetProperty(one.Name, out _)));
         try
         {
@@ -331,9 +332,9 @@ internal sealed class NodeClient : IDisposable
         var address = _http.BaseAddress;
         return exception switch
         {
-            { InnerException: AuthenticationException tls } when !tls.Message.Contains("certificate", StringComparison.OrdinalIgnoreCase)
+            { InnerException: AuthenticationException tls } when !TlsFailure.ReasonOf(tls).Message.Contains("certificate", StringComparison.OrdinalIgnoreCase)
                 => $"{address} does not answer with TLS; if it serves plain HTTP, use http:// ({tls.Message})",
-            { InnerException: AuthenticationException tls } => $"{address}: its certificate is not trusted; specify the authority with --ca ({tls.Message})",
+            { InnerException: AuthenticationException tls } => $"{address}: its certificate is not trusted; specify the authority with --ca ({TlsFailure.ReasonOf(tls).Message})",
             { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } }
                 => $"no node answers at {address}; start it with 'chirps run', or select another one with --node or {NodeAccess.AddressVariable}",
             { InnerException: SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData } }

@@ -156,7 +156,7 @@ internal static class ConnectionOpener
         {
             var settings = options.Tls?.Invoke() ?? new SslClientAuthenticationOptions();
             settings.TargetHost ??= options.Host;
-            await secure.AuthenticateAsClientAsync(settings, cancellationToken).ConfigureAwait(false);
+            await secure.AuthenticateAsClientAsync(settings, cancellationToken).WithReasonAsync().ConfigureAwait(false);
             return secure;
         }
         catch

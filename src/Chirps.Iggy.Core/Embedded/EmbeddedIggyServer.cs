@@ -334,7 +334,7 @@ public sealed partial class EmbeddedIggyServer : IAsyncDisposable
         timeout.CancelAfter(_options.LoginTimeout);
         try
         {
-            await stream.AuthenticateAsServerAsync(_options.Tls!(), timeout.Token).ConfigureAwait(false);
+            await stream.AuthenticateAsServerAsync(_options.Tls!(), timeout.Token).WithReasonAsync().ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is AuthenticationException or IOException && _options.Ownership is not null)
         {

@@ -120,7 +120,7 @@ internal sealed partial class InvitationClient(MeshOptions options, MemberId sel
         }
 
         using var secured = new SslStream(plain);
-        await secured.AuthenticateAsClientAsync(StreamTls.ForNewcomer(authority, address.Address.ToString(), _identity), limit.Token).ConfigureAwait(false);
+        await secured.AuthenticateAsClientAsync(StreamTls.ForNewcomer(authority, address.Address.ToString(), _identity), limit.Token).WithReasonAsync().ConfigureAwait(false);
         if (!InvitationProtocol.IsProven(proof, authority, secured.RemoteCertificate!))
         {
             return CertificateAnswer.Refuse(CertificateRefusal.Unavailable, "is a member, but does not prove that it may sign certificates");

@@ -163,7 +163,7 @@ internal sealed partial class InvitationServer : IDisposable
         var material = _material();
         await InvitationProtocol.WriteAsync(plain, InvitationProtocol.Encode(InvitationProtocol.Prove(_issuer.Authority, material.CertificatePem)), limit.Token).ConfigureAwait(false);
         using var secured = new SslStream(plain);
-        await secured.AuthenticateAsServerAsync(StreamTls.ForNewcomers(material), limit.Token).ConfigureAwait(false);
+        await secured.AuthenticateAsServerAsync(StreamTls.ForNewcomers(material), limit.Token).WithReasonAsync().ConfigureAwait(false);
         var request = InvitationProtocol.Decode<CertificateRequestMessage>(await InvitationProtocol.ReadAsync(secured, limit.Token).ConfigureAwait(false));
         await InvitationProtocol.WriteAsync(secured, InvitationProtocol.Encode(_issuer.Invite(request, address)), limit.Token).ConfigureAwait(false);
         await secured.ShutdownAsync().ConfigureAwait(false);
