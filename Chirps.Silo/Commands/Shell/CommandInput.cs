@@ -10,6 +10,7 @@ internal static class CommandInput
     /// <exception cref="CommandException">Standard input is closed.</exception>
     public static async Task<Stream> OpenAsync(string path, CancellationToken cancellationToken)
     {
+        // .NET 11.0.0 does not start without standard input. A runtime that does has reused the descriptor, and a read would never end.
         if (path is Standard or "/dev/stdin" && !OperatingSystem.IsWindows() && !Posix.IsInherited(Posix.Input))
         {
             throw new CommandException(ExitCode.Usage, "standard input is closed");
