@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using ZiggyCreatures.Caching.Fusion;
+using Fusion = ZiggyCreatures.Caching.Fusion.FusionCache;
 
 namespace Chirps.Tests.Adapters;
 
@@ -14,11 +15,14 @@ namespace Chirps.Tests.Adapters;
 internal sealed class TestCache : IDisposable
 {
     private readonly ServiceProvider _services;
+    private readonly CacheLog _log;
     private int _published;
 
     public TestCache(WebMesh mesh, int node, Action<IFusionCacheBuilder>? configure = null)
     {
-        var services = new ServiceCollection().AddSingleton(mesh.Nodes[node]).AddSingleton(mesh.Get<ILoggerFactory>(node)).AddLogging();
+        var loggers = mesh.Get<ILoggerFactory>(node);
+        _log = new CacheLog(loggers.CreateLogger<Fusion>());
+        var services = new ServiceCollection().AddSingleton(mesh.Nodes[node]).AddSingleton(loggers).AddSingleton<ILogger<Fusion>>(_log).AddLogging();
         var builder = services.AddFusionCache().WithChirpsBackplane().WithCacheKeyPrefix("shop:").WithDefaultEntryOptions(static options => options.Duration = TimeSpan.FromHours(1));
         configure?.Invoke(builder);
         _services = services.BuildServiceProvider();
@@ -44,5 +48,28 @@ internal sealed class TestCache : IDisposable
     /// <summary>FusionCache calls its backplane in the background.</summary>
     public Task PublishedAsync(int count) => Expect.Eventually(() => Volatile.Read(ref _published) >= count, "the backplane has returned");
 
-    public void Dispose() => _services.Dispose();
+    public void Dispose()
+    {
+        _log.HasEnded = true;
+        _services.Dispose();
+    }
+
+    /// <summary>A test ends as soon as it sees a change. FusionCache may still handle its notification then, and logs an error about the fields that <c>Dispose</c> has cleared.</summary>
+    private sealed class CacheLog(ILogger log) : ILogger<Fusion>
+    {
+        public volatile bool HasEnded;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => !HasEnded && log.IsEnabled(logLevel);
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (IsEnabled(logLevel))
+            {
+                log.Log(logLevel, eventId, state, exception, formatter);
+            }
+        }
+    }
 }
