@@ -176,10 +176,9 @@ internal sealed partial class ClusterLink(
         {
             view.AddWithoutNode(other);
         }
-        else if (!view.HasNode(other))
+        else if (view.AddUnresponsive(other))
         {
             // Too busy, or of 0.1.0, which has neither this service nor a table: the handshake is repeated.
-            view.AddUnresponsive(other);
             if (await node.KnowsOlderMemberAsync(CancellationToken.None))
             {
                 copy.Received(other, isComplete: false);

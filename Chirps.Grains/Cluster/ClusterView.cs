@@ -144,13 +144,20 @@ internal sealed partial class ClusterView(ILocalSiloDetails silo, IClusterMember
         }
     }
 
-    /// <summary>Records that a silo did not report its node.</summary>
-    public void AddUnresponsive(SiloAddress address)
+    /// <summary>Records that a silo did not answer, unless it has reported its node in another call.</summary>
+    /// <returns>Whether its node is unknown.</returns>
+    public bool AddUnresponsive(SiloAddress address)
     {
         lock (_gate)
         {
+            if (_others.ContainsKey(address))
+            {
+                return false;
+            }
+
             _ = _unresponsive.Add(address);
             _hasUnresponsive = true;
+            return true;
         }
     }
 

@@ -72,6 +72,10 @@ internal sealed class SiloCluster : IAsyncDisposable
         cluster._seed = cluster.Outside.Membership.Self.Address.ToString();
         await cluster._cluster.DeployAsync();
         await cluster.AgreeAsync();
+
+        // Until a silo has the subscriptions of all others, it accepts every topic.
+        await MeshFixture.Eventually("the silos know all subscriptions", () => cluster.Silos.All(static silo
+            => silo.ServiceProvider.GetRequiredService<ClusterLink>().Loaded.IsCompleted && !View(silo).HasUnresponsive));
         return cluster;
     }
 

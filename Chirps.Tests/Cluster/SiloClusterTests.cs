@@ -110,6 +110,17 @@ public sealed class SiloClusterTests
     }
 
     [Fact]
+    [Expects("message_drops:no_subscriber")]
+    public async Task A_handshake_that_fails_after_the_silo_has_reported_its_node_makes_no_topic_accepted()
+    {
+        await using var cluster = await SiloCluster.StartAsync(silos: 2);
+
+        SiloCluster.View(cluster.Silos[0]).AddUnresponsive(cluster.Silos[1].SiloAddress);
+
+        Assert.Equal(FailureReason.NoSubscriber, (await SendAsync(cluster.Outside, cluster.Silos[0], 1)).Reason);
+    }
+
+    [Fact]
     [Expects("Orleans")]
     public async Task Subscriptions_survive_joining_and_leaving_silos()
     {
