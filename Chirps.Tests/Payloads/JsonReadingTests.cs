@@ -90,6 +90,29 @@ public sealed class JsonReadingTests
     }
 
     [Fact]
+    public void A_sibling_in_a_closed_hierarchy_is_unreadable()
+    {
+        Assert.Empty(Differences<Opened>("{'$type':'Opened','door':1}"));
+        Assert.Throws<JsonException>(static () => Differences<Shut>("{'$type':'Opened','door':1}"));
+    }
+
+    [Fact]
+    public void A_union_gets_the_case_that_has_the_members_of_the_message_and_is_compared_with_it()
+    {
+        Assert.Equal(new Point(1, 2), new JsonMeshSerializer().Read<Either<Payment, Point>>("""{"x":1,"y":2}"""u8).Value);
+        Assert.Equal("Payment gets no value for 'amount'", Differences<Either<Payment, Point>>("{'customer':'a'}"));
+        Assert.Equal("Payment has no member 'more'", Differences<Either<bool, Payment[]>?>("[{'customer':'a','amount':1,'more':1}]"));
+        Assert.Throws<JsonException>(static () => Differences<Either<bool, Payment>>("{'invoice':1}"));
+    }
+
+    [Fact]
+    public void A_member_that_the_attribute_of_its_type_leaves_out_is_not_missing()
+    {
+        Assert.Empty(Differences<SparseOrder>("{'number':1}"));
+        Assert.Equal("SparseOrder gets no value for 'number'", Differences<SparseOrder>("{'note':'a'}"));
+    }
+
+    [Fact]
     public void The_comparison_follows_the_options_of_a_user()
     {
         var options = new JsonSerializerOptions

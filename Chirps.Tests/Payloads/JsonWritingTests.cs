@@ -238,6 +238,34 @@ public sealed class JsonWritingTests
     }
 
     [Fact]
+    public void A_type_of_a_closed_or_generic_hierarchy_has_its_discriminator_however_it_is_declared()
+    {
+        Assert.All([Write(new Opened(1)), Write<DoorEvent>(new Opened(1)), Write<object>(new Opened(1))], static json => Assert.Equal("{'$type':'Opened','door':1}", json));
+        Assert.All([Write(new Found<int>(1)), Write<Lookup<int>>(new Found<int>(1))], static json => Assert.Equal("{'$type':'found','value':1}", json));
+    }
+
+    [Fact]
+    public void A_union_is_written_as_its_case_wherever_it_is()
+    {
+        Either<Bid, Point> bid = new Bid { Price = 5 };
+
+        Assert.Equal("{'price':5}", Write(bid));
+        Assert.Equal("{'number':1,'content':{'price':5}}", Write(new Envelope<Either<Bid, Point>?>(1, bid)));
+        Assert.Equal("{'number':1,'content':true}", Write(new Holder<Either<bool, Point>> { Content = true }));
+        Assert.Equal("{'number':1,'work':true}", Write<Command>(new Run<Either<bool, Point>>(1, true)));
+        Assert.Equal("{'name':'a'} without Password", Write<Either<bool, User>>(new StoredUser("a", "b")));
+        Assert.Equal("{} without Price", Write(bid, JsonSerializerOptions.Web));
+    }
+
+    [Fact]
+    public void A_union_whose_cases_a_receiver_cannot_tell_apart_is_refused()
+    {
+        Assert.Contains("Shut", Assert.Throws<NotSupportedException>(static () => Write<Either<Opened, Shut>>(new Opened(1))).Message, StringComparison.Ordinal);
+        Assert.Throws<NotSupportedException>(static () => Write(new Envelope<Either<Guid, string>>(1, "a")));
+        Assert.Equal("{'number':1} without Content", Write(new Holder<Either<Guid, string>> { Content = "a" }));
+    }
+
+    [Fact]
     public void The_options_of_a_user_are_used_unchanged_and_their_omissions_are_named()
     {
         Assert.Equal("{} without Price", Write(new Bid(), new JsonSerializerOptions()));

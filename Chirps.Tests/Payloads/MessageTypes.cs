@@ -202,6 +202,23 @@ internal sealed class Circle : IFigure
     public double Radius;
 }
 
+[JsonPolymorphic(InferClosedTypePolymorphism = true)]
+internal closed record DoorEvent;
+
+internal sealed record Opened(int Door) : DoorEvent;
+
+internal sealed record Shut(int Door) : DoorEvent;
+
+[JsonDerivedType(typeof(Found<>), "found")]
+internal abstract record Lookup<T>;
+
+internal sealed record Found<T>(T Value) : Lookup<T>;
+
+internal union Either<TFirst, TSecond>(TFirst, TSecond);
+
+[JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+internal sealed record SparseOrder(int Number, string? Note);
+
 internal sealed class Drawing
 {
     [JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]

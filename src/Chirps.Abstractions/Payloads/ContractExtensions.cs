@@ -12,6 +12,17 @@ internal static class ContractExtensions
     /// <summary>Returns whether the type is written member by member.</summary>
     public static bool IsObject(this JsonTypeInfo contract) => contract is { Kind: JsonTypeInfoKind.Object, ElementType: null };
 
+    /// <summary>Returns whether the type has members or items. Other values are written by a converter, or as the case of a union.</summary>
+    public static bool HasParts(this JsonTypeInfo contract) => contract.Kind is not (JsonTypeInfoKind.None or JsonTypeInfoKind.Union);
+
+    /// <summary>Returns the cases of a union, or the type of the items of a collection.</summary>
+    public static IEnumerable<Type> ContentTypes(this JsonTypeInfo contract) => contract switch
+    {
+        { ElementType: { } items } => [items],
+        { Kind: JsonTypeInfoKind.Union } => contract.UnionCases.Select(static one => one.CaseType),
+        _ => [],
+    };
+
     /// <summary>Returns whether System.Text.Json refuses every value of the type, as for a delegate.</summary>
     public static bool IsUnsupported(this JsonTypeInfo contract) => contract.Converter.GetType().Name.StartsWith("Unsupported", StringComparison.Ordinal);
 

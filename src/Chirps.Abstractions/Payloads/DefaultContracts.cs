@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -25,7 +24,7 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
 
     /// <summary>Also adds discriminators and the members of run-time types. Messages are written with it.</summary>
     /// <remarks>Case-sensitive, so that a discriminator <c>Type</c> does not conflict with a member <c>type</c>.</remarks>
-    public static JsonSerializerOptions ByRuntimeType { get; } = OptionsWith(new DefaultContracts(followsRuntimeType: true), ignoresCase: false);
+    public static JsonSerializerOptions ByRuntimeType { get; } = OptionsWith(new DefaultContracts(followsRuntimeType: true), reads: false);
 
     /// <summary>Returns a new contract that can still be changed.</summary>
     public static JsonTypeInfo Draft(Type type, JsonSerializerOptions options)
@@ -77,6 +76,12 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
     public JsonTypeInfo GetTypeInfo(Type type, JsonSerializerOptions options)
     {
         var draft = Draft(type, options);
+        if (_followsRuntimeType && draft.Kind == JsonTypeInfoKind.Union)
+        {
+            // The JSON of a union does not name its case. This throws if a receiver could not find it.
+            _ = ByDeclaredType.GetTypeInfo(type);
+        }
+
         if (_followsRuntimeType && draft.IsObject() && NeedsHierarchyWriter(draft))
         {
             var converter = (IJsonTypeInfoResolver)Activator.CreateInstance(typeof(HierarchyWriter<>).MakeGenericType(type), options)!;
@@ -88,7 +93,7 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
 
     private static bool NeedsHierarchyWriter(JsonTypeInfo draft)
     {
-        var listed = draft.Type.WithAncestors().SelectMany(static type => type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false)).Select(static one => one.DerivedType).ToList();
+        var listed = draft.Type.WithAncestors().SelectMany(Discriminator.ListedBy).Select(static one => one.Type).ToList();
         if (draft is { Type.IsAbstract: true, PolymorphismOptions: null } && !listed.Contains(draft.Type))
         {
             return true;
@@ -98,11 +103,16 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
         return listed.Count > 0 && listed.Select(static type => Draft(type, Plain)).All(static derived => derived.IsObject() && !derived.RefusesUnknownMembers());
     }
 
-    private static JsonSerializerOptions OptionsWith(IJsonTypeInfoResolver resolver, bool ignoresCase = true)
+    private static JsonSerializerOptions OptionsWith(IJsonTypeInfoResolver resolver, bool reads = true)
     {
         var options = new JsonSerializerOptions(JsonSerializerDefaults.Web) { TypeInfoResolver = resolver, Converters = { new UnionConverter() } };
         options.NumberHandling |= JsonNumberHandling.AllowNamedFloatingPointLiterals;
-        options.PropertyNameCaseInsensitive = ignoresCase;
+        options.PropertyNameCaseInsensitive = reads;
+        if (reads)
+        {
+            options.TypeClassifiers.Add(new JsonUnionTypeStructuralClassifier());
+        }
+
         options.MakeReadOnly();
         return options;
     }

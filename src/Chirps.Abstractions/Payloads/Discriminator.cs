@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -27,23 +28,40 @@ internal sealed record Discriminator(string Name, object Value)
     public static Discriminator? DeclaredBy(Type ancestor, Type type)
     {
         var settings = ancestor.GetCustomAttribute<JsonPolymorphicAttribute>(inherit: false);
-        var listed = ancestor.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false);
+        var listed = ListedBy(ancestor);
         var candidates = settings?.UnknownDerivedTypeHandling switch
         {
             JsonUnknownDerivedTypeHandling.FallBackToNearestAncestor => type.WithBases(),
             JsonUnknownDerivedTypeHandling.FallBackToBaseType => [type, ancestor],
             _ => [type],
         };
-        var value = candidates.SelectMany(candidate => listed.Where(one => one.DerivedType == candidate)).FirstOrDefault()?.TypeDiscriminator;
+        var value = candidates.SelectMany(candidate => listed.Where(one => one.Type == candidate)).FirstOrDefault().Value;
         return value is null ? null : new Discriminator(settings?.TypeDiscriminatorPropertyName ?? DefaultName, value);
+    }
+
+    /// <summary>Returns the derived types of a polymorphic base, with the values of their discriminators.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Trimmed programs have no reflection for JSON, and use only the attributes.")]
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Trimmed programs have no reflection for JSON, and use only the attributes.")]
+    public static (Type Type, object? Value)[] ListedBy(Type ancestor)
+    {
+        var listed = ancestor.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false);
+
+        // System.Text.Json finds the types of a closed hierarchy, and the arguments of generic ones.
+        var isInferred = ancestor.GetCustomAttribute<JsonPolymorphicAttribute>(inherit: false) is { InferClosedTypePolymorphism: true }
+            || listed.Any(static one => one.DerivedType.IsGenericTypeDefinition);
+        if (JsonSerializer.IsReflectionEnabledByDefault && RuntimeFeature.IsDynamicCodeSupported && isInferred)
+        {
+            var inferred = DefaultContracts.Draft(ancestor, DefaultContracts.Plain).PolymorphismOptions?.DerivedTypes ?? [];
+            return [.. inferred.Select(static one => (one.DerivedType, one.TypeDiscriminator))];
+        }
+
+        return [.. listed.Select(static one => (one.DerivedType, one.TypeDiscriminator))];
     }
 
     /// <summary>Returns the discriminators that the ancestors of a type declare only for types that are neither its bases nor derived from it.</summary>
     public static IEnumerable<Discriminator> OfSiblings(Type type)
     {
-        var listed = type.WithAncestors().SelectMany(
-            static ancestor => ancestor.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false),
-            static (ancestor, one) => (Type: one.DerivedType, Discriminator: DeclaredBy(ancestor, one.DerivedType)));
+        var listed = type.WithAncestors().SelectMany(ListedBy, static (ancestor, one) => (one.Type, Discriminator: DeclaredBy(ancestor, one.Type)));
         return listed.GroupBy(static one => (one.Discriminator?.Name, one.Discriminator?.Value))
             .Where(same => !same.Any(one => one.Type.IsAssignableTo(type) || one.Type.IsAssignableFrom(type)))
             .Select(static same => same.First().Discriminator)

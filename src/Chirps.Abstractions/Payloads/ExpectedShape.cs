@@ -39,8 +39,11 @@ internal sealed record ExpectedMember(string Name, bool IsDropped, bool IsNeeded
 /// <summary>What an object or a collection takes from a message. Inner shapes are lazy, because a type can contain itself.</summary>
 internal sealed class ExpectedShape
 {
+    private readonly ExpectedShapes _shapes;
+
     public ExpectedShape(JsonTypeInfo contract, ExpectedShapes shapes)
     {
+        _shapes = shapes;
         Contract = contract;
         Items = ShapeOf(contract.ElementType);
         var own = Discriminator.InheritedBy(contract.Type);
@@ -88,6 +91,9 @@ internal sealed class ExpectedShape
 
     /// <summary>The discriminators that prove that a message is of another type.</summary>
     public Discriminator[] Siblings { get; }
+
+    /// <summary>Returns the shape of the case that a union takes for the value at the reader; <see langword="null"/> if it has no classifier.</summary>
+    public ExpectedShape? CaseAt(Utf8JsonReader reader) => Contract.TypeClassifier?.Invoke(ref reader) is { } type ? _shapes.Of(type) : null;
 
     private bool IsRead(JsonPropertyInfo property) => property.Set is not null || property.AssociatedParameter is not null || IsPopulated(property);
 
@@ -144,5 +150,7 @@ internal sealed class ExpectedShape
         return !hasCondition && property is { Get: not null, Set: not null, AssociatedParameter: not { HasDefaultValue: true } };
     }
 
-    private static JsonIgnoreCondition? IgnoreCondition(JsonPropertyInfo property) => (property.AttributeProvider as ClrMember)?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
+    /// <summary>The attribute of a type is the default of its members.</summary>
+    private static JsonIgnoreCondition? IgnoreCondition(JsonPropertyInfo property)
+        => ((property.AttributeProvider as ClrMember)?.GetCustomAttribute<JsonIgnoreAttribute>() ?? property.DeclaringType.GetCustomAttribute<JsonIgnoreAttribute>(inherit: false))?.Condition;
 }

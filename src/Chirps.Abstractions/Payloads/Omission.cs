@@ -24,7 +24,7 @@ internal sealed record Omission(Type Type, string Members, Loss Loss)
     /// <summary>Returns what a contract leaves out of the values of a run-time type; <see langword="null"/> if nothing.</summary>
     public static Omission? Of(JsonTypeInfo contract, Type runtime)
     {
-        if (contract.Kind == JsonTypeInfoKind.None || contract.Type.Unwrapped() != contract.Type)
+        if (!contract.HasParts() || contract.Type.Unwrapped() != contract.Type)
         {
             return null;
         }

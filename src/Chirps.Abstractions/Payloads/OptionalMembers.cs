@@ -83,7 +83,7 @@ internal static class OptionalMembers
                 JsonTypeInfoKind.None => !contract.IsUnsupported(),
                 JsonTypeInfoKind.Object => !IsResource(contract),
                 JsonTypeInfoKind.Dictionary when DefaultContracts.Plain.GetTypeInfo(contract.KeyType!).Kind != JsonTypeInfoKind.None || !IsWritable(contract.KeyType!, visited) => false,
-                _ => !type.WithAncestors().Any(static one => one.Name == "IAsyncEnumerable`1") && IsWritable(contract.ElementType!, visited),
+                _ => !type.WithAncestors().Any(static one => one.Name == "IAsyncEnumerable`1") && contract.ContentTypes().All(content => IsWritable(content, visited)),
             };
         }
         catch (Exception exception) when (exception is NotSupportedException or InvalidOperationException or ArgumentException)

@@ -30,7 +30,7 @@ internal sealed class PredictedOmissions(JsonSerializerOptions options)
         }
 
         var inner = contract.Properties.Where(static property => property is { Get: not null, CustomConverter: null }).Select(static property => property.PropertyType);
-        var omissions = inner.Append(contract.ElementType).OfType<Type>().SelectMany(type => Find(type, type, visited));
+        var omissions = inner.Concat(contract.ContentTypes()).SelectMany(type => Find(type, type, visited));
 
         // A context that was generated only for writing does not list the properties that it writes.
         var isOpaque = contract is { OriginatingResolver: JsonSerializerContext, Properties.Count: 0, Type.IsAbstract: false } && HasProperties(contract.Type);

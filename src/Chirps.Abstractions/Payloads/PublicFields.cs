@@ -93,7 +93,7 @@ internal static class PublicFields
                 _ when contract.PolymorphismOptions is { } polymorphism => polymorphism.DerivedTypes.All(derived => IsSupported(derived.DerivedType, mustBeRead, visited)),
                 _ when mustBeRead && !CanCreate(contract) => false,
                 JsonTypeInfoKind.Object => contract.Properties.All(property => IsSupported(property, mustBeRead && IsRead(property), visited)),
-                _ => IsSupported(contract.ElementType!, mustBeRead, visited),
+                _ => contract.ContentTypes().All(content => IsSupported(content, mustBeRead, visited)),
             };
         }
         catch (Exception exception) when (exception is NotSupportedException or InvalidOperationException or ArgumentException)
@@ -105,6 +105,7 @@ internal static class PublicFields
 
         bool CanCreate(JsonTypeInfo contract) => contract switch
         {
+            { Kind: JsonTypeInfoKind.Union } => true,
             { Kind: JsonTypeInfoKind.Enumerable } => JsonSerializer.Deserialize("[]", contract) is not null,
             { Kind: JsonTypeInfoKind.Dictionary } => JsonSerializer.Deserialize("{}", contract) is not null,
 

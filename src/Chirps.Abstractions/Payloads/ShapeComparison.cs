@@ -76,6 +76,9 @@ internal ref struct ShapeComparison
                 }
 
                 break;
+            case (JsonTypeInfoKind.Union, JsonTokenType.StartObject or JsonTokenType.StartArray):
+                CompareValue(shape!.CaseAt(_reader), mustShare);
+                break;
             default:
                 _reader.Skip();
                 break;

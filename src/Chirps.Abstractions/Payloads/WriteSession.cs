@@ -81,7 +81,7 @@ internal sealed class WriteSession
     public static void Observe(JsonTypeInfo draft)
     {
         var (type, ofType) = (draft.Type, Omission.Of(draft, draft.Type));
-        if (ofType is not null || (draft.Kind != JsonTypeInfoKind.None && !type.IsSealed && type.Unwrapped() == type))
+        if (ofType is not null || (draft.HasParts() && !type.IsSealed && type.Unwrapped() == type))
         {
             var ofDerived = new ConcurrentDictionary<Type, Omission?>();
             draft.OnSerializing += value =>
