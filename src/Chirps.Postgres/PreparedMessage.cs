@@ -57,6 +57,9 @@ public sealed class PreparedMessage
     /// <inheritdoc cref="PostgresLink.Watch" path="/returns"/>
     internal Task<Action> InsertAsync(UserTransaction transaction, CancellationToken cancellationToken) => TransactionExtensions.InsertAsync(_mesh, _link, transaction, _outgoing, cancellationToken);
 
+    /// <inheritdoc cref="UserTransaction.RequireAsync" path="/summary"/>
+    internal Task RequireAsync(UserTransaction transaction, CancellationToken cancellationToken) => transaction.RequireAsync(_link, cancellationToken);
+
     private bool HasSameDestination(PreparedMessage other) => DelayedFor is null
         ? other.DelayedFor is null && _outgoing.Channel == other._outgoing.Channel
         : DelayedFor == other.DelayedFor && (DelayedId.DueAt(Id) - DelayedId.DueAt(other.Id)).Duration() <= _sameTime;

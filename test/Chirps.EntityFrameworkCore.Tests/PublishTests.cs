@@ -182,6 +182,49 @@ public sealed class PublishTests(ShopServer server) : IAsyncLifetime
         await _shop.AssertAsync(orders: ["tea"], messages: ["tea", "alone"]);
     }
 
+    /// <summary>Npgsql 11 loses the <c>begin</c> of a scope if its connection is closed before the first statement. A plain rollback has that effect with every version.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_save_in_a_scope_whose_connection_is_in_no_transaction_writes_no_rows(bool isSynchronous)
+    {
+        await _shop.StartAsync();
+
+        await _shop.UseAsync(async db =>
+        {
+            using var scope = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled);
+            await db.Database.ExecuteSqlRawAsync("rollback");
+            var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => SaveAsync(Place(db, "tea"), isSynchronous));
+            Assert.StartsWith("The connection is in no transaction", refusal.Message, StringComparison.Ordinal);
+        });
+
+        await _shop.AssertAsync(orders: [], messages: []);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_scope_continues_after_a_first_save_that_failed_before_its_statement(bool isSynchronous)
+    {
+        await _shop.StartAsync();
+
+        await _shop.UseAsync(async db =>
+        {
+            using var scope = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled);
+
+            // Npgsql refuses half of a surrogate pair before it sends anything.
+            var order = new Order("\uD800");
+            db.Add(order);
+            db.Publish(Shop.Placed, "tea", Shop.InOrder);
+            await Assert.ThrowsAsync<DbUpdateException>(() => SaveAsync(db, isSynchronous));
+            order.Item = "tea";
+            await SaveAsync(db, isSynchronous);
+            scope.Complete();
+        });
+
+        await _shop.AssertAsync(orders: ["tea"], messages: ["tea"]);
+    }
+
     [Fact]
     public async Task A_failed_save_keeps_its_messages_for_the_next_one()
     {

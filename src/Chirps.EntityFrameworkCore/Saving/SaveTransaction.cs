@@ -32,6 +32,7 @@ internal sealed class SaveTransaction(DbContext context, UnsavedMessages message
         _connection.Open();
         try
         {
+            CheckScopeAsync(CancellationToken.None).GetAwaiter().GetResult();
             var outer = NeedsSavepoint;
             using var own = CurrentOf(context) is null ? _database.BeginTransaction() : null;
             using var withoutSavepoints = new NoSavepoints(_database);
@@ -62,6 +63,7 @@ internal sealed class SaveTransaction(DbContext context, UnsavedMessages message
         await _connection.OpenAsync(cancellationToken).ConfigureAwait(false);
         try
         {
+            await CheckScopeAsync(cancellationToken).ConfigureAwait(false);
             if (CurrentOf(context) is not null)
             {
                 return await WriteAsync(saveRows, NeedsSavepoint, cancellationToken).ConfigureAwait(false);
@@ -94,6 +96,10 @@ internal sealed class SaveTransaction(DbContext context, UnsavedMessages message
             // The transaction is lost with its connection. The caller gets the first error, which says why.
         }
     }
+
+    /// <summary>Only the server knows whether the connection is in the transaction of a scope. If it is not, the rows would commit without their messages.</summary>
+    private Task CheckScopeAsync(CancellationToken cancellationToken)
+        => CurrentOf(context) is System.Transactions.Transaction ? messages[0].RequireAsync(UserTransaction.Of(_connection.DbConnection), cancellationToken) : Task.CompletedTask;
 
     private async Task<int> WriteAsync(Func<Task<int>> saveRows, IDbContextTransaction? outer, CancellationToken cancellationToken)
     {

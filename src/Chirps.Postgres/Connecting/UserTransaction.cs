@@ -47,6 +47,9 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
             : throw new ArgumentException($"The connection must be one of Npgsql, and is a {connection.GetType().Name}.", nameof(connection));
     }
 
+    /// <summary>Throws unless the connection is in a transaction in the store of the node.</summary>
+    public Task RequireAsync(PostgresLink link, CancellationToken cancellationToken) => RunAsync<bool>(link, $"select true {IfOwnStore}", [], cancellationToken);
+
     /// <summary>Runs a statement in which <c>$1</c> is the cluster and its own arguments begin with <c>$4</c>, and returns its first value.</summary>
     public async Task<T> RunAsync<T>(PostgresLink link, string sql, object[] arguments, CancellationToken cancellationToken)
     {
@@ -113,7 +116,10 @@ internal readonly record struct UserTransaction(NpgsqlConnection Connection, Npg
         }
         catch (PostgresException none) when (none.SqlState == PostgresErrorCodes.NoActiveSqlTransaction)
         {
-            throw new InvalidOperationException("The connection is in no transaction. Its TransactionScope may have timed out, lack async flow, or have begun after it was opened.", none);
+            throw new InvalidOperationException(
+                "The connection is in no transaction. Its TransactionScope may have timed out, lack async flow, or have begun after it was opened. "
+                    + "Npgsql 11.0.0 also leaves the scope if a connection is closed before its first statement.",
+                none);
         }
         finally
         {
