@@ -50,6 +50,18 @@ public sealed class HostReloadTests : IDisposable
     }
 
     [Fact]
+    public async Task A_file_that_cannot_be_opened_is_not_called_invalid()
+    {
+        using var host = await StartAsync();
+        await using var locked = File.Open(SettingsFile, FileMode.Open, FileAccess.Read, FileShare.None);
+
+        Assert.Throws<IOException>(((IConfigurationRoot)host.Services.GetRequiredService<IConfiguration>()).Reload);
+
+        await MeshFixture.Eventually("the cause is named", () => Refusals().Length > 0);
+        Assert.Contains("appsettings.json: cannot be read: ", Assert.Single(Refusals()), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Settings_made_in_code_still_win_after_a_change()
     {
         using var host = await StartAsync("{}", options => options.Limits.ControlBytes = 20);

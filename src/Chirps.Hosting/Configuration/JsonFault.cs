@@ -11,6 +11,11 @@ internal static class JsonFault
     /// <returns>An exception with the file, the line if known, and the reason.</returns>
     public static MeshConfigurationException Of(string path, Exception exception)
     {
+        if (exception is IOException or UnauthorizedAccessException)
+        {
+            return new MeshConfigurationException(Path.GetFileName(path), $"cannot be read: {exception.Message}", exception);
+        }
+
         var cause = exception.GetBaseException();
         var where = cause is JsonException { LineNumber: { } line } ? $"{Path.GetFileName(path)}, line {line + 1}" : Path.GetFileName(path);
         if (cause.Message.Contains("invalid JSON literal", StringComparison.Ordinal))
