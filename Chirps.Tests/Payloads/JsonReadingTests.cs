@@ -94,13 +94,15 @@ public sealed class JsonReadingTests
     {
         Assert.Empty(Differences<Opened>("{'$type':'Opened','door':1}"));
         Assert.Throws<JsonException>(static () => Differences<Shut>("{'$type':'Opened','door':1}"));
+        Assert.Throws<JsonException>(static () => Differences<Shut>("{'$type':'Opened','door':1}", GeneratedTypes.Default.Options));
     }
 
     [Fact]
-    public void A_union_gets_the_case_that_has_the_members_of_the_message_and_is_compared_with_it()
+    public void A_union_is_compared_with_its_case_and_no_case_is_guessed_from_its_members()
     {
-        Assert.Equal(new Point(1, 2), new JsonMeshSerializer().Read<Either<Payment, Point>>("""{"x":1,"y":2}"""u8).Value);
-        Assert.Equal("Payment gets no value for 'amount'", Differences<Either<Payment, Point>>("{'customer':'a'}"));
+        Assert.Throws<JsonException>(static () => Differences<Either<Payment, Point>>("{'x':1,'y':2,'z':3}"));
+        Assert.Empty(Differences<Classified>("{'x':1,'y':2}"));
+        Assert.Equal("Payment gets no value for 'amount'", Differences<Either<Point[], Payment>>("{'customer':'a'}"));
         Assert.Equal("Payment has no member 'more'", Differences<Either<bool, Payment[]>?>("[{'customer':'a','amount':1,'more':1}]"));
         Assert.Throws<JsonException>(static () => Differences<Either<bool, Payment>>("{'invoice':1}"));
     }

@@ -247,10 +247,13 @@ public sealed class JsonWritingTests
     [Fact]
     public void A_union_is_written_as_its_case_wherever_it_is()
     {
-        Either<Bid, Point> bid = new Bid { Price = 5 };
+        Either<Bid, bool> bid = new Bid { Price = 5 };
 
         Assert.Equal("{'price':5}", Write(bid));
-        Assert.Equal("{'number':1,'content':{'price':5}}", Write(new Envelope<Either<Bid, Point>?>(1, bid)));
+        Assert.Equal("{'number':1,'content':{'price':5}}", Write(new Envelope<Either<Bid, bool>?>(1, bid)));
+        Assert.Equal("{'number':1,'content':{'price':5}}", Write(new Holder<Either<Bid, bool>> { Content = bid }));
+        Assert.Equal("{'$type':'Opened','door':1}", Write<Either<DoorEvent, string>>(new Opened(1)));
+        Assert.Equal("{'x':1,'y':2}", Write<Classified>(new Point(1, 2)));
         Assert.Equal("{'number':1,'content':true}", Write(new Holder<Either<bool, Point>> { Content = true }));
         Assert.Equal("{'number':1,'work':true}", Write<Command>(new Run<Either<bool, Point>>(1, true)));
         Assert.Equal("{'name':'a'} without Password", Write<Either<bool, User>>(new StoredUser("a", "b")));
@@ -261,6 +264,9 @@ public sealed class JsonWritingTests
     public void A_union_whose_cases_a_receiver_cannot_tell_apart_is_refused()
     {
         Assert.Contains("Shut", Assert.Throws<NotSupportedException>(static () => Write<Either<Opened, Shut>>(new Opened(1))).Message, StringComparison.Ordinal);
+        Assert.Throws<NotSupportedException>(static () => Write<Either<Payment, Point>>(new Point(1, 2)));
+        Assert.Throws<NotSupportedException>(static () => Write<Either<int, string>>("a"));
+        Assert.Throws<NotSupportedException>(static () => Write<Either<Either<bool, Point>, string>>("a"));
         Assert.Throws<NotSupportedException>(static () => Write(new Envelope<Either<Guid, string>>(1, "a")));
         Assert.Equal("{'number':1} without Content", Write(new Holder<Either<Guid, string>> { Content = "a" }));
     }

@@ -216,8 +216,13 @@ internal sealed record Found<T>(T Value) : Lookup<T>;
 
 internal union Either<TFirst, TSecond>(TFirst, TSecond);
 
+[JsonUnion(TypeClassifier = typeof(JsonUnionTypeStructuralClassifier))]
+internal union Classified(Payment, Point);
+
+internal record Noted(string? Note);
+
 [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-internal sealed record SparseOrder(int Number, string? Note);
+internal sealed record SparseOrder(int Number, string? Note) : Noted(Note);
 
 internal sealed class Drawing
 {
@@ -229,6 +234,7 @@ internal sealed class Drawing
 [JsonSerializable(typeof(Envelope<Bid>))]
 [JsonSerializable(typeof(Payment))]
 [JsonSerializable(typeof(Account))]
+[JsonSerializable(typeof(DoorEvent))]
 internal sealed partial class GeneratedTypes : JsonSerializerContext;
 
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Serialization)]

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using ClrMember = System.Reflection.MemberInfo;
@@ -25,6 +26,25 @@ internal static class ContractExtensions
 
     /// <summary>Returns whether System.Text.Json refuses every value of the type, as for a delegate.</summary>
     public static bool IsUnsupported(this JsonTypeInfo contract) => contract.Converter.GetType().Name.StartsWith("Unsupported", StringComparison.Ordinal);
+
+    /// <summary>Returns whether the type is a union whose case a receiver cannot find. Its JSON does not name the case, so each needs another kind of value, unless it has a classifier.</summary>
+    public static bool IsAmbiguous(this JsonTypeInfo contract)
+    {
+        if (contract is not { Kind: JsonTypeInfoKind.Union, TypeClassifier: null })
+        {
+            return false;
+        }
+
+        var kinds = contract.ContentTypes().Select(type => contract.Options.GetTypeInfo(type.Unwrapped()) switch
+        {
+            { Kind: JsonTypeInfoKind.Union } => JsonValueKind.Undefined,
+            { Kind: JsonTypeInfoKind.Object or JsonTypeInfoKind.Dictionary } => JsonValueKind.Object,
+            { Kind: JsonTypeInfoKind.Enumerable } => JsonValueKind.Array,
+            _ when type.Unwrapped() == typeof(bool) => JsonValueKind.True,
+            _ => JsonValueKind.String, // numbers too, which are also read from text
+        }).ToList();
+        return kinds.Contains(JsonValueKind.Undefined) || kinds.Distinct().Count() < kinds.Count;
+    }
 
     /// <summary>Returns whether a receiver of the type fails on a member that it does not know. Nothing may be added to such messages.</summary>
     public static bool RefusesUnknownMembers(this JsonTypeInfo contract) => contract.UnmappedMemberHandling == JsonUnmappedMemberHandling.Disallow;

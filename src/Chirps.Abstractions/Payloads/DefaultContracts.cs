@@ -24,7 +24,7 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
 
     /// <summary>Also adds discriminators and the members of run-time types. Messages are written with it.</summary>
     /// <remarks>Case-sensitive, so that a discriminator <c>Type</c> does not conflict with a member <c>type</c>.</remarks>
-    public static JsonSerializerOptions ByRuntimeType { get; } = OptionsWith(new DefaultContracts(followsRuntimeType: true), reads: false);
+    public static JsonSerializerOptions ByRuntimeType { get; } = OptionsWith(new DefaultContracts(followsRuntimeType: true), ignoresCase: false);
 
     /// <summary>Returns a new contract that can still be changed.</summary>
     public static JsonTypeInfo Draft(Type type, JsonSerializerOptions options)
@@ -51,7 +51,7 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
             var names = (declared ?? draft).Properties.Select(static property => property.Name).ToHashSet();
             PublicFields.AddTo(draft);
             OptionalMembers.Guard(draft, names);
-            Discriminator.InheritedBy(draft.Type)?.KeepOutOfExtensionData(draft);
+            Discriminator.InheritedBy(draft.Type, Plain)?.KeepOutOfExtensionData(draft);
         }
 
         WriteSession.Observe(draft);
@@ -76,10 +76,11 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
     public JsonTypeInfo GetTypeInfo(Type type, JsonSerializerOptions options)
     {
         var draft = Draft(type, options);
-        if (_followsRuntimeType && draft.Kind == JsonTypeInfoKind.Union)
+        if (_followsRuntimeType && draft.Kind == JsonTypeInfoKind.Union && Plain.GetTypeInfo(type.Unwrapped()).IsAmbiguous())
         {
-            // The JSON of a union does not name its case. This throws if a receiver could not find it.
-            _ = ByDeclaredType.GetTypeInfo(type);
+            throw new NotSupportedException(
+                $"A value of {type} was not sent, because a receiver could not tell the cases of this union apart. "
+                    + "Use a base class that lists its types, or choose a classifier with [JsonUnion].");
         }
 
         if (_followsRuntimeType && draft.IsObject() && NeedsHierarchyWriter(draft))
@@ -93,7 +94,7 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
 
     private static bool NeedsHierarchyWriter(JsonTypeInfo draft)
     {
-        var listed = draft.Type.WithAncestors().SelectMany(Discriminator.ListedBy).Select(static one => one.Type).ToList();
+        var listed = draft.Type.WithAncestors().SelectMany(static type => Discriminator.ListedBy(type, Plain)).Select(static one => one.Type).ToList();
         if (draft is { Type.IsAbstract: true, PolymorphismOptions: null } && !listed.Contains(draft.Type))
         {
             return true;
@@ -103,16 +104,11 @@ internal sealed class DefaultContracts(bool followsRuntimeType) : IJsonTypeInfoR
         return listed.Count > 0 && listed.Select(static type => Draft(type, Plain)).All(static derived => derived.IsObject() && !derived.RefusesUnknownMembers());
     }
 
-    private static JsonSerializerOptions OptionsWith(IJsonTypeInfoResolver resolver, bool reads = true)
+    private static JsonSerializerOptions OptionsWith(IJsonTypeInfoResolver resolver, bool ignoresCase = true)
     {
         var options = new JsonSerializerOptions(JsonSerializerDefaults.Web) { TypeInfoResolver = resolver, Converters = { new UnionConverter() } };
         options.NumberHandling |= JsonNumberHandling.AllowNamedFloatingPointLiterals;
-        options.PropertyNameCaseInsensitive = reads;
-        if (reads)
-        {
-            options.TypeClassifiers.Add(new JsonUnionTypeStructuralClassifier());
-        }
-
+        options.PropertyNameCaseInsensitive = ignoresCase;
         options.MakeReadOnly();
         return options;
     }

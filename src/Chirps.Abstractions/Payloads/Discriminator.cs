@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -21,14 +20,14 @@ internal sealed record Discriminator(string Name, object Value)
     public byte[] Json { get; } = Encoding.UTF8.GetBytes(new JsonObject { [Name] = Value is int number ? JsonValue.Create(number) : JsonValue.Create((string)Value) }.ToJsonString()[1..^1]);
 
     /// <summary>Returns the discriminator that the nearest base class, or else an interface, declares for a type.</summary>
-    public static Discriminator? InheritedBy(Type type)
-        => type.WithAncestors().Select(ancestor => DeclaredBy(ancestor, type)).FirstOrDefault(static found => found is not null);
+    public static Discriminator? InheritedBy(Type type, JsonSerializerOptions options)
+        => type.WithAncestors().Select(ancestor => DeclaredBy(ancestor, type, options)).FirstOrDefault(static found => found is not null);
 
     /// <summary>Returns the discriminator that the attributes of a base declare for a type.</summary>
-    public static Discriminator? DeclaredBy(Type ancestor, Type type)
+    public static Discriminator? DeclaredBy(Type ancestor, Type type, JsonSerializerOptions options)
     {
         var settings = ancestor.GetCustomAttribute<JsonPolymorphicAttribute>(inherit: false);
-        var listed = ListedBy(ancestor);
+        var listed = ListedBy(ancestor, options);
         var candidates = settings?.UnknownDerivedTypeHandling switch
         {
             JsonUnknownDerivedTypeHandling.FallBackToNearestAncestor => type.WithBases(),
@@ -40,18 +39,16 @@ internal sealed record Discriminator(string Name, object Value)
     }
 
     /// <summary>Returns the derived types of a polymorphic base, with the values of their discriminators.</summary>
-    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Trimmed programs have no reflection for JSON, and use only the attributes.")]
-    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Trimmed programs have no reflection for JSON, and use only the attributes.")]
-    public static (Type Type, object? Value)[] ListedBy(Type ancestor)
+    public static (Type Type, object? Value)[] ListedBy(Type ancestor, JsonSerializerOptions options)
     {
         var listed = ancestor.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false);
 
         // System.Text.Json finds the types of a closed hierarchy, and the arguments of generic ones.
         var isInferred = ancestor.GetCustomAttribute<JsonPolymorphicAttribute>(inherit: false) is { InferClosedTypePolymorphism: true }
+            || (options.InferClosedTypePolymorphism && ancestor is { IsClass: true, IsAbstract: true })
             || listed.Any(static one => one.DerivedType.IsGenericTypeDefinition);
-        if (JsonSerializer.IsReflectionEnabledByDefault && RuntimeFeature.IsDynamicCodeSupported && isInferred)
+        if (isInferred && options.TryGetTypeInfo(ancestor, out var contract) && contract.PolymorphismOptions is { DerivedTypes: var inferred })
         {
-            var inferred = DefaultContracts.Draft(ancestor, DefaultContracts.Plain).PolymorphismOptions?.DerivedTypes ?? [];
             return [.. inferred.Select(static one => (one.DerivedType, one.TypeDiscriminator))];
         }
 
@@ -59,9 +56,11 @@ internal sealed record Discriminator(string Name, object Value)
     }
 
     /// <summary>Returns the discriminators that the ancestors of a type declare only for types that are neither its bases nor derived from it.</summary>
-    public static IEnumerable<Discriminator> OfSiblings(Type type)
+    public static IEnumerable<Discriminator> OfSiblings(Type type, JsonSerializerOptions options)
     {
-        var listed = type.WithAncestors().SelectMany(ListedBy, static (ancestor, one) => (one.Type, Discriminator: DeclaredBy(ancestor, one.Type)));
+        var listed = type.WithAncestors().SelectMany(
+            ancestor => ListedBy(ancestor, options),
+            (ancestor, one) => (one.Type, Discriminator: DeclaredBy(ancestor, one.Type, options)));
         return listed.GroupBy(static one => (one.Discriminator?.Name, one.Discriminator?.Value))
             .Where(same => !same.Any(one => one.Type.IsAssignableTo(type) || one.Type.IsAssignableFrom(type)))
             .Select(static same => same.First().Discriminator)

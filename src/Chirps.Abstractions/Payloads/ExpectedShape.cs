@@ -39,14 +39,14 @@ internal sealed record ExpectedMember(string Name, bool IsDropped, bool IsNeeded
 /// <summary>What an object or a collection takes from a message. Inner shapes are lazy, because a type can contain itself.</summary>
 internal sealed class ExpectedShape
 {
-    private readonly ExpectedShapes _shapes;
+    private readonly Lazy<ExpectedShape?>[] _cases;
 
     public ExpectedShape(JsonTypeInfo contract, ExpectedShapes shapes)
     {
-        _shapes = shapes;
         Contract = contract;
         Items = ShapeOf(contract.ElementType);
-        var own = Discriminator.InheritedBy(contract.Type);
+        _cases = contract is { Kind: JsonTypeInfoKind.Union, TypeClassifier: null } ? [.. contract.ContentTypes().Select(ShapeOf)] : [];
+        var own = Discriminator.InheritedBy(contract.Type, contract.Options);
         DiscriminatorName = contract.PolymorphismOptions?.TypeDiscriminatorPropertyName ?? own?.Name;
         Named =
         [
@@ -59,7 +59,7 @@ internal sealed class ExpectedShape
             Named = [.. Named, (own, new Lazy<ExpectedShape?>(this))];
         }
 
-        Siblings = [.. Discriminator.OfSiblings(contract.Type).Where(sibling => sibling.Name == DiscriminatorName)];
+        Siblings = [.. Discriminator.OfSiblings(contract.Type, contract.Options).Where(sibling => sibling.Name == DiscriminatorName)];
         var unset = StateMember.NotIn(contract.Properties.Where(IsRead), contract.Type);
         Members = [.. contract.Properties.Where(static property => !property.IsExtensionData).Select(ToMember)];
         var hasMembers = contract.Properties.Any(IsRead) || Array.Exists(Members, static member => member.IsDropped) || unset.Exists(static member => member.IsData);
@@ -92,8 +92,8 @@ internal sealed class ExpectedShape
     /// <summary>The discriminators that prove that a message is of another type.</summary>
     public Discriminator[] Siblings { get; }
 
-    /// <summary>Returns the shape of the case that a union takes for the value at the reader; <see langword="null"/> if it has no classifier.</summary>
-    public ExpectedShape? CaseAt(Utf8JsonReader reader) => Contract.TypeClassifier?.Invoke(ref reader) is { } type ? _shapes.Of(type) : null;
+    /// <summary>Returns the shape of the case that a union takes for an array or an object; <see langword="null"/> if a classifier or a converter decides.</summary>
+    public ExpectedShape? CaseFor(bool isArray) => Array.Find(_cases, one => one.Value is { } shape && isArray == (shape.Contract.Kind == JsonTypeInfoKind.Enumerable))?.Value;
 
     private bool IsRead(JsonPropertyInfo property) => property.Set is not null || property.AssociatedParameter is not null || IsPopulated(property);
 
@@ -151,6 +151,6 @@ internal sealed class ExpectedShape
     }
 
     /// <summary>The attribute of a type is the default of its members.</summary>
-    private static JsonIgnoreCondition? IgnoreCondition(JsonPropertyInfo property)
-        => ((property.AttributeProvider as ClrMember)?.GetCustomAttribute<JsonIgnoreAttribute>() ?? property.DeclaringType.GetCustomAttribute<JsonIgnoreAttribute>(inherit: false))?.Condition;
+    private JsonIgnoreCondition? IgnoreCondition(JsonPropertyInfo property)
+        => ((property.AttributeProvider as ClrMember)?.GetCustomAttribute<JsonIgnoreAttribute>() ?? Contract.Type.GetCustomAttribute<JsonIgnoreAttribute>(inherit: false))?.Condition;
 }

@@ -38,7 +38,7 @@ internal sealed class HierarchyWriter<T>(JsonSerializerOptions options) : JsonCo
             // System.Text.Json handles unlisted types as the attributes say.
             var isListed = type == typeof(T) || polymorphism.DerivedTypes.Any(derived => derived.DerivedType == type);
             return isListed
-                ? Complete(DefaultContracts.Draft(type, _options), Discriminator.DeclaredBy(typeof(T), type))
+                ? Complete(DefaultContracts.Draft(type, _options), Discriminator.DeclaredBy(typeof(T), type, DefaultContracts.Plain))
                 : DefaultContracts.ByDeclaredType.GetTypeInfo<T>();
         }
 
@@ -57,9 +57,9 @@ internal sealed class HierarchyWriter<T>(JsonSerializerOptions options) : JsonCo
         KeepDeclaredMembers(draft);
         var discriminator = draft switch
         {
-            { PolymorphismOptions: not null } => Discriminator.DeclaredBy(type, type), // its receivers refuse any other
+            { PolymorphismOptions: not null } => Discriminator.DeclaredBy(type, type, DefaultContracts.Plain), // its receivers refuse any other
             _ when draft.RefusesUnknownMembers() => null,
-            _ => Discriminator.InheritedBy(type),
+            _ => Discriminator.InheritedBy(type, DefaultContracts.Plain),
         };
         return Complete(draft, discriminator, _declared);
     }

@@ -81,6 +81,7 @@ internal static class OptionalMembers
             return !visited.Add(type) || contract.Kind switch
             {
                 JsonTypeInfoKind.None => !contract.IsUnsupported(),
+                _ when contract.IsAmbiguous() => false,
                 JsonTypeInfoKind.Object => !IsResource(contract),
                 JsonTypeInfoKind.Dictionary when DefaultContracts.Plain.GetTypeInfo(contract.KeyType!).Kind != JsonTypeInfoKind.None || !IsWritable(contract.KeyType!, visited) => false,
                 _ => !type.WithAncestors().Any(static one => one.Name == "IAsyncEnumerable`1") && contract.ContentTypes().All(content => IsWritable(content, visited)),

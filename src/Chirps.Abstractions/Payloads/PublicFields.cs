@@ -22,7 +22,7 @@ internal static class PublicFields
         foreach (var (name, field, property) in CandidatesOf(draft))
         {
             var isTaken = draft.Find(name) is not null
-                || Discriminator.InheritedBy(draft.Type)?.Name == name
+                || Discriminator.InheritedBy(draft.Type, DefaultContracts.Plain)?.Name == name
                 || (property.IsExtensionData && draft.Properties.Any(static one => one.IsExtensionData));
             if (isTaken || !IsSupported(property, mustBeRead: true, []))
             {
@@ -105,7 +105,7 @@ internal static class PublicFields
 
         bool CanCreate(JsonTypeInfo contract) => contract switch
         {
-            { Kind: JsonTypeInfoKind.Union } => true,
+            { Kind: JsonTypeInfoKind.Union } => !contract.IsAmbiguous(),
             { Kind: JsonTypeInfoKind.Enumerable } => JsonSerializer.Deserialize("[]", contract) is not null,
             { Kind: JsonTypeInfoKind.Dictionary } => JsonSerializer.Deserialize("{}", contract) is not null,
 

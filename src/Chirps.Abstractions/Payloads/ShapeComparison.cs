@@ -77,7 +77,7 @@ internal ref struct ShapeComparison
 
                 break;
             case (JsonTypeInfoKind.Union, JsonTokenType.StartObject or JsonTokenType.StartArray):
-                CompareValue(shape!.CaseAt(_reader), mustShare);
+                CompareValue(shape!.CaseFor(isArray: _reader.TokenType == JsonTokenType.StartArray), mustShare);
                 break;
             default:
                 _reader.Skip();
