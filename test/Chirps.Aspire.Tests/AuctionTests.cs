@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Aspire.Hosting;
 using Aspire.Hosting.Testing;
@@ -83,6 +82,7 @@ public sealed class AuctionTests : IDisposable
     {
         Environment.SetEnvironmentVariable("DOTNET_CLI_TELEMETRY_OPTOUT", "true"); // Aspire starts the projects with dotnet run
         Environment.SetEnvironmentVariable("DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE", "true");
+        Environment.SetEnvironmentVariable("ASPIRE_CLI_TELEMETRY_OPTOUT", "true");
         string[] settings = [$"Silos={silos}", $"Data={_directory}", "ASPIRE_VERSION_CHECK_DISABLED=true", "ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true", .. more];
         var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.AuctionHost>(settings, _timeout.Token);
         try

@@ -8,12 +8,12 @@ var data = builder.Configuration.GetValue("Data", "run");
 var chirps = builder.AddConnectionString("chirps", ReferenceExpression.Create($"embedded")).WithOrleansProviderType("Chirps");
 var orleans = builder.AddOrleans("auction").WithServiceId("auction").WithClusterId("auction").WithClustering(chirps).WithStreaming("events", chirps);
 var channels = builder.Configuration.GetConnectionString("channels") is null ? null : builder.AddConnectionString("channels");
-var client = builder.AddProject<Projects.AuctionClient>("client").WithReference(orleans.AsClient()).WithHttpEndpoint().WithHttpHealthCheck("/health");
+var client = builder.AddDotnetProject("client", "../Client/AuctionClient.csproj").WithReference(orleans.AsClient()).WithHttpEndpoint().WithHttpHealthCheck("/health");
 
 foreach (var number in Enumerable.Range(1, silos))
 {
     var name = $"silo-{number}";
-    var silo = builder.AddProject<Projects.AuctionSilo>(name).WithReference(orleans).WithHttpEndpoint().WithHttpHealthCheck("/health");
+    var silo = builder.AddDotnetProject(name, "../Silo/AuctionSilo.csproj").WithReference(orleans).WithHttpEndpoint().WithHttpHealthCheck("/health");
     silo.WithEndpoint(name: "mesh", isProxied: false).WithEndpoint("orleans-gateway", gateway => gateway.IsProxied = false)
         .WithEnvironment("Chirps__Mesh__NodeId", name)
         .WithEnvironment("Chirps__Mesh__DataDirectory", Path.Combine(data, name))
@@ -31,4 +31,4 @@ foreach (var number in Enumerable.Range(1, silos))
 builder.Build().Run();
 
 ReferenceExpression Address(string silo, string endpoint)
-    => ReferenceExpression.Create($"127.0.0.1:{builder.CreateResourceBuilder<ProjectResource>(silo).GetEndpoint(endpoint).Property(EndpointProperty.TargetPort)}");
+    => ReferenceExpression.Create($"127.0.0.1:{builder.CreateResourceBuilder<IResourceWithEndpoints>(silo).GetEndpoint(endpoint).Property(EndpointProperty.TargetPort)}");
