@@ -25,7 +25,7 @@ internal sealed class RowRunner(int rounds, double seconds)
                 foreach (var contender in round % 2 == 0 ? row.Contenders : Enumerable.Reverse(row.Contenders))
                 {
                     var before = contender.ProcessorSeconds;
-                    var measurement = await row.Run(contender, seconds);
+                    var measurement = await MeasureAsync(row, contender, seconds);
                     samples[contender].Add(new Sample(measurement, contender.ProcessorSeconds - before));
                 }
             }
@@ -36,10 +36,23 @@ internal sealed class RowRunner(int rounds, double seconds)
                 Console.WriteLine($"  {contender.Name,-18}{Figures(row, samples[contender])}{ratio}");
             }
         }
-        catch (Exception error) when (error is IOException or TimeoutException)
+        catch (IOException error)
         {
             Console.WriteLine($"  FAILED: {error.Message}");
             HasFailed = true;
+        }
+    }
+
+    /// <exception cref="IOException">The system has failed. The message names it.</exception>
+    private static async Task<Measurement> MeasureAsync(Row row, Contender contender, double time)
+    {
+        try
+        {
+            return await row.Run(contender, time);
+        }
+        catch (Exception error) when (error is IOException or TimeoutException)
+        {
+            throw new IOException($"{contender.Name}: {error.Message}", error);
         }
     }
 
@@ -47,7 +60,7 @@ internal sealed class RowRunner(int rounds, double seconds)
     {
         for (var pass = 0; pass < row.WarmUps; pass++)
         {
-            await Task.WhenAll(row.Contenders.Select(contender => row.Run(contender, WarmUpSeconds)));
+            await Task.WhenAll(row.Contenders.Select(contender => MeasureAsync(row, contender, WarmUpSeconds)));
             await WaitUntilIdleAsync(row.Contenders);
         }
     }

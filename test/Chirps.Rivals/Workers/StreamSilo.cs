@@ -18,8 +18,8 @@ internal sealed class StreamSilo
 {
     public const string Name = "events";
 
-    /// <summary>Publishers pause at this many unhandled events, because memory streams throw when a queue is full.</summary>
-    private const int BacklogMax = 65_536;
+    /// <summary>Publishers pause at this many unhandled events, because memory streams throw when one of their queues has 16,384.</summary>
+    private const int BacklogMax = 16_000;
 
     private IStreamProvider _provider = null!;
     private List<double>? _delays;
