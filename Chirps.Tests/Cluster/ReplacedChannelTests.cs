@@ -160,8 +160,9 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
         Assert.Equal([2ul], stored[0].OfType<ulong>());
     }
 
+    /// <summary>The silos stop without waiting for the readers of the channel <c>other</c>, so the former store can have unread messages.</summary>
     [Fact]
-    [Expects(LogEvent.StoreReplaced)]
+    [Expects(LogEvent.StoreReplaced, LogEvent.UnreadInFormerStore)]
     public async Task A_subscription_without_a_token_gets_the_messages_of_a_store_that_was_replaced_while_its_silo_was_stopped()
     {
         await using var server = await ServerKit.StartAsync();
