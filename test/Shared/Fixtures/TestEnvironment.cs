@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 
 namespace Chirps.Tests;
 
@@ -23,6 +24,11 @@ internal static class TestEnvironment
         Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
         Environment.SetEnvironmentVariable("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0");
     }
+
+    /// <summary>A stopped client of Orleans 10.4 throws on the thread pool if a call for its observer was still queued there. That would end the run. Other exceptions still do.</summary>
+    [ModuleInitializer]
+    internal static void SurviveLateCallsOfStoppedClients()
+        => ExceptionHandling.SetUnhandledExceptionHandler(static exception => exception is ObjectDisposedException { ObjectName: "OutsideRuntimeClient" });
 
     /// <summary>A directory on a real disk, for tests of the disk itself.</summary>
     public static string DiskDirectory { get; private set; } = "";
