@@ -41,7 +41,9 @@ public sealed class BlueGreenTests
     public async Task A_cluster_in_another_mesh_takes_no_events_and_says_so_until_the_first_one_has_stopped()
     {
         await using var server = await ServerKit.StartAsync();
-        await using var blue = new StreamCluster { Silos = 1, ServerUrl = server.Url };
+
+        // It renews its session only every 10 s, so the other cluster's grains subscribe before that one knows whether it runs.
+        await using var blue = new StreamCluster { Silos = 1, ServerUrl = server.Url, Node = static options => options.Backends.Iggy.ClaimTimeout = TimeSpan.FromSeconds(40) };
         await using var green = new StreamCluster { Silos = 2, ServerUrl = server.Url };
         StreamId[] streams = [.. Enumerable.Range(1, 16).Select(static number => StreamId.Create("prices", $"{number}"))];
         await blue.InitializeAsync();

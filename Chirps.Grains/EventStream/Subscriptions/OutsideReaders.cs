@@ -12,7 +12,7 @@ namespace Chirps.Grains.EventStream;
 /// </summary>
 internal sealed class OutsideReaders(DeliveryServices services)
 {
-    /// <summary>A running silo renews its session twice in this time.</summary>
+    /// <summary>With the default timeout of claims, a running silo renews its session twice in this time.</summary>
     private static readonly TimeSpan _probeTime = TimeSpan.FromSeconds(2.5);
 
     private readonly HashSet<Guid> _told = []; // used only by TellSubscribersAsync
@@ -22,7 +22,7 @@ internal sealed class OutsideReaders(DeliveryServices services)
     /// <inheritdoc cref="ConsumerSettings.OnKeptOut"/>
     public void Follow(string? nodes) => (_nodes, _exist) = (nodes, Task.FromResult(nodes is not null));
 
-    /// <summary>Returns whether there are any. Grains can subscribe before the silo joins the group, so until then it looks into the group log.</summary>
+    /// <summary>Returns whether there may be any. Grains can subscribe before the silo joins the group, so until then it looks into the group log.</summary>
     public Task<bool> ExistAsync()
     {
         if (_exist is null)
@@ -64,7 +64,8 @@ internal sealed class OutsideReaders(DeliveryServices services)
         }
         catch (Exception exception) when (exception is StoreException or OperationCanceledException)
         {
-            return false;
+            // They may only be slow, or renew rarely. Ending their subscriptions could not be undone.
+            return true;
         }
 
         bool IsOutside(string member) => GroupMemberId.NodeIn(services.Node, member) is null;
