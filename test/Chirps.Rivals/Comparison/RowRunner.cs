@@ -36,14 +36,17 @@ internal sealed class RowRunner(int rounds, double seconds)
                 Console.WriteLine($"  {contender.Name,-18}{Figures(row, samples[contender])}{ratio}");
             }
         }
-        catch (IOException error)
+        catch (ContenderException error)
         {
-            Console.WriteLine($"  FAILED: {error.Message}");
+            Console.WriteLine($"  FAILED: {error.Contender.Name}: {error.Message}");
             HasFailed = true;
+            if (error.Contender != row.Contenders[0] && row.Contenders.Length > 2)
+            {
+                await RunAsync(row with { Title = $"the same without {error.Contender.Name}", Contenders = [.. row.Contenders.Where(one => one != error.Contender)] });
+            }
         }
     }
 
-    /// <exception cref="IOException">The system has failed. The message names it.</exception>
     private static async Task<Measurement> MeasureAsync(Row row, Contender contender, double time)
     {
         try
@@ -52,7 +55,7 @@ internal sealed class RowRunner(int rounds, double seconds)
         }
         catch (Exception error) when (error is IOException or TimeoutException)
         {
-            throw new IOException($"{contender.Name}: {error.Message}", error);
+            throw new ContenderException(contender, error);
         }
     }
 
@@ -94,6 +97,11 @@ internal sealed class RowRunner(int rounds, double seconds)
     {
         var ratios = ours.Zip(theirs, (one, other) => row.ComparesTimes ? other.Result.P50 / one.Result.P50 : one.Rate / other.Rate).ToList();
         return $"  ratio {Rounds.Median(ratios):F2} ({ratios.Min():F2} to {ratios.Max():F2})";
+    }
+
+    private sealed class ContenderException(Contender contender, Exception cause) : Exception(cause.Message, cause)
+    {
+        public Contender Contender => contender;
     }
 
     private sealed record Sample(Measurement Result, double ProcessorSeconds)
