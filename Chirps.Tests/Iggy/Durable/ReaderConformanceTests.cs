@@ -75,6 +75,28 @@ public sealed class ReaderConformanceTests : IAsyncLifetime, IDisposable
     public void Dispose() => _ending.Dispose();
 
     [Fact]
+    public async Task A_group_that_finishes_a_message_of_an_emptied_channel_and_stops_skips_none_of_the_new_ones()
+    {
+        var factory = _host.Services.GetRequiredService<IggyBackendFactory>();
+        await PublishAsync(0, 1);
+        await using (var feed = OpenFeed())
+        {
+            var former = await feed.TakeAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout);
+            await Channels.EmptyAsync("shared");
+            await PublishAsync(1, 2);
+            await MeshFixture.Eventually("it has read the gap and the new messages", () => feed.Waiting == 3);
+            former.Share!.Finish(former);
+        }
+
+        await using var next = OpenFeed();
+
+        var first = await next.TakeAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout);
+        Assert.Equal("1"u8.ToArray(), first.Payload);
+
+        ChannelFeed OpenFeed() => new(new LinkedChannelServer(factory), "shared", new ChannelStart { Group = "grains" }, new ChannelFeedOptions(), ready: null, isReportedTo: true);
+    }
+
+    [Fact]
     [Expects(LogEvent.PartitionUnreadable, HealthLog)]
     [Trait("Group", "waits")]
     public async Task Refused_reads_are_reported_and_reading_continues_afterwards()

@@ -161,6 +161,34 @@ public abstract class StoreContractTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_former_place_is_not_stored_if_its_emptied_partition_grows_while_it_is_checked()
+    {
+        await AppendAsync(1, 2);
+        var place = new PartitionPlace(2, (await Store.MarkAtAsync(_channel, 0, 1, _none))!.StoredAt);
+        await Store.EmptyAsync(_channel, _none);
+        var growing = InterruptedStore.Before(nameof(Store.DescribeAsync), Store, () => AppendAsync(3, 4, 5));
+
+        await place.StoreAsync(growing, _channel, 0, "billing", _none);
+
+        Assert.Equal([3ul, 0ul], await EndsAsync());
+        Assert.Null(await Store.LoadProgressAsync(_channel, 0, "billing", _none));
+    }
+
+    [Fact]
+    public async Task The_progress_of_a_reader_is_refused_if_its_partition_was_emptied_and_has_grown_again()
+    {
+        await AppendAsync(1, 2);
+        var read = await Store.MarkAtAsync(_channel, 0, 1, _none);
+        await Store.EmptyAsync(_channel, _none);
+        await AppendAsync(3, 4, 5);
+
+        var refusal = await Assert.ThrowsAsync<StoreException>(() => Store.StoreProgressAsync(_channel, 0, "billing", 2, read, _none));
+
+        Assert.Equal(StoreFault.NoSuchOffset, refusal.Fault);
+        Assert.Null(await Store.LoadProgressAsync(_channel, 0, "billing", _none));
+    }
+
+    [Fact]
     public async Task A_write_to_a_missing_channel_or_partition_says_so_and_has_no_effect()
     {
         IggyMessage[] one = [ServerKit.Message(1)];

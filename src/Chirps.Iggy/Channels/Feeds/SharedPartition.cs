@@ -2,6 +2,7 @@ using Chirps.Channels.Groups;
 using Chirps.Channels.Groups.Core;
 using Chirps.Channels.Reading;
 using Chirps.Channels.Steering;
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Channels;
 using Chirps.Iggy.Protocol;
 
@@ -17,6 +18,7 @@ internal sealed class SharedPartition(ReadServices services, PartitionClaim clai
     private readonly ChangeSignal _returned = new();
     private ulong _done;
     private WorkProgress? _last;
+    private int _lastBytes;
     private int _taken;
     private volatile bool _isReleased;
 
@@ -37,6 +39,18 @@ internal sealed class SharedPartition(ReadServices services, PartitionClaim clai
 
     /// <summary>Whether items were taken and are neither finished nor returned.</summary>
     public bool HasTaken => Volatile.Read(ref _taken) > 0;
+
+    /// <summary>The last finished message. The feed reads ahead, so its newest one may be from after the partition was emptied.</summary>
+    protected override ReadMark? Mark
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _last is { } last ? new ReadMark(last.Next - 1, last.StoredAt, _lastBytes) : base.Mark;
+            }
+        }
+    }
 
     /// <summary>Returns how many processes in a row have ended while they handled an item.</summary>
     public int CrashesOf(ChannelItem item) => item.Offset == _crashed.From ? _crashed.Crashes : 0;
@@ -87,6 +101,7 @@ internal sealed class SharedPartition(ReadServices services, PartitionClaim clai
         {
             _done = item.Gap?.First ?? item.Offset + 1;
             _last = item.Gap is null ? new WorkProgress(_done, IggyTime.ToMicroseconds(item.StoredAt), []) : null;
+            _lastBytes = item.Payload.Length;
             _recorded = null;
         }
 

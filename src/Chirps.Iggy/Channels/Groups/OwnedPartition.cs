@@ -47,6 +47,9 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
     /// <summary>Told of every change of the progress. After many messages, only the short pause precedes storing the offset.</summary>
     protected ProgressSignal Signal { get; } = new();
 
+    /// <summary>The message that shows whether the progress still belongs to the partition.</summary>
+    protected virtual ReadMark? Mark => Cursor.Newest;
+
     private string Name => DurableChannels.GroupPrefix + claim.State.Group;
 
     /// <summary>Loads the progress of the group, and retries until that succeeds.</summary>
@@ -258,6 +261,6 @@ internal abstract class OwnedPartition(ReadServices services, PartitionClaim cla
         }
 
         Task StoreAsAsync(string reader)
-            => store.WithTimeout(services.ClaimTimeout).StoreProgressAsync(claim.State.Channel, (uint)claim.Partition, reader, done, Cursor.Newest, CancellationToken.None);
+            => store.WithTimeout(services.ClaimTimeout).StoreProgressAsync(claim.State.Channel, (uint)claim.Partition, reader, done, Mark, CancellationToken.None);
     }
 }

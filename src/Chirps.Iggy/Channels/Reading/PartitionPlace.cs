@@ -22,9 +22,21 @@ internal readonly record struct PartitionPlace(ulong Next, ulong Time)
 
         try
         {
-            return await store.FindOneAsync(channel, partition, Seek.Offset(Next - 1), cancellationToken).ConfigureAwait(false) is var (offset, storedAt)
-                ? offset >= Next || IggyTime.ToMicroseconds(storedAt) == Time
-                : (await store.DescribeAsync(channel, partition, cancellationToken).ConfigureAwait(false))?.End >= Next;
+            var before = Seek.Offset(Next - 1);
+            var found = await store.FindOneAsync(channel, partition, before, cancellationToken).ConfigureAwait(false);
+            if (found is null)
+            {
+                var end = (await store.DescribeAsync(channel, partition, cancellationToken).ConfigureAwait(false))?.End ?? 0;
+                if (end < Next)
+                {
+                    return false;
+                }
+
+                // The message has expired, or an emptied partition has grown since the search.
+                found = await store.FindOneAsync(channel, partition, before, cancellationToken).ConfigureAwait(false);
+            }
+
+            return found is not var (offset, storedAt) || offset >= Next || IggyTime.ToMicroseconds(storedAt) == Time;
         }
         catch (StoreException exception) when (exception.IsOfMessages)
         {

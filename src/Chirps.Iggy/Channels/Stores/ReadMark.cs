@@ -1,4 +1,5 @@
 using Chirps.Iggy.Client;
+using Chirps.Iggy.Protocol.Messages;
 
 namespace Chirps.Channels.Stores;
 
@@ -8,6 +9,9 @@ namespace Chirps.Channels.Stores;
 /// <param name="Bytes">The size of its payload.</param>
 internal sealed record ReadMark(ulong Offset, ulong StoredAt, int Bytes)
 {
+    /// <summary>Whether it is cheap to read again. A larger message is requested only at the interval of checks.</summary>
+    public bool IsSmall => Bytes <= 64 * 1024;
+
     /// <returns><see langword="null"/> if there are no messages.</returns>
     public static ReadMark? OfLast(PolledMessages messages)
     {
@@ -19,4 +23,7 @@ internal sealed record ReadMark(ulong Offset, ulong StoredAt, int Bytes)
 
         return messages.Count == 0 ? null : new ReadMark(offset, storedAt, bytes);
     }
+
+    /// <summary>Whether the first message from this offset on can be of the same partition. If retention has removed this one, the next is at least as new.</summary>
+    public bool Fits(MessageView first) => first.Offset == Offset ? first.BrokerMicroseconds == StoredAt : first.BrokerMicroseconds >= StoredAt;
 }

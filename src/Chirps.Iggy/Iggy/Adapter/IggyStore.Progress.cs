@@ -8,6 +8,9 @@ namespace Chirps.Iggy.Adapter;
 /// <content>Progress, which is the stored offset of a consumer, and the records of readers.</content>
 internal sealed partial class IggyStore
 {
+    /// <summary>A reader stores the progress of many topics at once, with the same mark. These share one request.</summary>
+    private volatile MarkCheck? _markCheck;
+
     public Task<ulong?> LoadProgressAsync(string channel, uint partition, string reader, CancellationToken cancellationToken)
         => OffsetsOf(channel).LoadAsync(ConsumerOf(reader), partition, cancellationToken).AsTask().WithStoreErrors();
 
@@ -15,6 +18,12 @@ internal sealed partial class IggyStore
     {
         try
         {
+            // The server would take an offset of an emptied partition that has grown again.
+            if (done > 0 && read is { IsSmall: true } && await LacksAsync(channel, partition, read).WaitAsync(cancellationToken).ConfigureAwait(false))
+            {
+                throw new StoreException(StoreFault.NoSuchOffset, "The progress refers to messages that the partition does not have.");
+            }
+
             var consumer = ConsumerOf(reader);
             await (consumer.IsGroup ? StoreAsMemberAsync(channel, partition, consumer, done, cancellationToken) : OffsetsOf(channel).StoreAsync(consumer, partition, done, cancellationToken))
                 .ConfigureAwait(false);
@@ -99,4 +108,34 @@ internal sealed partial class IggyStore
         await OffsetsOf(channel).StoreAsync(group, partition, done, cancellationToken).ConfigureAwait(false);
         await Client.LeaveGroupAsync(Stream, channel, group.Id, cancellationToken).ConfigureAwait(false);
     }
+
+    /// <summary>Returns whether a partition has certainly lost a message that was read.</summary>
+    private Task<bool> LacksAsync(string channel, uint partition, ReadMark mark)
+    {
+        var check = _markCheck;
+        if (check is null || check.Lacks.IsCompleted || !ReferenceEquals(check.Mark, mark))
+        {
+            _markCheck = check = new MarkCheck(mark, PollAsync());
+        }
+
+        return check.Lacks;
+
+        async Task<bool> PollAsync()
+        {
+            try
+            {
+                using var polled = await Client.PollAscendingAsync(Stream, channel, partition, PollingStrategy.FromOffset(mark.Offset), 1, CancellationToken.None).ConfigureAwait(false);
+
+                // Other servers also give an empty answer if they are behind, or cannot read.
+                return polled.TryGetFirst(out var first) ? !mark.Fits(first) : Client.IsEmbedded && polled.CurrentOffset < mark.Offset;
+            }
+            catch (IggyException exception) when (exception.Failure is IggyFailure.Refused or IggyFailure.Malformed)
+            {
+                // Messages that cannot be read must not hold up the progress.
+                return false;
+            }
+        }
+    }
+
+    private sealed record MarkCheck(ReadMark Mark, Task<bool> Lacks);
 }

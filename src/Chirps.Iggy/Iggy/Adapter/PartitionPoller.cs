@@ -15,9 +15,6 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
     /// <summary>The number of attempts before messages count as lost that the embedded server counts but does not return. Other servers are asked repeatedly anyway.</summary>
     private const int LostTries = 5;
 
-    /// <summary>A larger message is not read again after each poll, only at the interval of checks.</summary>
-    private const int SmallMarkBytes = 64 * 1024;
-
     /// <summary>From this many outstanding polls on, it is cheaper to look up the end of a backlog than to check each of them.</summary>
     private const ulong BacklogPolls = 4;
 
@@ -138,7 +135,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
     {
         try
         {
-            if (from > history.Newest?.Offset && history.Earlier is { Bytes: <= SmallMarkBytes } mark && !WasThereAtCheck(polled))
+            if (from > history.Newest?.Offset && history.Earlier is { IsSmall: true } mark && !WasThereAtCheck(polled))
             {
                 var sameUntil = await FindEndOfBacklogAsync(from, polled, cancellationToken).ConfigureAwait(false);
                 if (await CheckAsync(mark, cancellationToken).ConfigureAwait(false) is { } first)
@@ -280,8 +277,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
             using var polled = await PollConfirmedAsync(PollingStrategy.FromOffset(mark.Offset), 1, cancellationToken).ConfigureAwait(false);
             if (polled.TryGetFirst(out var message))
             {
-                // If retention has removed the message, the next one is at least as new.
-                return message.Offset == mark.Offset ? message.BrokerMicroseconds == mark.StoredAt : message.BrokerMicroseconds >= mark.StoredAt;
+                return mark.Fits(message);
             }
 
             return polled.CurrentOffset >= mark.Offset && polled.CurrentOffset > 0;
