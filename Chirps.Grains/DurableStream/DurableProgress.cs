@@ -73,6 +73,18 @@ internal sealed partial class DurableProgress(DurableCache cache, SubscriptionRe
         await ShareAsync(store, CancellationToken.None);
     }
 
+    /// <summary>Reports the readers that have progress left, instead of making the last attempt.</summary>
+    public void GiveUp(string why)
+    {
+        foreach (var (stream, name, done) in cache.Progress())
+        {
+            if (_stored.GetValueOrDefault((stream, name), ChannelPlace.Start).IsBehind(done))
+            {
+                LogNotStored(log, name, stream.GetKeyAsString()!, why);
+            }
+        }
+    }
+
     /// <summary>Forgets what was stored in a channel, because it was deleted or may be another one.</summary>
     public void Forget(StreamId stream)
     {

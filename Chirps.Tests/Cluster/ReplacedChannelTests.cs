@@ -66,29 +66,47 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
         await GetsAsync(100, 120);
     }
 
-    [Fact]
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     [Expects("Orleans")]
-    public async Task A_busy_reader_skips_nothing_if_its_silo_stops_before_it_has_checked_the_recreated_channel()
+    public async Task A_busy_reader_skips_nothing_if_its_silo_stops_before_it_has_checked_the_recreated_channel(bool hasSeenDeletion)
     {
         await Task.WhenAll(Grain.Subscribe(DurableToken.Beginning), StoredRewindTests.Archivist(_reader, "quick").Subscribe(null));
-        await PublishAsync(10, 30);
+        await PublishToOnePartitionAsync(10, 30);
         await MeshFixture.Eventually("its progress is stored", async ()
             => (await Store.ListProgressAsync("orders", 8, [.. (await Store.ListReadersAsync("orders", default)).Select(static one => one.Name).Where(IsOfSubscription)], default))
             .Any(static done => done.Sum(static next => (long?)next) == 30));
-        var options = _reader.Orleans.Silos[0].ServiceProvider.GetRequiredService<DurableStreamOptions>();
-        typeof(DurableStreamOptions).GetProperty(nameof(options.LookInterval))!.SetValue(options, TimeSpan.FromMinutes(5));
-        await Task.WhenAll(Inbox.FailAt(40), PublishAsync(40, 1));
+        await Task.WhenAll(Inbox.FailAt(40), PublishToOnePartitionAsync(40, 1));
 
-        // The check that was already due ends during two retries.
-        await Inbox.FailAt(40);
-        await Inbox.FailAt(40);
-
-        await _publisher.Channels.DeleteAsync("orders");
-        await PublishAsync(100, 120);
-        await MeshFixture.Eventually("the other one reads it", () => _reader.Ledger.Of("quick").Items.Count(static number => number >= 100) > 1);
+        await (hasSeenDeletion ? DeleteAsync() : EndChecksAsync());
+        await AwaitCheckAsync();
+        await (hasSeenDeletion ? EndChecksAsync() : DeleteAsync());
+        await AwaitCheckAsync();
+        await PublishToOnePartitionAsync(100, 120);
+        await MeshFixture.Eventually("the other one reads it", () => _reader.Ledger.Of("quick").Items.Contains(219));
         await _reader.RestartAsync(repaired: Inbox);
 
         await GetsAsync(100, 120);
+
+        // After gaps in several partitions, the shared position waits for a minute, which would hide the fault.
+        Task PublishToOnePartitionAsync(int first, int count) => StoredRewindTests.PublishAsync(_publisher, [.. Enumerable.Range(first, count)]);
+
+        Task DeleteAsync() => _publisher.Channels.DeleteAsync("orders");
+
+        Task EndChecksAsync()
+        {
+            var options = _reader.Orleans.Silos[0].ServiceProvider.GetRequiredService<DurableStreamOptions>();
+            typeof(DurableStreamOptions).GetProperty(nameof(options.LookInterval))!.SetValue(options, TimeSpan.FromMinutes(5));
+            return Task.CompletedTask;
+        }
+
+        // A check that is due ends during two retries.
+        async Task AwaitCheckAsync()
+        {
+            await Inbox.FailAt(40);
+            await Inbox.FailAt(40);
+        }
 
         static bool IsOfSubscription(string reader) => DurableChannels.SubscriptionOfReader(reader) is not null;
     }
