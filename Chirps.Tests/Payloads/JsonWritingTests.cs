@@ -266,6 +266,8 @@ public sealed class JsonWritingTests
         Assert.Contains("Shut", Assert.Throws<NotSupportedException>(static () => Write<Either<Opened, Shut>>(new Opened(1))).Message, StringComparison.Ordinal);
         Assert.Throws<NotSupportedException>(static () => Write<Either<Payment, Point>>(new Point(1, 2)));
         Assert.Throws<NotSupportedException>(static () => Write<Either<int, string>>("a"));
+        Assert.Throws<NotSupportedException>(static () => Write<Either<Sku, Point>>(new Point(1, 2)));
+        Assert.Throws<NotSupportedException>(static () => Write<Either<JsonElement, Point>>(new Point(1, 2)));
         Assert.Throws<NotSupportedException>(static () => Write<Either<Either<bool, Point>, string>>("a"));
         Assert.Throws<NotSupportedException>(static () => Write(new Envelope<Either<Guid, string>>(1, "a")));
         Assert.Equal("{'number':1} without Content", Write(new Holder<Either<Guid, string>> { Content = "a" }));

@@ -219,6 +219,17 @@ internal union Either<TFirst, TSecond>(TFirst, TSecond);
 [JsonUnion(TypeClassifier = typeof(JsonUnionTypeStructuralClassifier))]
 internal union Classified(Payment, Point);
 
+[JsonConverter(typeof(Converter))]
+internal sealed record Sku(string Text)
+{
+    private sealed class Converter : JsonConverter<Sku>
+    {
+        public override Sku Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => new(reader.GetString()!);
+
+        public override void Write(Utf8JsonWriter writer, Sku value, JsonSerializerOptions options) => writer.WriteStringValue(value.Text);
+    }
+}
+
 internal record Noted(string? Note);
 
 [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

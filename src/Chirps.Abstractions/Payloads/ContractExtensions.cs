@@ -38,12 +38,13 @@ internal static class ContractExtensions
         var kinds = contract.ContentTypes().Select(type => contract.Options.GetTypeInfo(type.Unwrapped()) switch
         {
             { Kind: JsonTypeInfoKind.Union } => JsonValueKind.Undefined,
+            var one when one.MayBeAnyValue() => JsonValueKind.Undefined,
             { Kind: JsonTypeInfoKind.Object or JsonTypeInfoKind.Dictionary } => JsonValueKind.Object,
             { Kind: JsonTypeInfoKind.Enumerable } => JsonValueKind.Array,
             _ when type.Unwrapped() == typeof(bool) => JsonValueKind.True,
             _ => JsonValueKind.String, // numbers too, which are also read from text
         }).ToList();
-        return kinds.Contains(JsonValueKind.Undefined) || kinds.Distinct().Count() < kinds.Count;
+        return kinds.Count > 1 && (kinds.Contains(JsonValueKind.Undefined) || kinds.Distinct().Count() < kinds.Count);
     }
 
     /// <summary>Returns whether a receiver of the type fails on a member that it does not know. Nothing may be added to such messages.</summary>
@@ -76,5 +77,12 @@ internal static class ContractExtensions
         {
             yield return next;
         }
+    }
+
+    /// <summary>System.Text.Json knows the kind of value only for its own converters, and not for its types that hold JSON.</summary>
+    private static bool MayBeAnyValue(this JsonTypeInfo contract)
+    {
+        var library = typeof(JsonConverter).Assembly;
+        return contract.Converter.GetType().Assembly != library || contract.Type.Assembly == library || contract.Type == typeof(object);
     }
 }

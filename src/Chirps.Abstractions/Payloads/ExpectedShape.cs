@@ -93,7 +93,18 @@ internal sealed class ExpectedShape
     public Discriminator[] Siblings { get; }
 
     /// <summary>Returns the shape of the case that a union takes for an array or an object; <see langword="null"/> if a classifier or a converter decides.</summary>
-    public ExpectedShape? CaseFor(bool isArray) => Array.Find(_cases, one => one.Value is { } shape && isArray == (shape.Contract.Kind == JsonTypeInfoKind.Enumerable))?.Value;
+    public ExpectedShape? CaseFor(bool isArray)
+    {
+        foreach (var one in _cases)
+        {
+            if (one.Value is { } shape && isArray == (shape.Contract.Kind == JsonTypeInfoKind.Enumerable))
+            {
+                return shape;
+            }
+        }
+
+        return null;
+    }
 
     private bool IsRead(JsonPropertyInfo property) => property.Set is not null || property.AssociatedParameter is not null || IsPopulated(property);
 
