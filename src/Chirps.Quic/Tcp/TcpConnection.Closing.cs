@@ -52,7 +52,7 @@ internal sealed partial class TcpConnection
         exception switch
         {
             SocketException { SocketErrorCode: not SocketError.ConnectionReset } when _connecting => Info(CloseKind.HandshakeTimeout, 0, exception.Message),
-            AuthenticationException => Info(CloseKind.Transport, CryptoErrorBase, exception.Message),
+            AuthenticationException => Info(CloseKind.Transport, CryptoErrorBase, exception.GetBaseException().Message),
             _ => Info(CloseKind.Transport, 0, exception.Message),
         },
         null);
