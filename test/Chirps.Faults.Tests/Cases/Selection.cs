@@ -19,7 +19,7 @@ internal static class Selection
     private const double DefaultMinutes = 5;
     private const double SoakMinutes = 30;
     private const double MinutesPerRun = 1;
-    private const double MinutesPerCarelessRun = 2.5; // rounded down, so that the runs last at least as long as asked
+    private const double MinutesPerCarelessRun = 2; // on a fast machine, so that the runs last about as long as asked, or longer
 
     /// <summary>How many runs happen at a time. Each needs two cores while its processes start, and the nodes have their default timeouts.</summary>
     public static int Parallelism { get; } = Math.Clamp(Environment.ProcessorCount / 2, 1, 8);
