@@ -175,14 +175,14 @@ internal sealed partial class ClusterLink(
         if (await probe.LacksNodeAsync(other, _timeout))
         {
             view.AddWithoutNode(other);
+            return;
         }
-        else if (view.AddUnresponsive(other))
+
+        // Too busy, or of 0.1.0, which has neither this service nor a table: the handshake is repeated.
+        var isNodeUnknown = view.AddUnresponsive(other);
+        if (isNodeUnknown && await node.KnowsOlderMemberAsync(CancellationToken.None))
         {
-            // Too busy, or of 0.1.0, which has neither this service nor a table: the handshake is repeated.
-            if (await node.KnowsOlderMemberAsync(CancellationToken.None))
-            {
-                copy.Received(other, isComplete: false);
-            }
+            copy.Received(other, isComplete: false);
         }
 
         // A late answer counts too, because an older silo sends its whole table in it.

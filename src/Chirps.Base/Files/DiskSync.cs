@@ -7,7 +7,7 @@ namespace Chirps.Base;
 
 /// <summary>Writes files and directory entries to stable storage.</summary>
 /// <remarks>
-/// On Linux, the methods of .NET 10 for this ignore a failed <c>fsync</c>, so this class calls the system directly, and no other code may use them.
+/// On Linux, the methods of .NET for this ignore some errors of <c>fsync</c>, such as a read-only file system. So this class calls the system directly, and no other code may use them.
 /// Never repeat a failed sync: Linux marks the pages as written, so the second one succeeds, and reads return bytes that are not on the disk.
 /// </remarks>
 internal static partial class DiskSync
