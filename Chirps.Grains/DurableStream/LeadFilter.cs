@@ -5,7 +5,7 @@ using Orleans.Streams;
 namespace Chirps.Grains.DurableStream;
 
 /// <summary>Connects <see cref="Leads"/> to the calls of the pulling agents. Orleans tells a provider neither of a subscription nor whose cursor it requests. Thread-safe.</summary>
-internal sealed class LeadFilter(IServiceProvider services) : IOutgoingGrainCallFilter
+internal sealed class LeadFilter(IServiceProvider services, SubscriptionReaders readers) : IOutgoingGrainCallFilter
 {
     private OrleansStreams Orleans => field ??= services.GetRequiredService<OrleansStreams>();
 
@@ -45,12 +45,24 @@ internal sealed class LeadFilter(IServiceProvider services) : IOutgoingGrainCall
 
     private static DurableSubscriber SubscriberOf(IOutgoingGrainCallContext context) => new(context.Argument<GuidId>()!.Guid, context.TargetId);
 
-    /// <summary>A subscriber without a position accepts deliveries from any.</summary>
+    private DurableToken? StartOf(Guid subscription)
+        => readers.TokenOf(subscription) ?? Adapter.Caches.Select(cache => cache.TokenOf(subscription)).FirstOrDefault(static token => token is not null);
+
+    /// <summary>A subscriber without a position accepts deliveries from any. One with another position answers the first delivery with that.</summary>
     private async Task AskAsync(IOutgoingGrainCallContext context)
     {
         var subscriber = SubscriberOf(context); // the call clears its arguments
-        await context.Invoke();
-        if (context.Result is null && Adapter.Caches.Select(cache => cache.TokenOf(subscriber.Subscription)).FirstOrDefault(static token => token is not null) is { } start)
+        try
+        {
+            await context.Invoke();
+        }
+        catch (Exception) when (readers.TokenOf(subscriber.Subscription) is not null)
+        {
+            // The grain may fail to activate for a while. Orleans would soon give up, and start it at the position of the other subscribers.
+            context.Result = null;
+        }
+
+        if (context.Result is null && StartOf(subscriber.Subscription) is { } start)
         {
             context.Result = Orleans.HandshakeAt.Call(start);
         }

@@ -52,6 +52,9 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
         }
     }
 
+    /// <summary>Returns where a subscription continues if it has its own reader.</summary>
+    public DurableToken? TokenOf(Guid subscription) => _readers.TryGetValue(subscription, out var reader) ? DurableToken.Resume(reader.Name) : null;
+
     public Task Invoke(IOutgoingGrainCallContext context)
     {
         if (DurableCall.Of(context) is { Token.IsNamed: false, Cursor: { HasOwnReader: false } cursor } && !context.TargetId.IsClient() && Orleans.MissingForDurable is null)
@@ -59,17 +62,10 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
             return DeliverAsync(context, cursor, context.Argument<GuidId>()!.Guid);
         }
 
-        return context.MethodName == "GetSequenceToken" && _readers.TryGetValue(context.Argument<GuidId>()!.Guid, out var reader) ? ResumeAsync(context, reader.Name) : context.Invoke();
+        return context.Invoke();
     }
 
     private static string PrefixOf(Engine.Membership.MemberId node) => $"{DurableToken.NodeReaderPrefix}{node}/";
-
-    /// <summary>A subscriber without a position accepts deliveries from any.</summary>
-    private async Task ResumeAsync(IOutgoingGrainCallContext context, string name)
-    {
-        await context.Invoke();
-        context.Result ??= Orleans.HandshakeAt.Call(DurableToken.Resume(name));
-    }
 
     private async Task DeliverAsync(IOutgoingGrainCallContext context, DurableCursor cursor, Guid subscription)
     {

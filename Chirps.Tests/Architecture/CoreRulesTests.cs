@@ -33,7 +33,7 @@ public sealed class CoreRulesTests
         _pureFolders.SelectMany(Repository.Sources),
         file => File.ReadAllText(file).Contains(forbidden, StringComparison.Ordinal));
 
-    /// <summary>On Linux, both methods of .NET ignore a failed sync.</summary>
+    /// <summary>On Linux, both methods of .NET ignore some errors of a sync.</summary>
     [Fact]
     public void Only_DiskSync_syncs_files() => Assert.Equal(
         ["DiskSync.cs"],

@@ -40,6 +40,25 @@ public sealed class StoredRewindTests
         await cluster.Ledger.Of("early").AssertGetsAsync(0, 1, 2, 3, 4);
     }
 
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_rewind_continues_after_a_restart_in_which_its_grain_cannot_be_activated_for_a_while()
+    {
+        await using var cluster = await StartAsync();
+        var inbox = cluster.Ledger.Of("rewinding");
+        await Task.WhenAll(inbox.FailAt(2), Archivist(cluster, "rewinding").Subscribe(DurableToken.Beginning));
+
+        await cluster.StopAsync();
+        inbox.Handler = static _ => Task.CompletedTask;
+        var activations = 0;
+        inbox.Activating = () => Interlocked.Increment(ref activations) <= 12 ? throw new IOException("database") : Task.CompletedTask;
+        await cluster.InitializeAsync();
+        await PublishAsync(cluster, 4);
+
+        await MeshFixture.Eventually("it has the new message", () => inbox.Items.Contains(4));
+        Assert.Equal([0, 1, 2, 3, 4], inbox.Items);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -120,6 +139,7 @@ public sealed class StoredRewindTests
         var cluster = new StreamCluster
         {
             Silos = 1,
+            Node = static options => options.Backends.Iggy.StreamRetry.LongestPause = TimeSpan.FromMilliseconds(200),
             Configure = silo => silo.Services.AddKeyedSingleton<IGrainStorage>("PubSubStore", (services, _)
                 => new PersistentStorage(_subscriptions, services.GetRequiredService<Serializer>()) { IsMinimal = isMinimal }),
         };
@@ -139,6 +159,8 @@ public interface IArchivist : IGrainWithStringKey
 public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscriptionObserver
 {
     private IAsyncStream<DurableEntry> Orders => this.GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable("orders"));
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken) => ledger.Of(this.GetPrimaryKeyString()).Activating();
 
     public Task Subscribe(DurableToken? token) => Orders.SubscribeAsync(HandleAsync, ledger.Of(this.GetPrimaryKeyString()).OnErrorAsync, token!);
 

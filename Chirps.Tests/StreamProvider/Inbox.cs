@@ -12,6 +12,9 @@ public sealed class Inbox<T> : IAsyncObserver<T>
     /// <summary>Runs before an event is recorded. It may throw or wait.</summary>
     public Func<T, Task> Handler { get; set; } = static _ => Task.CompletedTask;
 
+    /// <summary>Runs when the subscriber is activated, in grains that support it. It may throw.</summary>
+    public Func<Task> Activating { get; set; } = static () => Task.CompletedTask;
+
     /// <summary><see cref="OnErrorAsync"/> waits for it.</summary>
     public Task ErrorHandled { get; set; } = Task.CompletedTask;
 
