@@ -96,6 +96,15 @@ internal sealed class Announcements(DurableStreamOptions options)
         }
     }
 
+    /// <summary>Completes <see cref="Ready"/> without an announcement.</summary>
+    public void Wake()
+    {
+        lock (_gate)
+        {
+            _ready.TrySetResult();
+        }
+    }
+
     public void AddAllExcept(IEnumerable<StreamId> streams)
     {
         lock (_gate)
