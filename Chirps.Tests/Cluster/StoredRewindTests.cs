@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
+using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Backend;
 using Chirps.Tests.Node;
 using Chirps.Tests.StreamProvider;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Providers;
+using Orleans.Providers.Streams.Common;
 using Orleans.Serialization;
 using Orleans.Storage;
 using Orleans.Streams;
@@ -57,6 +60,35 @@ public sealed class StoredRewindTests
 
         await MeshFixture.Eventually("it has the new message", () => inbox.Items.Contains(4));
         Assert.Equal([0, 1, 2, 3, 4], inbox.Items);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_subscriber_without_a_token_skips_nothing_if_its_queue_is_taken_away_while_it_is_activated()
+    {
+        await using var cluster = await StartAsync();
+        var (slow, quick) = (cluster.Ledger.Of("slow"), cluster.Ledger.Of("quick"));
+        await Task.WhenAll(Archivist(cluster, "slow").Subscribe(null), Archivist(cluster, "quick").Subscribe(null));
+        await Task.WhenAll(slow.FailAt(5), PublishAsync(cluster, 4, 5), quick.AssertGetsAsync(4, 5));
+        await cluster.StopAsync();
+        var activation = new TaskCompletionSource();
+        slow.Handler = static _ => Task.CompletedTask;
+        slow.Activating = () => activation.Task;
+        await cluster.InitializeAsync();
+        await PublishAsync(cluster, 6);
+        var silo = cluster.Orleans.Silos[0].ServiceProvider;
+        var adapter = (DurableAdapter)silo.GetRequiredKeyedService<IQueueAdapterFactory>(ChirpsStreams.DurableProvider);
+        await MeshFixture.Eventually("the other subscribers have begun", () => adapter.Caches.Sum(static cache => cache.Lag()) >= 2 || quick.Items.Contains(6));
+
+        var agents = silo.GetRequiredKeyedService<IControllable>(ChirpsStreams.DurableProvider);
+        var stopping = agents.ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null!);
+        await MeshFixture.Eventually("the agents are stopping", async () => await agents.ExecuteCommand((int)PersistentStreamProviderCommand.GetNumberRunningAgents, null!) is 0);
+        activation.SetResult();
+        await stopping;
+        await agents.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null!);
+
+        await MeshFixture.Eventually("it has the new message", () => slow.Items.Contains(6));
+        Assert.Equal([4, 5, 6], slow.Items);
     }
 
     [Theory]
