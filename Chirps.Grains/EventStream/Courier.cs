@@ -82,7 +82,13 @@ internal sealed partial class Courier(ActiveStream stream, Seat seat, Subscriber
 
             stream.Wait(seat);
             var pause = await FailAsync(messages[0], failure, cancellationToken);
-            return (pause is null ? 1 : 0, pause);
+            if (pause is not null)
+            {
+                return (0, pause);
+            }
+
+            var hasMoved = subscriber.TryBeginUnasked(messages[0]);
+            return (hasMoved ? 0 : 1, null);
         }
     }
 

@@ -135,6 +135,20 @@ internal sealed partial class Subscriber(DeliveryServices services, Subscription
         Next = EventPosition.After(message);
     }
 
+    /// <summary>Moves to the token of a notice that was given up, because the subscriber has never answered.</summary>
+    /// <returns><see langword="false"/> for any other message, and if it has a position.</returns>
+    public bool TryBeginUnasked(StreamMessage message)
+    {
+        if (_hasPosition || message.Stored is not { Count: 0, Start: { } start })
+        {
+            return false;
+        }
+
+        _hasBegun = true;
+        MoveTo(PositionOf(start));
+        return true;
+    }
+
     /// <summary>Calls <c>OnErrorAsync</c>, and ignores its failure.</summary>
     public async Task ReportAsync(Exception error, CancellationToken cancellationToken)
         => await services.Calls.ReportAsync(Subscription, error, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -97,6 +97,25 @@ public sealed class ProviderInterruptionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Expects(LogEvent.ConsumerFailed, "Orleans")]
+    public async Task A_rewind_begins_although_its_grain_could_not_be_activated_in_any_attempt_to_ask_it()
+    {
+        _cluster.Options = static options => options.Retry = new RetryOptions { AttemptsMax = 2 };
+        await _cluster.InitializeAsync();
+        await _cluster.PublishAsync(_prices, 1, 2);
+        await _cluster.DrainAsync();
+        var inbox = _cluster.Ledger.Of("ann");
+        var activations = 0;
+        inbox.Activating = () => Interlocked.Increment(ref activations) is 2 or 3 ? throw new IOException("database") : Task.CompletedTask;
+
+        await Auditor.SubscribeFrom(_prices, new EventSequenceToken(0), deactivates: true);
+        await _cluster.PublishAsync(_prices, 3);
+
+        await _cluster.DrainAsync();
+        Assert.Equal([1, 2, 3], inbox.Items);
+    }
+
+    [Fact]
     [Expects(LogEvent.ConsumerFailed, LogEvent.ConsumerGaveUp)]
     public async Task A_grain_that_deactivates_when_it_fails_is_told_of_the_dead_letter()
     {

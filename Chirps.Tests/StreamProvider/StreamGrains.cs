@@ -38,6 +38,8 @@ public readonly record struct Closed((string Reason, double Fee) Details) : IAcc
 /// <summary>Subscribes explicitly, or is subscribed by others.</summary>
 public sealed class Auditor(Ledger ledger) : Grain, IAuditor, IStreamSubscriptionObserver
 {
+    public override Task OnActivateAsync(CancellationToken cancellationToken) => ledger.Of(this.GetPrimaryKeyString()).Activating();
+
     public Task Subscribe(StreamId stream) => this.GetStreamProvider(StreamCluster.Events).GetStream<int>(stream).SubscribeAsync(ledger.Of(this.GetPrimaryKeyString()));
 
     public async Task SubscribeFrom(StreamId stream, StreamSequenceToken token, bool deactivates)
