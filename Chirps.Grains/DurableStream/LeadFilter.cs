@@ -17,7 +17,7 @@ internal sealed class LeadFilter(IServiceProvider services, SubscriptionReaders 
         var (stream, subscription) = (context.Argument<QualifiedStreamId>().StreamId, context.Argument<GuidId>()!.Guid);
         if (context.MethodName == "AddSubscriber")
         {
-            Adapter.CacheOf(stream)?.Subscribed(stream, subscription, TokenlessStart.TakeLead());
+            Adapter.CacheOf(stream)?.Subscribed(stream, subscription, TokenlessStart.TakeLead(), TokenlessStart.TakeToken());
             await context.Invoke();
         }
         else

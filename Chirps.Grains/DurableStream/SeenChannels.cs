@@ -24,6 +24,15 @@ internal sealed class SeenChannels(DurableStreamOptions options, ReadServices re
 
     public bool WasMissed(ChannelSummary channel) => channel.CreatedAt > _known;
 
+    /// <summary>Returns whether a channel is newer than all that a service has recorded. Any thread.</summary>
+    public static async Task<bool> IsNewToAsync(IChannelStore store, string channel, string service)
+    {
+        var records = await store.TryListReadersAsync(DurableChannels.Broadcast, CancellationToken.None);
+        var known = records.Max(record => TimeOf(record, DurableChannels.SeenPrefixOf(service)));
+        var state = await store.DescribeAsync(channel, ExactEnds.None, CancellationToken.None);
+        return state?.Summary.CreatedAt > known;
+    }
+
     /// <summary>Takes the current list of a store.</summary>
     /// <exception cref="StoreException">The store did not answer.</exception>
     public async Task TakeAsync(IChannelStore store, IReadOnlyList<ChannelSummary> channels)

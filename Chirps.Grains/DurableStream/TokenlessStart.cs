@@ -15,6 +15,7 @@ namespace Chirps.Grains.DurableStream;
 internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgoingGrainCallFilter
 {
     private const string LeadKey = "chirps.lead";
+    private const string TokenKey = "chirps.token";
 
     private OrleansStreams Orleans => field ??= services.GetRequiredService<OrleansStreams>();
 
@@ -22,16 +23,17 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
 
     private ReadServices Reading => ServerSource.ServicesOf(Options.Server);
 
+    /// <summary>The name of the <see cref="ServicePosition"/>, if subscriptions outlast a stop of all silos.</summary>
+    private string? Service => ServicePosition.IsPersistent(services) ? Options.ServiceReader : null;
+
     /// <summary>For a store that is starting or slow. The application's call must not time out.</summary>
     private TimeSpan Timeout => TimeSpan.FromSeconds(Math.Clamp(services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ResponseTimeout.TotalSeconds / 3, 0.1, 10));
 
     /// <summary>Returns the lead of the subscription that the current call adds, and removes it from the context of further calls.</summary>
-    public static DurableToken? TakeLead()
-    {
-        var lead = RequestContext.Get(LeadKey) as DurableToken;
-        _ = RequestContext.Remove(LeadKey);
-        return lead;
-    }
+    public static DurableToken? TakeLead() => Take(LeadKey);
+
+    /// <summary>The same for its token, if that has no name. Orleans keeps it only in the activation, which may end before the agent has asked for it.</summary>
+    public static DurableToken? TakeToken() => Take(TokenKey);
 
     /// <summary>Handles a grain on its own silo. It answers no call while it subscribes.</summary>
     public async Task Invoke(IOutgoingGrainCallContext context)
@@ -40,11 +42,19 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
             && context.Subscription() is { Stream.ProviderName: ChirpsStreams.DurableProvider } subscription
             && subscription.Stream.StreamId.GetNamespace() == ChirpsStreams.DurableNamespace && !subscription.Consumer.IsClient() && Orleans.MissingForDurable is null)
         {
-            var hasToken = await Orleans.StartOfAsync(source, subscription.SubscriptionId) is not null;
-            var lead = hasToken ? null : await BeginGrainAsync(source, subscription);
+            var token = await Orleans.StartOfAsync(source, subscription.SubscriptionId);
+            var lead = token is null ? await BeginGrainAsync(source, subscription) : null;
             if (lead is not null)
             {
                 RequestContext.Set(LeadKey, lead);
+            }
+
+            // An older agent leaves the token of another subscription in the context of its handshake.
+            _ = RequestContext.Remove(TokenKey);
+            if (token is DurableToken { IsNamed: false })
+            {
+                await RecordServiceAsync(subscription.Stream.StreamId.GetKeyAsString()!);
+                RequestContext.Set(TokenKey, token);
             }
         }
 
@@ -79,11 +89,24 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
         }
     }
 
+    private static DurableToken? Take(string key)
+    {
+        var token = RequestContext.Get(key) as DurableToken;
+        _ = RequestContext.Remove(key);
+        return token;
+    }
+
+    /// <summary>A subscription with a token gets its own reader only with its first message. Until then, it continues at the position of the service.</summary>
+    private Task RecordServiceAsync(string channel) => Service is not { } service ? Task.CompletedTask : RequestAsync<string>(async store =>
+    {
+        await ServicePosition.RecordAsync(store, channel, service, await store.ListReadersAsync(channel, CancellationToken.None), end: null);
+        return service;
+    });
+
     /// <returns>The lead that was stored for the subscription, if any.</returns>
     private async Task<DurableToken?> BeginGrainAsync(IGrainContext source, PubSubSubscriptionState subscription)
     {
-        var service = ServicePosition.IsPersistent(services) ? Options.ServiceReader : null;
-        if (service is not null)
+        if (Service is not null)
         {
             // Starts the store if the mesh has none, so that this silo records which channels are older.
             Reading.Backend()?.Use();
@@ -100,7 +123,7 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
             await PlaceAsync(consumer, subscription, end);
         }
 
-        return end == ChannelPlace.Start ? null : await RequestAsync(store => RecordAsync(store, subscription, service, end));
+        return end == ChannelPlace.Start ? null : await RequestAsync(store => RecordAsync(store, subscription, end));
     }
 
     /// <summary>Delivers a batch without messages, which only a subscriber without a position accepts.</summary>
@@ -112,13 +135,13 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
         => RequestAsync<ChannelPlace>(async store => await ChannelPlace.FindEndAsync(store, subscription.Stream.StreamId.GetKeyAsString()!) ?? ChannelPlace.Start);
 
     /// <summary>A grain's subscription outlasts the activation that has its position. A lead keeps older messages from it then.</summary>
-    private async Task<DurableToken?> RecordAsync(IChannelStore store, PubSubSubscriptionState subscription, string? service, ChannelPlace end)
+    private async Task<DurableToken?> RecordAsync(IChannelStore store, PubSubSubscriptionState subscription, ChannelPlace end)
     {
         var channel = subscription.Stream.StreamId.GetKeyAsString()!;
         var records = await store.ListReadersAsync(channel, CancellationToken.None);
-        if (service is not null && !records.Any(record => record.Name == service))
+        if (Service is { } service)
         {
-            await end.RecordAsync(store, channel, service);
+            await ServicePosition.RecordAsync(store, channel, service, records, end);
         }
 
         var shared = await store.ListProgressAsync(channel, end.Positions.Length, [Options.SiloReader], CancellationToken.None);

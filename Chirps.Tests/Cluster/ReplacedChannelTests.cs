@@ -6,6 +6,9 @@ using Chirps.Tests.Iggy.Embedded;
 using Chirps.Tests.Node;
 using Chirps.Tests.StreamProvider;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Providers;
+using Orleans.Providers.Streams.Common;
 using Orleans.Serialization;
 using Orleans.Storage;
 
@@ -163,14 +166,51 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_subscription_with_a_token_gets_its_first_message_although_that_was_stored_while_its_silo_was_stopped()
+    {
+        await StoredRewindTests.PublishAsync(_publisher, 1, 2);
+        await StartNewServiceAsync();
+        await Grain.Subscribe(DurableToken.At(DateTimeOffset.UtcNow));
+        await _reader.StopAsync();
+
+        await StoredRewindTests.PublishAsync(_publisher, 3);
+        await _reader.InitializeAsync();
+        await PublishAsync(_reader, "other", 0, 1);
+        await StoredRewindTests.PublishAsync(_publisher, 4);
+
+        await MeshFixture.Eventually("it has the new message", () => Inbox.Items.Contains(4));
+        Assert.Equal([3, 4], Inbox.Items);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_new_subscription_does_not_take_the_backlog_of_an_earlier_one_before_their_silo_has_found_the_channel(bool hasToken)
+    {
+        await Grain.Subscribe(null);
+        await _reader.StopAsync();
+        await StoredRewindTests.PublishAsync(_publisher, 1, 2);
+        _reader.Prefix = "new";
+        _reader.Configure += static silo => silo.Services.PostConfigure<StreamLifecycleOptions>(
+            ChirpsStreams.DurableProvider, static options => options.StartupState = StreamLifecycleOptions.RunState.AgentsStopped);
+        await _reader.InitializeAsync();
+        await PublishAsync(_reader, "other", 0, 1);
+
+        await StoredRewindTests.Archivist(_reader, "late").Subscribe(hasToken ? DurableToken.Beginning : null);
+        var agents = _reader.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IControllable>(ChirpsStreams.DurableProvider);
+        await agents.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null!);
+        await PublishAsync(_reader, "other", 0, 1);
+        await StoredRewindTests.PublishAsync(_publisher, 3);
+
+        await MeshFixture.Eventually("it has the new message", () => Inbox.Items.Contains(3));
+        Assert.Equal([1, 2, 3], Inbox.Items);
+    }
+
+    [Fact]
     public async Task The_start_of_a_subscription_is_stored_before_the_subscription()
     {
         await StoredRewindTests.PublishAsync(_publisher, 1, 2);
-        await _reader.StopAsync();
-        (_reader.Prefix, _reader.ServiceId) = ("new", "audit");
-        _reader.Configure += StreamCluster.Without<DurableListener>;
-        await _reader.InitializeAsync();
-        await PublishAsync(_reader, "other", 0, 1);
+        await StartNewServiceAsync();
 
         await Grain.Subscribe(null);
 
@@ -251,6 +291,16 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
     private Task PublishAsync(int first, int count) => PublishAsync(_publisher, "orders", first, count);
 
     private Task GetsAsync(int first, int count) => MeshFixture.Eventually($"it has {count} messages from {first} on", () => !Enumerable.Range(first, count).Except(Inbox.Items).Any());
+
+    /// <summary>Replaces the reader by one that has read no channel, and has no implicit subscription.</summary>
+    private async Task StartNewServiceAsync()
+    {
+        await _reader.StopAsync();
+        (_reader.Prefix, _reader.ServiceId) = ("new", "audit");
+        _reader.Configure += StreamCluster.Without<DurableListener>;
+        await _reader.InitializeAsync();
+        await PublishAsync(_reader, "other", 0, 1);
+    }
 
     private async Task StopAsync()
     {

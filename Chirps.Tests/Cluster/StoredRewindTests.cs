@@ -44,6 +44,21 @@ public sealed class StoredRewindTests
     }
 
     [Fact]
+    public async Task A_rewind_begins_although_its_grain_deactivates_in_the_call_that_subscribes()
+    {
+        await using var cluster = await StartAsync();
+        await Archivist(cluster, "early").Subscribe(DurableToken.Beginning);
+        await cluster.Ledger.Of("early").AssertGetsAsync(0, 1, 2, 3);
+        var inbox = cluster.Ledger.Of("brief");
+
+        await Archivist(cluster, "brief").SubscribeAndDeactivate(DurableToken.At(1, cluster.Ledger.Of("early").Tokens[0].EventIndex));
+        await PublishAsync(cluster, 4);
+
+        await MeshFixture.Eventually("it has the new message", () => inbox.Items.Contains(4));
+        Assert.Equal([1, 2, 3, 4], inbox.Items);
+    }
+
+    [Fact]
     [Expects("Orleans")]
     public async Task A_rewind_continues_after_a_restart_in_which_its_grain_cannot_be_activated_for_a_while()
     {
@@ -185,6 +200,8 @@ public interface IArchivist : IGrainWithStringKey
 {
     Task Subscribe(DurableToken? token);
 
+    Task SubscribeAndDeactivate(DurableToken token);
+
     Task Unsubscribe();
 }
 
@@ -195,6 +212,12 @@ public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscri
     public override Task OnActivateAsync(CancellationToken cancellationToken) => ledger.Of(this.GetPrimaryKeyString()).Activating();
 
     public Task Subscribe(DurableToken? token) => Orders.SubscribeAsync(HandleAsync, ledger.Of(this.GetPrimaryKeyString()).OnErrorAsync, token!);
+
+    public async Task SubscribeAndDeactivate(DurableToken token)
+    {
+        await Subscribe(token);
+        DeactivateOnIdle();
+    }
 
     public async Task Unsubscribe() => await (await Orders.GetAllSubscriptionHandles()).Single().UnsubscribeAsync();
 
