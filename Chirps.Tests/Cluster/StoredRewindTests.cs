@@ -93,7 +93,7 @@ public sealed class StoredRewindTests
         await PublishAsync(cluster, 6);
         var silo = cluster.Orleans.Silos[0].ServiceProvider;
         var adapter = (DurableAdapter)silo.GetRequiredKeyedService<IQueueAdapterFactory>(ChirpsStreams.DurableProvider);
-        await MeshFixture.Eventually("the other subscribers have begun", () => adapter.Caches.Sum(static cache => cache.Lag()) >= 2 || quick.Items.Contains(6));
+        await MeshFixture.Eventually("a subscriber that is ahead has begun", () => adapter.Caches.Any(static cache => cache.Lag() > 0) || quick.Items.Contains(6));
 
         var agents = silo.GetRequiredKeyedService<IControllable>(ChirpsStreams.DurableProvider);
         var stopping = agents.ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null!);
