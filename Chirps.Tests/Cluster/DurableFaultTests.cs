@@ -299,6 +299,32 @@ public sealed class DurableFaultTests
     }
 
     [EmbeddedFact]
+    [Expects(LogEvent.ProgressNotStored, "Orleans")]
+    public async Task A_stopping_silo_that_cannot_check_its_channels_stores_no_progress()
+    {
+        await using var cluster = await DurableCluster.StartAsync(isServerKnown: false);
+        await using var proxy = new FaultyServer(cluster.Kit);
+        await using var client = new IggyClient(IggyClientOptions.FromUrl(proxy.Url));
+        cluster.Server.Present = new ChannelServer(client, cluster.Server.Stream, 1);
+        await cluster.PublishAsync(0, 1);
+        var heard = await cluster.SubscribeAsync(DurableToken.Resume("billing"), inSilo: true);
+        var direct = cluster.Kit.Connect();
+        await MeshFixture.Eventually("it is stored", async () => await StoredAsync() == 0);
+        var refused = 0;
+        proxy.Rule = (command, _) => command == IggyCommand.GetTopics && Interlocked.Increment(ref refused) > 0 ? IggyStatus.Unauthorized : IggyStatus.Ok;
+        await MeshFixture.Eventually("the running check has ended", () => Volatile.Read(ref refused) > 2);
+        await direct.SendAsync(cluster.Server.Stream, DurableCluster.Channel, Partitioning.To(0), new[] { ServerKit.Message(1), ServerKit.Message(2) });
+        await heard.Until(3);
+
+        await cluster.RestartSiloAsync();
+
+        Assert.Equal(0ul, await StoredAsync());
+        cluster.FindServer();
+
+        async Task<ulong?> StoredAsync() => (await direct.GetOffsetAsync(IggyConsumer.Of("billing"), cluster.Server.Stream, DurableCluster.Channel, 0))?.StoredOffset;
+    }
+
+    [EmbeddedFact]
     public async Task Reading_resumes_without_loss_when_the_server_returns()
     {
         await using var cluster = await DurableCluster.StartAsync();

@@ -273,6 +273,23 @@ public sealed class DualTests : IDisposable
     }
 
     [Fact]
+    [NeedsLinux]
+    public async Task A_failed_handshake_over_TCP_names_its_cause()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var client = Open(TransportProvider.Tcp, TestPki.Client, _client);
+        client.Connect((IPEndPoint)listener.LocalEndpoint, "server");
+        using var accepted = await listener.AcceptSocketAsync().WaitAsync(Expect.WaitTimeout);
+
+        // A record of TLS with a ServerHello that has no content.
+        await accepted.SendAsync(new byte[] { 22, 3, 3, 0, 4, 2, 0, 0, 0 });
+
+        await _provider.Until(() => !_client.Closes.IsEmpty, "the connection has ended");
+        Assert.Contains("SSL routines", _client.Close.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_failed_dial_reports_the_errors_of_both_transports()
     {
         var dial = Dial();
