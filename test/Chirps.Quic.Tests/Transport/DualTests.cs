@@ -282,8 +282,9 @@ public sealed class DualTests : IDisposable
         client.Connect((IPEndPoint)listener.LocalEndpoint, "server");
         using var accepted = await listener.AcceptSocketAsync().WaitAsync(Expect.WaitTimeout);
 
-        // A record of TLS with a ServerHello that has no content.
-        await accepted.SendAsync(new byte[] { 22, 3, 3, 0, 4, 2, 0, 0, 0 });
+        // After the preamble, a record of TLS with a ServerHello that has no content.
+        byte[] answer = [.. TcpPreamble.First, 22, 3, 3, 0, 4, 2, 0, 0, 0];
+        await accepted.SendAsync(answer);
 
         await _provider.Until(() => !_client.Closes.IsEmpty, "the connection has ended");
         Assert.Contains("SSL routines", _client.Close.Reason, StringComparison.Ordinal);
