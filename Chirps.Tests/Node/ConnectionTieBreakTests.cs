@@ -23,6 +23,19 @@ public sealed class ConnectionTieBreakTests
     public void The_same_side_may_dial_again()
         => Assert.True(ConnectionTieBreak.Replaces(5, 5, sameSide: true, isPreferred: false, _young));
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Of_the_two_connections_of_one_dial_QUIC_is_kept_in_either_order(bool isPreferred)
+    {
+        Assert.True(ConnectionTieBreak.Replaces(5, 5, sameSide: true, isPreferred, _young, isFallback: false));
+        Assert.False(ConnectionTieBreak.Replaces(5, 5, sameSide: true, isPreferred, _young, isFallback: true));
+    }
+
+    [Fact]
+    public void TCP_replaces_QUIC_that_has_existed_for_a_while()
+        => Assert.True(ConnectionTieBreak.Replaces(5, 5, sameSide: true, isPreferred: false, _old, isFallback: true));
+
     [Fact]
     public void A_connection_of_a_later_process_wins_and_one_of_an_earlier_process_never_does()
     {

@@ -12,6 +12,10 @@ internal static class ConnectionTieBreak
     /// <param name="sameSide">Whether the same side dialed both. It then lost the open one, or wants other certificates on it.</param>
     /// <param name="isPreferred">Whether the new one was dialed by the side that wins when both dial at once.</param>
     /// <param name="age">The age of the open one. A peer that dials although a connection has existed for a while has found that it does not work, whatever this side sees of it.</param>
-    public static bool Replaces(ulong generation, ulong former, bool sameSide, bool isPreferred, TimeSpan age)
-        => generation > former || (generation == former && (sameSide || isPreferred || age > SimultaneousWithin));
+    /// <param name="isFallback">Whether the new one uses TCP, and the open one QUIC. One dial can open both, and the peers may get them in different orders.</param>
+    public static bool Replaces(ulong generation, ulong former, bool sameSide, bool isPreferred, TimeSpan age, bool isFallback = false)
+    {
+        var winsAtOnce = sameSide ? !isFallback : isPreferred;
+        return generation > former || (generation == former && (winsAtOnce || age > SimultaneousWithin));
+    }
 }

@@ -426,7 +426,8 @@ internal sealed class PeerLink
                 other.Generation,
                 session.Connection.IsOutgoing == other.Connection.IsOutgoing,
                 IsPreferred(session),
-                other.IsConfirmed ? Stopwatch.GetElapsedTime(other.ConfirmedAt) : TimeSpan.Zero);
+                other.IsConfirmed ? Stopwatch.GetElapsedTime(other.ConfirmedAt) : TimeSpan.Zero,
+                isFallback: session.Connection.Handshake == HandshakeKind.Tcp && other is { IsConfirmed: true, Connection.Handshake: not HandshakeKind.Tcp });
             replaced = better ? other : session;
             if (better)
             {
