@@ -32,7 +32,7 @@ internal sealed class FakeConnection : ITransportConnection
 
     public bool IsOpen { get; set; } = true;
 
-    public HandshakeKind Handshake => default;
+    public HandshakeKind Handshake { get; init; }
 
     public bool CanSendEarly => !IsOpen;
 

@@ -4,6 +4,7 @@ using Chirps.Engine.Membership;
 using Chirps.Engine.Messaging;
 using Chirps.Node;
 using Chirps.Node.Links;
+using Chirps.Quic;
 using Chirps.Tests.Quic;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -247,6 +248,18 @@ public sealed class LaneInterleavingTests : IDisposable
         ((OutStream)message.Stream.State!).Receive(FrameCodec.WriteAcknowledge(new byte[FrameCodec.AcknowledgeBytesMax], message.Sequence, default), out _);
         Assert.True(send.IsCompleted);
         _ = send.AsTask();
+    }
+
+    [Fact]
+    public void A_connection_over_TCP_whose_hello_comes_late_does_not_replace_QUIC()
+    {
+        FakeConnection quic = new(), tcp = new() { Handshake = HandshakeKind.Tcp };
+        var session = Admit(quic, generation: 1);
+        typeof(PeerSession).GetProperty(nameof(session.ConfirmedAt))!.SetValue(session, Stopwatch.GetTimestamp() + (3600 * Stopwatch.Frequency)); // so that a stall does not make it old
+
+        Admit(tcp, generation: 1);
+
+        Assert.Equal((true, false), (quic.IsOpen, tcp.IsOpen));
     }
 
     private PeerSession Admit(FakeConnection connection, ulong generation)
