@@ -11,17 +11,17 @@ public sealed class ConnectionTieBreakTests
     [Fact]
     public void After_simultaneous_dials_the_preferred_connection_is_kept()
     {
-        Assert.True(ConnectionTieBreak.Replaces(5, 5, sameSide: false, isPreferred: true, _young));
-        Assert.False(ConnectionTieBreak.Replaces(5, 5, sameSide: false, isPreferred: false, _young));
+        Assert.True(ConnectionTieBreak.Replaces(5, 5, sameSide: false, isPreferred: true, _young, isFallback: false));
+        Assert.False(ConnectionTieBreak.Replaces(5, 5, sameSide: false, isPreferred: false, _young, isFallback: false));
     }
 
     [Fact]
     public void A_new_connection_replaces_one_that_has_existed_for_a_while()
-        => Assert.True(ConnectionTieBreak.Replaces(5, 5, sameSide: false, isPreferred: false, _old));
+        => Assert.True(ConnectionTieBreak.Replaces(5, 5, sameSide: false, isPreferred: false, _old, isFallback: false));
 
     [Fact]
     public void The_same_side_may_dial_again()
-        => Assert.True(ConnectionTieBreak.Replaces(5, 5, sameSide: true, isPreferred: false, _young));
+        => Assert.True(ConnectionTieBreak.Replaces(5, 5, sameSide: true, isPreferred: false, _young, isFallback: false));
 
     [Theory]
     [InlineData(false)]
@@ -39,7 +39,7 @@ public sealed class ConnectionTieBreakTests
     [Fact]
     public void A_connection_of_a_later_process_wins_and_one_of_an_earlier_process_never_does()
     {
-        Assert.True(ConnectionTieBreak.Replaces(6, 5, sameSide: false, isPreferred: false, _young));
-        Assert.False(ConnectionTieBreak.Replaces(4, 5, sameSide: true, isPreferred: true, _old));
+        Assert.True(ConnectionTieBreak.Replaces(6, 5, sameSide: false, isPreferred: false, _young, isFallback: false));
+        Assert.False(ConnectionTieBreak.Replaces(4, 5, sameSide: true, isPreferred: true, _old, isFallback: false));
     }
 }

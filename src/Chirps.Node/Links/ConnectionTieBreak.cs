@@ -13,7 +13,7 @@ internal static class ConnectionTieBreak
     /// <param name="isPreferred">Whether the new one was dialed by the side that wins when both dial at once.</param>
     /// <param name="age">The age of the open one. A peer that dials although a connection has existed for a while has found that it does not work, whatever this side sees of it.</param>
     /// <param name="isFallback">Whether the new one uses TCP, and the open one QUIC. One dial can open both, and the peers may get them in different orders.</param>
-    public static bool Replaces(ulong generation, ulong former, bool sameSide, bool isPreferred, TimeSpan age, bool isFallback = false)
+    public static bool Replaces(ulong generation, ulong former, bool sameSide, bool isPreferred, TimeSpan age, bool isFallback)
     {
         var winsAtOnce = sameSide ? !isFallback : isPreferred;
         return generation > former || (generation == former && (winsAtOnce || age > SimultaneousWithin));
