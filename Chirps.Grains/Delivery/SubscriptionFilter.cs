@@ -43,7 +43,7 @@ internal sealed partial class SubscriptionFilter(IServiceProvider services) : II
                 : new ArgumentException($"Stream {stream.StreamId} would get no events. {DurableStream.DurableEvents.Advice}");
             return refusal switch
             {
-                null when context.Argument<GrainId>().IsClient() => services.GetRequiredService<DurableStream.TokenlessStart>().RegisterClientAsync(context),
+                null when context.Argument<GrainId>().IsClient() => services.GetRequiredService<DurableStream.SubscriptionStart>().RegisterClientAsync(context),
                 null => context.Invoke(),
                 _ => Task.FromException(refusal),
             };

@@ -26,7 +26,7 @@ public static class DurableStreamExtensions
         DurableDeliveryFilter.AddTo(silo.Services, isSilo: true);
         silo.Services.TryAddSingleton<LateClients>();
         silo.Services.TryAddSingleton<LeadFilter>();
-        silo.Services.TryAddSingleton<TokenlessStart>();
+        silo.Services.TryAddSingleton<SubscriptionStart>();
         silo.Services.TryAddSingleton<SubscriptionReaders>();
         AddOutgoingFilters(silo.Services);
         silo.Services.TryAddSingleton<OrleansStreams>();
@@ -84,7 +84,7 @@ public static class DurableStreamExtensions
         ]);
         FilteredReferences.AddTo(services, OrleansTypes.Find(OrleansTypes.Rendezvous), static built =>
         [
-            built.GetRequiredService<UnfitKeys>(), built.GetRequiredService<LateClients>(), built.GetRequiredService<TokenlessStart>(),
+            built.GetRequiredService<UnfitKeys>(), built.GetRequiredService<LateClients>(), built.GetRequiredService<SubscriptionStart>(),
             .. built.GetServices<IOutgoingGrainCallFilter>(), new EventStream.SubscriptionStart(built),
         ]);
     }

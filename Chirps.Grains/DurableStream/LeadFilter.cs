@@ -17,7 +17,7 @@ internal sealed class LeadFilter(IServiceProvider services, SubscriptionReaders 
         var (stream, subscription) = (context.Argument<QualifiedStreamId>().StreamId, context.Argument<GuidId>()!.Guid);
         if (context.MethodName == "AddSubscriber")
         {
-            Adapter.CacheOf(stream)?.Subscribed(stream, subscription, TokenlessStart.TakeLead(), TokenlessStart.TakeToken());
+            Adapter.CacheOf(stream)?.Subscribed(stream, subscription, SubscriptionStart.TakeLead(), SubscriptionStart.TakeToken());
             await context.Invoke();
         }
         else
@@ -51,14 +51,14 @@ internal sealed class LeadFilter(IServiceProvider services, SubscriptionReaders 
     /// <summary>A subscriber without a position accepts deliveries from any. One with another position answers the first delivery with that.</summary>
     private async Task AskAsync(IOutgoingGrainCallContext context)
     {
-        var subscriber = SubscriberOf(context); // the call clears its arguments
+        var (subscriber, isClient) = (SubscriberOf(context), context.TargetId.IsClient()); // the call clears its arguments
         try
         {
             await context.Invoke();
         }
-        catch (Exception) when (readers.TokenOf(subscriber.Subscription) is not null)
+        catch (Exception) when (!isClient && StartOf(subscriber.Subscription) is not null)
         {
-            // The grain may fail to activate for a while. Orleans would soon give up, and start it at the position of the other subscribers.
+            // The grain may fail to activate for a while. Orleans would soon give up, and start it at the position of the other subscribers. Of a client, it must learn that it is gone.
             context.Result = null;
         }
 

@@ -58,6 +58,29 @@ public sealed class StoredRewindTests
         Assert.Equal([1, 2, 3, 4], inbox.Items);
     }
 
+    [Theory]
+    [InlineData("no token", 4)]
+    [InlineData("rewind", 0)]
+    [InlineData("name", 0)]
+    [Expects("Orleans")]
+    public async Task A_subscription_keeps_its_start_if_its_grain_deactivates_at_once_and_cannot_be_activated_for_a_while(string kind, int first)
+    {
+        await using var cluster = await StartAsync();
+        await Archivist(cluster, "early").Subscribe(DurableToken.Beginning);
+        await cluster.Ledger.Of("early").AssertGetsAsync(0, 1, 2, 3);
+        var inbox = cluster.Ledger.Of("brief");
+        var activations = 0;
+        inbox.Activating = () => Interlocked.Increment(ref activations) is > 1 and <= 13 ? throw new IOException("database") : Task.CompletedTask;
+
+        await Archivist(cluster, "brief").SubscribeAndDeactivate(kind switch { "rewind" => DurableToken.Beginning, "name" => DurableToken.Resume("brief"), _ => null });
+        await PublishAsync(cluster, 4);
+        await MeshFixture.Eventually("it has failed for a while", () => Volatile.Read(ref activations) >= 10);
+        await PublishAsync(cluster, 5);
+
+        await MeshFixture.Eventually("it has the last message", () => inbox.Items.Contains(5));
+        Assert.Equal(Enumerable.Range(first, 6 - first), inbox.Items);
+    }
+
     [Fact]
     [Expects("Orleans")]
     public async Task A_rewind_continues_after_a_restart_in_which_its_grain_cannot_be_activated_for_a_while()
@@ -200,7 +223,7 @@ public interface IArchivist : IGrainWithStringKey
 {
     Task Subscribe(DurableToken? token);
 
-    Task SubscribeAndDeactivate(DurableToken token);
+    Task SubscribeAndDeactivate(DurableToken? token);
 
     Task Unsubscribe();
 }
@@ -213,7 +236,7 @@ public sealed class Archivist(Ledger ledger) : Grain, IArchivist, IStreamSubscri
 
     public Task Subscribe(DurableToken? token) => Orders.SubscribeAsync(HandleAsync, ledger.Of(this.GetPrimaryKeyString()).OnErrorAsync, token!);
 
-    public async Task SubscribeAndDeactivate(DurableToken token)
+    public async Task SubscribeAndDeactivate(DurableToken? token)
     {
         await Subscribe(token);
         DeactivateOnIdle();

@@ -11,8 +11,8 @@ using Orleans.Streams;
 
 namespace Chirps.Grains.DurableStream;
 
-/// <summary>Gives a subscriber without a token the end of its channel as its position, while it subscribes. So its start does not depend on when a silo begins to read. Thread-safe.</summary>
-internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgoingGrainCallFilter
+/// <summary>Fixes the start of a subscription while it is made: its token, or else the end of its channel. So it does not depend on when a silo begins to read. Thread-safe.</summary>
+internal sealed partial class SubscriptionStart(IServiceProvider services) : IOutgoingGrainCallFilter
 {
     private const string LeadKey = "chirps.lead";
     private const string TokenKey = "chirps.token";
@@ -32,7 +32,7 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
     /// <summary>Returns the lead of the subscription that the current call adds, and removes it from the context of further calls.</summary>
     public static DurableToken? TakeLead() => Take(LeadKey);
 
-    /// <summary>The same for its token, if that has no name. Orleans keeps it only in the activation, which may end before the agent has asked for it.</summary>
+    /// <summary>The same for its token. Orleans keeps it only in the activation, which may end before the agent has asked for it.</summary>
     public static DurableToken? TakeToken() => Take(TokenKey);
 
     /// <summary>Handles a grain on its own silo. It answers no call while it subscribes.</summary>
@@ -43,19 +43,13 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
             && subscription.Stream.StreamId.GetNamespace() == ChirpsStreams.DurableNamespace && !subscription.Consumer.IsClient() && Orleans.MissingForDurable is null)
         {
             var token = await Orleans.StartOfAsync(source, subscription.SubscriptionId);
-            var lead = token is null ? await BeginGrainAsync(source, subscription) : null;
-            if (lead is not null)
-            {
-                RequestContext.Set(LeadKey, lead);
-            }
-
-            // An older agent leaves the token of another subscription in the context of its handshake.
-            _ = RequestContext.Remove(TokenKey);
             if (token is DurableToken { IsNamed: false })
             {
                 await RecordServiceAsync(subscription.Stream.StreamId.GetKeyAsString()!);
-                RequestContext.Set(TokenKey, token);
             }
+
+            Put(LeadKey, token is null ? await BeginGrainAsync(source, subscription) : null);
+            Put(TokenKey, token as DurableToken);
         }
 
         await context.Invoke();
@@ -89,6 +83,16 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
         }
     }
 
+    /// <summary>Also removes a former value: an older agent leaves those of another subscription in the context of its handshake.</summary>
+    private static void Put(string key, DurableToken? token)
+    {
+        _ = RequestContext.Remove(key);
+        if (token is not null)
+        {
+            RequestContext.Set(key, token);
+        }
+    }
+
     private static DurableToken? Take(string key)
     {
         var token = RequestContext.Get(key) as DurableToken;
@@ -97,11 +101,9 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
     }
 
     /// <summary>A subscription with a token gets its own reader only with its first message. Until then, it continues at the position of the service.</summary>
-    private Task RecordServiceAsync(string channel) => Service is not { } service ? Task.CompletedTask : RequestAsync<string>(async store =>
-    {
-        await ServicePosition.RecordAsync(store, channel, service, await store.ListReadersAsync(channel, CancellationToken.None), end: null);
-        return service;
-    });
+    private Task RecordServiceAsync(string channel) => Service is { } service
+        ? TryAsync(async store => await ServicePosition.RecordAsync(store, channel, service, await store.ListReadersAsync(channel, CancellationToken.None), end: null))
+        : Task.CompletedTask;
 
     /// <returns>The lead that was stored for the subscription, if any.</returns>
     private async Task<DurableToken?> BeginGrainAsync(IGrainContext source, PubSubSubscriptionState subscription)
@@ -160,13 +162,18 @@ internal sealed partial class TokenlessStart(IServiceProvider services) : IOutgo
         where T : class
     {
         T? result = null;
-        await Task.Run(RunAsync).WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await TryAsync(async store => result = await request(store));
         return result;
+    }
+
+    private async Task TryAsync(Func<IChannelStore, Task> request)
+    {
+        await Task.Run(RunAsync).WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         async Task RunAsync()
         {
             await ServerSource.WaitWhileConnectingAsync(Options.Server);
-            await Options.Source.TryAsync(async store => result = await request(store), Timeout);
+            await Options.Source.TryAsync(request, Timeout);
         }
     }
 
