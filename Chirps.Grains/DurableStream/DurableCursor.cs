@@ -115,7 +115,11 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     public bool IsForOther(ChannelItem item) => item.Header.Group is { } target
         && (ResendTarget.IsOther(target, name, Subscriber, cache.Leads) || item.Share?.Origin?.Position?.Skips(item.Header, item.Partition, item.Offset, item.StoredAt) == true);
 
-    public void UseOwnReader(string reader) => (Name, HasOwnReader, _isRewinding) = (reader, true, false);
+    public void UseOwnReader(Guid subscription, string reader)
+    {
+        (Name, HasOwnReader, _isRewinding) = (reader, true, false);
+        cache.Release(subscription, this);
+    }
 
     public IBatchContainer GetCurrent(out Exception exception)
     {

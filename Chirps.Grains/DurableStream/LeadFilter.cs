@@ -45,8 +45,8 @@ internal sealed class LeadFilter(IServiceProvider services, SubscriptionReaders 
 
     private static DurableSubscriber SubscriberOf(IOutgoingGrainCallContext context) => new(context.Argument<GuidId>()!.Guid, context.TargetId);
 
-    private DurableToken? StartOf(Guid subscription)
-        => readers.TokenOf(subscription) ?? Adapter.Caches.Select(cache => cache.TokenOf(subscription)).FirstOrDefault(static token => token is not null);
+    private DurableToken? StartOf(Guid subscription, bool hasAnswered)
+        => readers.TokenOf(subscription) ?? Adapter.Caches.Select(cache => cache.TokenOf(subscription, hasAnswered)).FirstOrDefault(static token => token is not null);
 
     /// <summary>A subscriber without a position accepts deliveries from any. One with another position answers the first delivery with that.</summary>
     private async Task AskAsync(IOutgoingGrainCallContext context)
@@ -56,13 +56,13 @@ internal sealed class LeadFilter(IServiceProvider services, SubscriptionReaders 
         {
             await context.Invoke();
         }
-        catch (Exception) when (!isClient && StartOf(subscriber.Subscription) is not null)
+        catch (Exception) when (!isClient && StartOf(subscriber.Subscription, hasAnswered: false) is { } known)
         {
             // The grain may fail to activate for a while. Orleans would soon give up, and start it at the position of the other subscribers. Of a client, it must learn that it is gone.
-            context.Result = null;
+            context.Result = Orleans.HandshakeAt.Call(known);
         }
 
-        if (context.Result is null && StartOf(subscriber.Subscription) is { } start)
+        if (context.Result is null && StartOf(subscriber.Subscription, hasAnswered: true) is { } start)
         {
             context.Result = Orleans.HandshakeAt.Call(start);
         }

@@ -90,7 +90,7 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
     {
         await cursor.Done!.RecordAsync(store, cursor.Stream.GetKeyAsString()!, name);
         _readers[subscription] = (cursor.Stream, name);
-        cursor.UseOwnReader(name);
+        cursor.UseOwnReader(subscription, name);
     }
 
     private async Task RemoveEndedAsync(StreamId stream, string[] names)

@@ -118,15 +118,47 @@ public sealed class StoredRewindTests
         var adapter = (DurableAdapter)silo.GetRequiredKeyedService<IQueueAdapterFactory>(ChirpsStreams.DurableProvider);
         await MeshFixture.Eventually("a subscriber that is ahead has begun", () => adapter.Caches.Any(static cache => cache.Lag() > 0) || quick.Items.Contains(6));
 
-        var agents = silo.GetRequiredKeyedService<IControllable>(ChirpsStreams.DurableProvider);
-        var stopping = agents.ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null!);
-        await MeshFixture.Eventually("the agents are stopping", async () => await agents.ExecuteCommand((int)PersistentStreamProviderCommand.GetNumberRunningAgents, null!) is 0);
-        activation.SetResult();
-        await stopping;
-        await agents.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null!);
+        await MoveQueueAsync(cluster, activation);
 
         await MeshFixture.Eventually("it has the new message", () => slow.Items.Contains(6));
         Assert.Equal([4, 5, 6], slow.Items);
+    }
+
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_rewind_gets_what_was_published_since_it_subscribed_if_its_queue_is_taken_away_before_its_first_message()
+    {
+        await using var cluster = await StartAsync();
+        var (brief, quick) = (cluster.Ledger.Of("brief"), cluster.Ledger.Of("quick"));
+        await Archivist(cluster, "quick").Subscribe(null);
+        await Task.WhenAll(PublishAsync(cluster, 4), quick.AssertGetsAsync(4));
+        var (activation, activations) = (new TaskCompletionSource(), 0);
+        brief.Activating = () => Interlocked.Increment(ref activations) == 1 ? Task.CompletedTask : activation.Task;
+        await Archivist(cluster, "brief").SubscribeAndDeactivate(DurableToken.At(5, quick.Tokens[0].EventIndex));
+        await Task.WhenAll(PublishAsync(cluster, 5), quick.AssertGetsAsync(4, 5));
+
+        await MoveQueueAsync(cluster, activation);
+        await PublishAsync(cluster, 6);
+
+        await MeshFixture.Eventually("it has the new message", () => brief.Items.Contains(6));
+        Assert.Equal([5, 6], brief.Items);
+    }
+
+    [Fact]
+    public async Task A_grain_that_does_not_resume_with_its_group_takes_nothing_from_the_group()
+    {
+        await using var cluster = await StartAsync();
+        var brief = cluster.Ledger.Of("brief");
+        await Archivist(cluster, "early").Subscribe(DurableToken.Beginning);
+        await cluster.Ledger.Of("early").AssertGetsAsync(0, 1, 2, 3);
+        await Archivist(cluster, "brief").SubscribeAndDeactivate(DurableToken.Share("billing"));
+        await PublishAsync(cluster, 4);
+        await MeshFixture.Eventually("it has the new message", () => brief.Items.Contains(4));
+
+        await Archivist(cluster, "member").Subscribe(DurableToken.Share("billing"));
+
+        Assert.Equal([4], brief.Items);
+        await cluster.Ledger.Of("member").AssertGetsAsync(0, 1, 2, 3, 4);
     }
 
     [Theory]
@@ -203,6 +235,17 @@ public sealed class StoredRewindTests
             .GetStream<DurableEntry>(ChirpsStreams.Durable("orders")).OnNextBatchAsync(numbers.Select(static number => new DurableEntry(new[] { (byte)number })));
 
     internal static IArchivist Archivist(StreamCluster cluster, string key) => cluster.Orleans.Client.GetGrain<IArchivist>(key);
+
+    /// <summary>Completes an activation while the agents are stopping, and starts them again.</summary>
+    private static async Task MoveQueueAsync(StreamCluster cluster, TaskCompletionSource activation)
+    {
+        var agents = cluster.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IControllable>(ChirpsStreams.DurableProvider);
+        var stopping = agents.ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null!);
+        await MeshFixture.Eventually("the agents are stopping", async () => await agents.ExecuteCommand((int)PersistentStreamProviderCommand.GetNumberRunningAgents, null!) is 0);
+        activation.SetResult();
+        await stopping;
+        await agents.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null!);
+    }
 
     private async Task<StreamCluster> StartAsync(bool isMinimal = false)
     {
