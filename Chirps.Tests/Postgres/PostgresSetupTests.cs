@@ -83,7 +83,7 @@ public sealed class PostgresSetupTests
         var trail = new ReadTrail();
         for (var offset = 0ul; offset < end; offset++)
         {
-            trail.Add(new ReadMark(offset, offset, 0));
+            trail.Add(new ReadMark(offset, offset));
         }
 
         var marks = trail.ToArray();

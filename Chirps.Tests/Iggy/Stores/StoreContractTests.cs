@@ -77,6 +77,19 @@ public abstract class StoreContractTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_reader_starts_again_when_its_channel_was_emptied_after_a_large_message()
+    {
+        await AppendAsync([new IggyMessage(new byte[100_000])]);
+        var history = await CheckedHistoryAsync();
+        (await Store.ReadAsync(history, 0, 10, null, _none)).Messages!.Dispose();
+
+        await Store.EmptyAsync(_channel, _none);
+        await AppendAsync(1, 2, 3);
+
+        Assert.Equal(PartitionAnswer.Restart(0), await Store.ReadAsync(history, 1, 10, null, _none));
+    }
+
+    [Fact]
     public async Task A_reader_starts_again_when_its_channel_was_emptied_in_the_middle_of_a_backlog()
     {
         await AppendAsync([.. Enumerable.Range(0, 20)]);
@@ -174,10 +187,13 @@ public abstract class StoreContractTests : IAsyncLifetime
         Assert.Null(await Store.LoadProgressAsync(_channel, 0, "billing", _none));
     }
 
-    [Fact]
-    public async Task The_progress_of_a_reader_is_refused_if_its_partition_was_emptied_and_has_grown_again()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100_000)]
+    public async Task The_progress_of_a_reader_is_refused_if_its_partition_was_emptied_and_has_grown_again(int lastBytes)
     {
-        await AppendAsync(1, 2);
+        await AppendAsync(1);
+        await AppendAsync([new IggyMessage(new byte[lastBytes])]);
         var read = await Store.MarkAtAsync(_channel, 0, 1, _none);
         await Store.EmptyAsync(_channel, _none);
         await AppendAsync(3, 4, 5);
@@ -316,13 +332,9 @@ public abstract class StoreContractTests : IAsyncLifetime
     }
 
     /// <summary>Appends numbers to partition 0. Creates the channel if it was deleted.</summary>
-    private async Task AppendAsync(params int[] numbers)
-    {
-        if (numbers.Length > 0)
-        {
-            (await new ChannelWriter(new FixedSource(Store, 2)).WriteAsync(_channel, 0, numbers.Select(ServerKit.Message).ToArray())).EnsureStored();
-        }
-    }
+    private Task AppendAsync(params int[] numbers) => numbers.Length > 0 ? AppendAsync(Array.ConvertAll(numbers, ServerKit.Message)) : Task.CompletedTask;
+
+    private async Task AppendAsync(IggyMessage[] messages) => (await new ChannelWriter(new FixedSource(Store, 2)).WriteAsync(_channel, 0, messages)).EnsureStored();
 
     private Task<ChannelState?> DescribeAsync() => Store.DescribeAsync(_channel, ExactEnds.All, _none);
 

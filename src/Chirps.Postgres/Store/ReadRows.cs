@@ -71,7 +71,7 @@ internal sealed record ReadRows(PartitionEnd End, bool HasMark, List<ReadMark> T
         var (offset, storedAt) = ((ulong)row.GetInt64(Offset), (ulong)row.GetInt64(StoredAt));
         if (row.IsDBNull(Id))
         {
-            trail.Add(new ReadMark(offset, storedAt, 0));
+            trail.Add(new ReadMark(offset, storedAt));
             return 0;
         }
 

@@ -18,7 +18,6 @@ internal sealed class SharedPartition(ReadServices services, PartitionClaim clai
     private readonly ChangeSignal _returned = new();
     private ulong _done;
     private WorkProgress? _last;
-    private int _lastBytes;
     private int _taken;
     private volatile bool _isReleased;
 
@@ -47,7 +46,7 @@ internal sealed class SharedPartition(ReadServices services, PartitionClaim clai
         {
             lock (_gate)
             {
-                return _last is { } last ? new ReadMark(last.Next - 1, last.StoredAt, _lastBytes) : base.Mark;
+                return _last is { } last ? new ReadMark(last.Next - 1, last.StoredAt) : base.Mark;
             }
         }
     }
@@ -101,7 +100,6 @@ internal sealed class SharedPartition(ReadServices services, PartitionClaim clai
         {
             _done = item.Gap?.First ?? item.Offset + 1;
             _last = item.Gap is null ? new WorkProgress(_done, IggyTime.ToMicroseconds(item.StoredAt), []) : null;
-            _lastBytes = item.Payload.Length;
             _recorded = null;
         }
 

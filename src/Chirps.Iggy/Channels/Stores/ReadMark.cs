@@ -6,22 +6,18 @@ namespace Chirps.Channels.Stores;
 /// <summary>A message that was read. It shows later whether the partition is still the same or its offsets have started again.</summary>
 /// <param name="Offset">Its offset.</param>
 /// <param name="StoredAt">When the store got it, in microseconds since the Unix epoch. Distinguishes it from another message at the same offset.</param>
-/// <param name="Bytes">The size of its payload.</param>
-internal sealed record ReadMark(ulong Offset, ulong StoredAt, int Bytes)
+internal sealed record ReadMark(ulong Offset, ulong StoredAt)
 {
-    /// <summary>Whether it is cheap to read again. A larger message is requested only at the interval of checks.</summary>
-    public bool IsSmall => Bytes <= 64 * 1024;
-
     /// <returns><see langword="null"/> if there are no messages.</returns>
     public static ReadMark? OfLast(PolledMessages messages)
     {
-        var (offset, storedAt, bytes) = (0ul, 0ul, 0);
+        var (offset, storedAt) = (0ul, 0ul);
         foreach (var message in messages)
         {
-            (offset, storedAt, bytes) = (message.Offset, message.BrokerMicroseconds, message.Payload.Length);
+            (offset, storedAt) = (message.Offset, message.BrokerMicroseconds);
         }
 
-        return messages.Count == 0 ? null : new ReadMark(offset, storedAt, bytes);
+        return messages.Count == 0 ? null : new ReadMark(offset, storedAt);
     }
 
     /// <summary>Whether the first message from this offset on can be of the same partition. If retention has removed this one, the next is at least as new.</summary>

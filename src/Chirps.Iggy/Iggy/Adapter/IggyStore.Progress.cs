@@ -19,7 +19,7 @@ internal sealed partial class IggyStore
         try
         {
             // The server would take an offset of an emptied partition that has grown again.
-            if (done > 0 && read is { IsSmall: true } && await LacksAsync(channel, partition, read).WaitAsync(cancellationToken).ConfigureAwait(false))
+            if (done > 0 && read is not null && await LacksAsync(channel, partition, read).WaitAsync(cancellationToken).ConfigureAwait(false))
             {
                 throw new StoreException(StoreFault.NoSuchOffset, "The progress refers to messages that the partition does not have.");
             }

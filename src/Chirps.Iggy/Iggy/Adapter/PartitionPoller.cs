@@ -135,7 +135,7 @@ internal readonly struct PartitionPoller(IggyStore store, ReadHistory history)
     {
         try
         {
-            if (from > history.Newest?.Offset && history.Earlier is { IsSmall: true } mark && !WasThereAtCheck(polled))
+            if (from > history.Newest?.Offset && history.Earlier is { } mark && !WasThereAtCheck(polled))
             {
                 var sameUntil = await FindEndOfBacklogAsync(from, polled, cancellationToken).ConfigureAwait(false);
                 if (await CheckAsync(mark, cancellationToken).ConfigureAwait(false) is { } first)
