@@ -84,6 +84,27 @@ public sealed class GroupProtocolTests
         Assert.Equal(lost, Grants(world).Where(static grant => grant.Claim.Unclean).Select(static grant => grant.Claim.Partition).Order());
     });
 
+    [Theory]
+    [InlineData(5, 0)]
+    [InlineData(6, 1)]
+    public void Members_count_as_idle_only_if_the_running_ones_are_too_many(int restarted, int idle) => EachSeed(30, world =>
+    {
+        world.Processes.Clear();
+        for (var started = 0; started < restarted; started++)
+        {
+            world.Start();
+        }
+
+        var most = 0;
+        world.Run(15_000, () =>
+        {
+            most = Math.Max(most, world.Processes.Max(static process => process.Member.Idle.Length));
+            return false;
+        });
+
+        Assert.Equal(idle, most);
+    });
+
     [Fact]
     public void A_member_that_leaves_hands_over_without_waiting_for_a_timeout() => EachSeed(30, world =>
     {

@@ -31,6 +31,7 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     private readonly Dictionary<string, long> _heardAt = new(StringComparer.Ordinal);
     private string _session = newSession();
     private long _sequence;
+    private long? _idleUnknownSince;
     private long _settledSequence;
     private long _failoverSequence; // of the last entry that was sent before the last failover
     private bool _isLoaded;
@@ -331,10 +332,12 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
     {
         if (State is { } state && state.MembersVersion != _assignedVersion)
         {
-            _assignedVersion = state.MembersVersion;
-            _members.ForEach(member => Assign(member, state.MembersOf(member.Channel, member.Group)));
+            (_assignedVersion, _idleUnknownSince) = (state.MembersVersion, now);
+            _members.ForEach(member => member.Assignment = GroupAssignment.Of(state.MembersOf(member.Channel, member.Group)));
             Version++;
         }
+
+        FindIdle();
 
         foreach (var member in _members)
         {
@@ -387,11 +390,23 @@ internal sealed class GroupParticipant(long timeout, Func<string> newSession)
         }
     }
 
-    private static void Assign(LocalMember member, IReadOnlyList<MemberRecord> members)
+    /// <summary>Waits until every session has written since the members have changed. The members of an ended process stay until its session expires.</summary>
+    private void FindIdle()
     {
-        member.Assignment = GroupAssignment.Of(members);
-        var areTooMany = members.Count > member.Assignment.Length && !members.Any(static one => GroupMemberId.IsHold(one.Id));
-        member.Idle = areTooMany ? [.. members.Select(static one => one.Id).Except(member.Assignment).Order(StringComparer.Ordinal)] : [];
+        if (_idleUnknownSince is null || State is not { } state || state.Sessions.Keys.Any(session => _heardAt.GetValueOrDefault(session) <= _idleUnknownSince))
+        {
+            return;
+        }
+
+        foreach (var member in _members)
+        {
+            var members = state.MembersOf(member.Channel, member.Group);
+            var areTooMany = members.Count > member.Assignment.Length && !members.Any(static one => GroupMemberId.IsHold(one.Id));
+            member.Idle = areTooMany ? [.. members.Select(static one => one.Id).Except(member.Assignment).Order(StringComparer.Ordinal)] : [];
+        }
+
+        _idleUnknownSince = null;
+        Version++;
     }
 
     private bool IsOwned(Grant grant)
