@@ -26,7 +26,7 @@ internal static class CarelessCases
     private static readonly Happening[] _withPostgres =
     [
         new("blue-green", static (deployment, _) => BlueGreenAsync(deployment)),
-        new("postgres-failover", static (deployment, _) => PostgresCases.CauseAsync(deployment, PrimaryFault.Crash)),
+        new("postgres-failover", static (deployment, _) => FailOverAsync(deployment)),
     ];
 
     public static FaultCase? Find(string name)
@@ -94,5 +94,12 @@ internal static class CarelessCases
         await deployment.RollAsync(static node => node.IsReleased = true);
         await deployment.ResumedAsync();
         await deployment.RollAsync(static node => node.IsReleased = false);
+    }
+
+    /// <summary>The failover is timed. A silo that the previous event has cut off ends only seconds later, and its restart would count too.</summary>
+    private static async Task FailOverAsync(Deployment deployment)
+    {
+        await deployment.ResumedAsync();
+        await PostgresCases.CauseAsync(deployment, PrimaryFault.Crash);
     }
 }

@@ -90,9 +90,6 @@ internal static class PostgresCases
     public static async Task CauseAsync(Deployment deployment, PrimaryFault fault)
     {
         var cluster = deployment.Owned<PostgresCluster>();
-
-        // The failover is timed. A silo that the previous event has cut off ends only seconds later, and its restart would count too.
-        await deployment.ResumedAsync();
         using (deployment.Begin(FaultKind.Store, null))
         {
             var former = await cluster.CauseAsync(fault);
