@@ -9,7 +9,7 @@ public sealed partial class SwimEngine
 {
     private const int ConflictsMax = 64;
 
-    /// <summary>Once another member reports this process dead, it counts as excluded after this many periods without a probe.</summary>
+    /// <summary>Once another member reports this process dead, it counts as excluded after this many periods in which no member probes it or answers its probes.</summary>
     private const int ExclusionPeriods = 20;
 
     /// <summary>The highest generation accepted from other members. Carriers send 48 bits, so enough values are left for a process to take the next ones.</summary>
@@ -46,7 +46,7 @@ public sealed partial class SwimEngine
 
     /// <summary>Returns why other members reject this process although it is running: they consider it dead, or another process of its name alive.</summary>
     /// <param name="now">The current instant.</param>
-    /// <returns>The fact they hold; <see langword="null"/> while any member probes this process, or there are no others.</returns>
+    /// <returns>The fact they hold; <see langword="null"/> while any member probes this process or hears its refutation, or there are no others.</returns>
     public Exclusion? ExclusionAt(MeshInstant now) =>
         _exclusion is { } exclusion && _members.PresentCount > 1 && now - exclusion.Since >= _settings.Period * ExclusionPeriods ? exclusion : null;
 

@@ -453,6 +453,12 @@ public sealed partial class SwimEngine
             return;
         }
 
+        // The member hears this node, and so its refutation. It may never ping, because the pings that it gets count as its probes.
+        if (_exclusion?.Held.Generation <= _self.Key.Generation)
+        {
+            _exclusion = null;
+        }
+
         // The member answers this node again, so its next silence counts at once (see PauseAfterRefutations).
         record.Probing.Refuted = default;
         record.Probing.Unanswered = null;

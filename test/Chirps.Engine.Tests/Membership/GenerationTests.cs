@@ -136,6 +136,22 @@ public sealed class GenerationTests
         Assert.Equal(2, test.Engine.Counters.Dropped(DropReason.UnheededAccusation));
     }
 
+    /// <summary>A ping counts as a probe by its receiver, so in a small mesh one member can send all of them.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_process_that_has_refuted_its_end_is_not_excluded_while_its_pings_are_answered(bool isOfLaterGeneration)
+    {
+        var test = new EngineUnderTest().Knowing("bob");
+        var end = isOfLaterGeneration ? EngineUnderTest.Fact("self", MemberStatus.Dead, generation: Later) : EngineUnderTest.Fact("self", MemberStatus.Dead, accuser: "bob");
+        test.Receive("bob", EngineUnderTest.Write(MessageKind.Gossip, "bob", 0, facts: end));
+
+        test.Run(TimeSpan.FromSeconds(5), () => test.AnswerPings());
+
+        Assert.Equal(MemberStatus.Alive, test.Status("bob"));
+        Assert.Null(test.Engine.ExclusionAt(test.Now));
+    }
+
     [Fact]
     public void A_process_that_is_considered_dead_and_not_probed_knows_that_it_is_excluded()
     {
