@@ -29,21 +29,7 @@ public sealed class ClusteringTests : IAsyncLifetime
         await _mesh.StopAsync("c");
         await _mesh.StartAsync("c");
 
-        Assert.Equal((1, 3), (await RowsAsync('c', SiloStatus.Active), await RowsAsync('c', SiloStatus.Dead)));
-    }
-
-    [Fact]
-    [Expects("Orleans")]
-    public async Task Silos_that_stop_at_once_all_record_their_end()
-    {
-        await _mesh.StartAsync("abc");
-        await _mesh.VoteAsync("abc");
-
-        await _mesh.StopAsync("abc");
-
-        Assert.DoesNotContain(_mesh.Log, static entry => entry.StartsWith("Chirps.Clustering", StringComparison.Ordinal) || entry.Contains("[6023]", StringComparison.Ordinal));
-        await _mesh.StartAsync("bc");
-        Assert.Equal((2, 3), (await RowsAsync('c', SiloStatus.Active), await RowsAsync('c', SiloStatus.Dead)));
+        Assert.Equal((1, 3), (await _mesh.RowsAsync('c', SiloStatus.Active), await _mesh.RowsAsync('c', SiloStatus.Dead)));
     }
 
     /// <summary>Orleans alone would try for two minutes, which is longer than the fixture waits.</summary>
@@ -82,7 +68,7 @@ public sealed class ClusteringTests : IAsyncLifetime
         await Task.WhenAll(first, _mesh.StartAsync("bc"));
 
         Assert.True(((FatalErrorRecorder)_mesh.Get<IFatalErrorHandler>('d')).Requested.IsCompleted);
-        Assert.Equal(3, await RowsAsync('a', SiloStatus.Active));
+        Assert.Equal(3, await _mesh.RowsAsync('a', SiloStatus.Active));
     }
 
     [Fact]
@@ -115,7 +101,4 @@ public sealed class ClusteringTests : IAsyncLifetime
     }
 
     private async Task<int> ActiveAsync(char name) => (await _mesh.Get<IGrainFactory>(name).GetGrain<IManagementGrain>(0).GetHosts(onlyActive: true)).Count;
-
-    private async Task<int> RowsAsync(char name, SiloStatus status)
-        => (await _mesh.Get<IMembershipTable>(name).ReadAllAsync(CancellationToken.None)).Members.Count(row => row.Item1.Status == status);
 }

@@ -94,6 +94,9 @@ internal sealed class VoterMesh : IAsyncDisposable, ILoggerProvider
 
     public string VotersOf(char name) => string.Concat(Voter(name).Voters.Select(static voter => voter.Node));
 
+    /// <summary>Returns how many silos have a status in the membership table, as one of them reads it.</summary>
+    public async Task<int> RowsAsync(char name, SiloStatus status) => (await Get<IMembershipTable>(name).ReadAllAsync(CancellationToken.None)).Members.Count(row => row.Item1.Status == status);
+
     /// <summary>Whether a node has these voters on its disk.</summary>
     public bool Remembers(char name, string voters)
         => GroupRecord.Parse(VoterFiles.Read(DiskOf(name), VoterFiles.VotersFile).Text)?.Voters.Select(static voter => voter.Node.ToString()[0]).SequenceEqual(voters) == true;
