@@ -225,6 +225,28 @@ public sealed class DurableFaultTests
     }
 
     [EmbeddedFact]
+    public async Task The_place_behind_a_gap_is_stored_until_its_channel_is_emptied()
+    {
+        await using var cluster = await DurableCluster.StartAsync(server: options => options with { SegmentBytes = Small });
+        var store = new IggyStore(cluster.Kit.ConnectEmbedded(), "s");
+        await PublishSegmentsAsync(cluster, 0, 60);
+        await store.Client.DeleteSegmentsAsync("s", DurableCluster.Channel, 0, 1);
+        await using var feed = new ChannelFeed(cluster.Server, DurableCluster.Channel, new ChannelStart { Positions = [0] }, new ChannelFeedOptions());
+        var gap = await feed.TakeAsync().AsTask().WaitAsync(MeshFixture.WaitTimeout);
+
+        Assert.Equal(gap.Gap!.Value.First, await StoreAsync());
+        await store.EmptyAsync(DurableCluster.Channel, default);
+        await PublishSegmentsAsync(cluster, 0, 60);
+        Assert.Null(await StoreAsync());
+
+        async Task<ulong?> StoreAsync()
+        {
+            await gap.ToPlace()[0].StoreAsync(store, DurableCluster.Channel, 0, "audit", default);
+            return await store.LoadProgressAsync(DurableCluster.Channel, 0, "audit", default);
+        }
+    }
+
+    [EmbeddedFact]
     [Expects("Orleans.Streams")]
     public async Task Rewinding_gives_no_gap_in_a_partition_whose_old_messages_were_gone_before_the_reader_began()
     {

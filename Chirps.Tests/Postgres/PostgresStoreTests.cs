@@ -1,4 +1,5 @@
 using Chirps.Channels.Publishing;
+using Chirps.Channels.Reading;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 using Chirps.Iggy.Client;
@@ -98,6 +99,23 @@ public sealed class PostgresStoreTests(SharedServer shared) : IAsyncLifetime
         await _kit.AppendAsync(3, 1);
         await Store.TrimAsync(_none);
         Assert.Equal(3ul, (await Store.FindOneAsync(Channel, 0, Seek.Oldest, _none))?.Offset);
+    }
+
+    [Fact]
+    public async Task A_place_behind_expired_messages_is_stored_until_the_channel_is_emptied()
+    {
+        await _kit.AppendAsync(0, 3);
+        await Store.ConfigureAsync(Channel, TimeSpan.FromMicroseconds(1), _none);
+        await Store.TrimAsync(_none);
+        var place = new PartitionPlace(3, PartitionPlace.Expired);
+
+        await place.StoreAsync(Store, Channel, 0, "audit", _none);
+        Assert.Equal(3ul, await Store.LoadProgressAsync(Channel, 0, "audit", _none));
+
+        await Store.EmptyAsync(Channel, _none);
+        await _kit.AppendAsync(3, 5);
+        await place.StoreAsync(Store, Channel, 0, "audit", _none);
+        Assert.Null(await Store.LoadProgressAsync(Channel, 0, "audit", _none));
     }
 
     [Fact]

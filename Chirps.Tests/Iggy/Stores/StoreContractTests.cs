@@ -174,14 +174,29 @@ public abstract class StoreContractTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_former_place_is_not_stored_if_its_emptied_partition_grows_while_it_is_checked()
+    public async Task A_former_place_does_not_exist_if_its_emptied_partition_grows_while_it_is_checked()
     {
         await AppendAsync(1, 2);
         var place = new PartitionPlace(2, (await Store.MarkAtAsync(_channel, 0, 1, _none))!.StoredAt);
         await Store.EmptyAsync(_channel, _none);
         var growing = InterruptedStore.Before(nameof(Store.DescribeAsync), Store, () => AppendAsync(3, 4, 5));
 
-        await place.StoreAsync(growing, _channel, 0, "billing", _none);
+        Assert.False(await place.ExistsAsync(growing, _channel, 0, _none));
+        Assert.Equal([3ul, 0ul], await EndsAsync());
+    }
+
+    [Fact]
+    public async Task A_place_is_not_stored_if_its_partition_is_emptied_and_grows_again_just_before()
+    {
+        await AppendAsync(1, 2);
+        var place = new PartitionPlace(2, (await Store.MarkAtAsync(_channel, 0, 1, _none))!.StoredAt);
+        var replacing = InterruptedStore.Before(nameof(Store.StoreProgressAsync), Store, async () =>
+        {
+            await Store.EmptyAsync(_channel, _none);
+            await AppendAsync(3, 4, 5);
+        });
+
+        await place.StoreAsync(replacing, _channel, 0, "billing", _none);
 
         Assert.Equal([3ul, 0ul], await EndsAsync());
         Assert.Null(await Store.LoadProgressAsync(_channel, 0, "billing", _none));

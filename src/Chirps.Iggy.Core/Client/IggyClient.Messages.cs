@@ -100,10 +100,11 @@ public sealed partial class IggyClient
 
     /// <summary>Stores the last processed offset of a consumer. <see cref="PollingStrategy.Next"/> continues after it.</summary>
     /// <exception cref="IggyException"><see cref="IggyStatus.InvalidOffset"/> if the offset is above the newest message.</exception>
-    public async ValueTask StoreOffsetAsync(IggyConsumer consumer, IggyIdentifier stream, IggyIdentifier topic, uint? partition, ulong offset, CancellationToken cancellationToken = default)
-        => (await CallAsAsync(
-            consumer, ConsumerCall(IggyCommand.StoreConsumerOffset, stream, topic, partition),
-            new StoreOffsetRequest(consumer, stream, topic, partition, offset), cancellationToken).ConfigureAwait(false)).Return();
+    public ValueTask StoreOffsetAsync(IggyConsumer consumer, IggyIdentifier stream, IggyIdentifier topic, uint? partition, ulong offset, CancellationToken cancellationToken = default)
+        => StoreOffsetAsync(new StoreOffsetRequest(consumer, stream, topic, partition, offset), cancellationToken);
+
+    internal async ValueTask StoreOffsetAsync(StoreOffsetRequest store, CancellationToken cancellationToken)
+        => (await CallAsAsync(store.Consumer, ConsumerCall(IggyCommand.StoreConsumerOffset, store.Stream, store.Topic, store.Partition), store, cancellationToken).ConfigureAwait(false)).Return();
 
     /// <summary>Deletes the stored offset of a consumer.</summary>
     /// <exception cref="IggyException"><see cref="IggyStatus.ConsumerOffsetNotFound"/> if none is stored.</exception>

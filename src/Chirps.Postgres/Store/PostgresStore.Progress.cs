@@ -1,3 +1,4 @@
+using Chirps.Channels.Reading;
 using Chirps.Channels.Stores;
 using Chirps.Iggy.Backend;
 
@@ -21,7 +22,16 @@ internal sealed partial record PostgresStore
 
     public Task StoreProgressAsync(string channel, uint partition, string reader, ulong done, ReadMark? read, CancellationToken cancellationToken)
     {
-        var store = Write("select chirps.store_progress($1, $2, $3, $4, $5, $6, $7)", channel, (int)partition, Bytes(reader), Signed(done), (long?)read?.Offset ?? -1, (long?)read?.StoredAt ?? 0);
+        // Any time of an expired message passes the check, and the partition has that of the last one.
+        var store = Write(
+            "select chirps.store_progress($1, $2, $3, $4, $5, $6, case when $7 = $8 then (chirps.end_of($1, $2, $3)).first_stored else $7 end)",
+            channel,
+            (int)partition,
+            Bytes(reader),
+            Signed(done),
+            (long?)read?.Offset ?? -1,
+            (long?)read?.StoredAt ?? 0,
+            (long)PartitionPlace.Expired);
 
         // A reader's progress must not wait for the next session, whose server may not have the work of its handlers.
         return Database.RunAsync(store, Rows.NoneAsync, read is null ? new AppendWait(Timeout, AwaitsConnection: true) : new AppendWait(Timeout ?? Database.Settings.Timeout), cancellationToken);

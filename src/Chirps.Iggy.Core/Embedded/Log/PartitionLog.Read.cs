@@ -47,6 +47,20 @@ internal sealed partial class PartitionLog
         }
     }
 
+    /// <summary>Returns whether a message is certainly not from this log: its offset is unused, or has a message of another time.</summary>
+    public bool Lacks(ulong offset, ulong timestamp)
+    {
+        var first = default(HeaderOutput);
+        try
+        {
+            return offset >= NextOffset || (Read(offset, 1, 1, ref first).Count > 0 && first.Offset == offset && first.Timestamp != timestamp);
+        }
+        catch (LogCorruptException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Returns the offset of the first message stored at or after a point in time; the next offset if there is none.</summary>
     /// <param name="timestamp">Microseconds since 1970.</param>
     public ulong OffsetAt(ulong timestamp)
@@ -226,5 +240,19 @@ internal sealed partial class PartitionLog
 
             offset++;
         }
+    }
+
+    /// <summary>Keeps only the offset and the time of the last message.</summary>
+    private struct HeaderOutput : IStoredOutput
+    {
+        public ulong Offset { get; private set; }
+
+        public ulong Timestamp { get; private set; }
+
+        public readonly void Expect(int bytes)
+        {
+        }
+
+        public void Add(ReadOnlySpan<byte> message) => (Offset, Timestamp) = (StoredMessage.Offset(message), StoredMessage.Timestamp(message));
     }
 }

@@ -53,6 +53,9 @@ internal static class StoredMessage
 
     public static ulong Offset(ReadOnlySpan<byte> message) => BinaryPrimitives.ReadUInt64LittleEndian(message[OffsetAt..]);
 
+    /// <summary>Returns when a message was stored, in microseconds since 1970.</summary>
+    public static ulong Timestamp(ReadOnlySpan<byte> message) => BinaryPrimitives.ReadUInt64LittleEndian(message[TimestampAt..]);
+
     /// <summary>Sets the fields that the server assigns, and the checksum.</summary>
     public static void Stamp(Span<byte> message, UInt128 id, ulong offset, ulong timestamp)
     {

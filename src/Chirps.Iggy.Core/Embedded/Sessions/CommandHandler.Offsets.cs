@@ -54,7 +54,9 @@ internal sealed partial class CommandHandler
             return status != IggyStatus.Ok ? status : IggyStatus.PartitionReplaced;
         }
 
-        if (store.Offset >= place.Partition.Log.NextOffset)
+        // The key belongs to this log. If the partition is purged after the check, the offset goes with the log.
+        var log = place.Partition.Log;
+        if (store.Offset >= log.NextOffset || (store.Read is { } read && log.Lacks(read.Offset, read.StoredAt)))
         {
             return IggyStatus.InvalidOffset;
         }

@@ -6,7 +6,7 @@ namespace Chirps.Channels.Reading;
 
 /// <summary>A position that names the message before it. An offset alone means another message after its channel was deleted, emptied or restored.</summary>
 /// <param name="Next">The next offset.</param>
-/// <param name="Time">When the message before it was stored, in microseconds since the Unix epoch; 0 if that is unknown.</param>
+/// <param name="Time">When the message before it was stored, or before its gap, in microseconds since the Unix epoch; 0 if that is unknown.</param>
 internal readonly record struct PartitionPlace(ulong Next, ulong Time)
 {
     /// <summary>The time of a message that had expired. Any message at its offset is another one.</summary>
@@ -48,9 +48,14 @@ internal readonly record struct PartitionPlace(ulong Next, ulong Time)
     /// <summary>Stores this place as the progress of a reader, unless it no longer exists.</summary>
     public async Task StoreAsync(IChannelStore store, string channel, uint partition, string reader, CancellationToken cancellationToken)
     {
-        if (await ExistsAsync(store, channel, partition, cancellationToken).ConfigureAwait(false))
+        var before = Next == 0 || Time == 0 ? null : new ReadMark(Next - 1, Time);
+        try
         {
-            await store.StoreProgressAsync(channel, partition, reader, Next, cancellationToken).ConfigureAwait(false);
+            await store.StoreProgressAsync(channel, partition, reader, Next, before, cancellationToken).ConfigureAwait(false);
+        }
+        catch (StoreException exception) when (exception.Fault == StoreFault.NoSuchOffset)
+        {
+            // The partition has started again. The reader finds that out when it reads.
         }
     }
 

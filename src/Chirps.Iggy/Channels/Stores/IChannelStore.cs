@@ -94,7 +94,7 @@ internal interface IChannelStore
     /// <param name="partition">The partition.</param>
     /// <param name="reader">The name of the reader.</param>
     /// <param name="done">The progress.</param>
-    /// <param name="read">A message that the reader has read, at or after its progress, if known. The store checks that it still has it; Iggy only a small one.</param>
+    /// <param name="read">The message before the progress, or a later one that was read, if known. The progress is stored only in the partition that has it, or in which it has expired.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="StoreException"><see cref="StoreFault.NoSuchOffset"/> if the progress refers to messages that the partition does not have.</exception>
     Task StoreProgressAsync(string channel, uint partition, string reader, ulong done, ReadMark? read, CancellationToken cancellationToken);

@@ -18,15 +18,19 @@ internal sealed partial class IggyStore
     {
         try
         {
-            // The server would take an offset of an emptied partition that has grown again.
-            if (done > 0 && read is not null && await LacksAsync(channel, partition, read).WaitAsync(cancellationToken).ConfigureAwait(false))
+            var consumer = ConsumerOf(reader);
+            if (consumer.IsGroup)
+            {
+                await StoreAsMemberAsync(channel, partition, consumer, done, cancellationToken).ConfigureAwait(false);
+            }
+            else if (done == 0 || read is null)
+            {
+                await OffsetsOf(channel).StoreAsync(consumer, partition, done, cancellationToken).ConfigureAwait(false);
+            }
+            else if (!await TryStoreAsync(channel, partition, consumer, done, read, cancellationToken).ConfigureAwait(false))
             {
                 throw new StoreException(StoreFault.NoSuchOffset, "The progress refers to messages that the partition does not have.");
             }
-
-            var consumer = ConsumerOf(reader);
-            await (consumer.IsGroup ? StoreAsMemberAsync(channel, partition, consumer, done, cancellationToken) : OffsetsOf(channel).StoreAsync(consumer, partition, done, cancellationToken))
-                .ConfigureAwait(false);
         }
         catch (IggyException exception) when (exception.Status == IggyStatus.InvalidOffset)
         {
@@ -107,6 +111,36 @@ internal sealed partial class IggyStore
         (await Client.PollAsync(group, Stream, channel, null, PollingStrategy.First, 1, false, cancellationToken).ConfigureAwait(false)).Dispose();
         await OffsetsOf(channel).StoreAsync(group, partition, done, cancellationToken).ConfigureAwait(false);
         await Client.LeaveGroupAsync(Stream, channel, group.Id, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Stores progress unless the partition has lost a message that was read. Iggy would take an offset of an emptied partition that has grown again.</summary>
+    private async Task<bool> TryStoreAsync(string channel, uint partition, IggyConsumer consumer, ulong done, ReadMark read, CancellationToken cancellationToken)
+    {
+        if (await LacksAsync(channel, partition, read).WaitAsync(cancellationToken).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        if (Client.IsEmbedded)
+        {
+            await OffsetsOf(channel).StoreCheckedAsync(consumer, partition, done, read, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+
+        // Iggy has no conditional write, so the check is repeated, also during a stop. One that is under way can be from before the write.
+        await OffsetsOf(channel).StoreAsync(consumer, partition, done, CancellationToken.None).ConfigureAwait(false);
+        if (_markCheck is { } earlier && ReferenceEquals(earlier.Mark, read))
+        {
+            await earlier.Lacks.ConfigureAwait(false);
+        }
+
+        if (!await LacksAsync(channel, partition, read).ConfigureAwait(false))
+        {
+            return true;
+        }
+
+        await OffsetsOf(channel).StoreAsync(consumer, partition, 0, CancellationToken.None).ConfigureAwait(false);
+        return false;
     }
 
     /// <summary>Returns whether a partition has certainly lost a message that was read.</summary>

@@ -1,6 +1,8 @@
+using Chirps.Channels.Stores;
 using Chirps.Iggy.Client;
 using Chirps.Iggy.Protocol;
 using Chirps.Iggy.Protocol.Dialects;
+using Chirps.Iggy.Protocol.Requests;
 
 namespace Chirps.Iggy.Adapter;
 
@@ -54,6 +56,21 @@ internal readonly struct StoredOffsets(IggyClient client, string stream, string 
     public Task StoreAsync(IggyConsumer reader, uint partition, ulong done, CancellationToken cancellationToken) => done > 0
         ? client.StoreOffsetAsync(reader, stream, channel, partition, done - 1, cancellationToken).AsTask()
         : new OffsetDeletion(client, stream, channel, partition, reader).RunAsync(cancellationToken);
+
+    /// <summary>Stores progress at the embedded server, which refuses it if the partition is not the one that a message was read from.</summary>
+    public async Task StoreCheckedAsync(IggyConsumer reader, uint partition, ulong done, ReadMark read, CancellationToken cancellationToken)
+    {
+        var store = new StoreOffsetRequest(reader, stream, channel, partition, done - 1);
+        try
+        {
+            await client.StoreOffsetAsync(store with { Read = (read.Offset, read.StoredAt) }, cancellationToken).ConfigureAwait(false);
+        }
+        catch (IggyException exception) when (exception.Status == IggyStatus.InvalidCommand)
+        {
+            // Its version is below 0.3.0.
+            await client.StoreOffsetAsync(store, cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     private async Task CheckReadableAsync(uint partition, CancellationToken cancellationToken)
     {
