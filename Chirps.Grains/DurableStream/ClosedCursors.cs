@@ -7,13 +7,14 @@ namespace Chirps.Grains.DurableStream;
 internal sealed class ClosedCursors
 {
     private readonly Dictionary<(StreamId Stream, string Name), (ChannelPlace Done, long Newest, long Round)> _closed = [];
+    private readonly Dictionary<(StreamId Stream, string Name), ChannelPlace> _taken = [];
     private long _newest;
     private long _round;
 
     /// <summary>Returns the number of a new cursor.</summary>
     public long NextNumber() => ++_newest;
 
-    public ChannelPlace? Find(StreamId stream, string name) => _closed.GetValueOrDefault((stream, name)).Done;
+    public ChannelPlace? Find(StreamId stream, string name) => _closed.GetValueOrDefault((stream, name)).Done ?? _taken.GetValueOrDefault((stream, name));
 
     public void Add(StreamId stream, string name, long number, ChannelPlace done)
     {
@@ -22,16 +23,24 @@ internal sealed class ClosedCursors
         _closed[(stream, name)] = (wereBothOpen ? ChannelPlace.Least(other.Done, done) : done, _newest, _round);
     }
 
-    /// <summary>Removes and returns the progress of the names without an open cursor. That of other names stays until the next call, because their cursors may be about to close.</summary>
+    /// <summary>
+    /// Returns the progress of the names without an open cursor, until <see cref="ForgetTaken"/>. That of other names stays until the next call, because their cursors may be about to close.
+    /// </summary>
     public List<(StreamId Stream, string Name, ChannelPlace Done)> Take(Func<(StreamId, string), bool> isOpen)
     {
-        List<(StreamId, string, ChannelPlace)> taken = [.. _closed.Where(one => !isOpen(one.Key)).Select(static one => (one.Key.Stream, one.Key.Name, one.Value.Done))];
+        foreach (var (key, closed) in _closed.Where(one => !isOpen(one.Key)))
+        {
+            _taken[key] = closed.Done;
+        }
+
         foreach (var (key, _) in _closed.Where(one => !isOpen(one.Key) || one.Value.Round < _round))
         {
             _ = _closed.Remove(key);
         }
 
         _round++;
-        return taken;
+        return [.. _taken.Where(one => !isOpen(one.Key)).Select(static one => (one.Key.Stream, one.Key.Name, one.Value))];
     }
+
+    public void ForgetTaken() => _taken.Clear();
 }

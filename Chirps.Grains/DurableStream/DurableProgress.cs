@@ -23,7 +23,12 @@ internal sealed partial class DurableProgress(DurableCache cache, SubscriptionRe
     /// <summary>Readers that would begin at the end without a record: offset 0 cannot be stored, and an emptied channel has no progress.</summary>
     private readonly HashSet<(StreamId Stream, string Name)> _unrecorded = [];
 
+    /// <summary>The progress for the next <see cref="StoreAsync(IChannelStore)"/>.</summary>
+    private List<(StreamId Stream, string Name, ChannelPlace Done)> _noted = [];
     private bool _isEnding;
+
+    /// <summary>Takes the current progress of the cache.</summary>
+    public void Note() => _noted = cache.Progress();
 
     /// <returns>Whether there was progress, or something must be retried.</returns>
     public async Task<bool> StoreAsync(IChannelStore store)
@@ -34,19 +39,19 @@ internal sealed partial class DurableProgress(DurableCache cache, SubscriptionRe
         }
 
         var isNew = false;
-        var progress = cache.Progress();
-        foreach (var ended in _stored.Keys.Except(progress.Select(static one => (one.Stream, one.Name))).ToArray())
+        foreach (var ended in _stored.Keys.Except(_noted.Select(static one => (one.Stream, one.Name))).ToArray())
         {
             _ = _stored.Remove(ended);
             _ = _unrecorded.Remove(ended);
             readers.RemoveEnded(ended.Stream, [ended.Name]);
         }
 
-        foreach (var (stream, name, done) in progress)
+        foreach (var (stream, name, done) in _noted)
         {
             isNew |= await StoreChangesAsync(store, stream, name, done);
         }
 
+        cache.MarkStored();
         await RecordAsync(store);
         return isNew || _unstored.Count > 0;
     }
@@ -65,10 +70,11 @@ internal sealed partial class DurableProgress(DurableCache cache, SubscriptionRe
         _toShare.Clear();
     }
 
-    /// <summary>Makes the last attempt.</summary>
+    /// <summary>Makes the last attempt. No message may have been read since the last check.</summary>
     public async Task EndAsync(IChannelStore store)
     {
         _isEnding = true;
+        Note();
         await StoreAsync(store);
         await ShareAsync(store, CancellationToken.None);
     }
@@ -162,9 +168,9 @@ internal sealed partial class DurableProgress(DurableCache cache, SubscriptionRe
             await done.StoreAsync(store, channel, (uint)partition, name, cancellationToken);
             earlier.Problem?.Clear();
         }
-        catch (StoreException exception) when (exception.IsMissing || exception.Fault == StoreFault.NoSuchOffset)
+        catch (StoreException exception) when (exception.IsMissing)
         {
-            // The channel was deleted or emptied, so this progress has no meaning.
+            // The channel was deleted, so this progress has no meaning.
             earlier.Problem?.Dispose();
         }
         catch (Exception exception) when (exception is StoreException or ArgumentException or OperationCanceledException)

@@ -84,6 +84,7 @@ internal sealed class DurableWatch(DurableStreamOptions options, ReadServices re
         try
         {
             _change = store.TryWait(StoreWait.AnyChange);
+            Array.ForEach(receivers, static receiver => receiver.NoteProgress());
             var channels = await store.ListAsync(CancellationToken.None);
             await Seen.TakeAsync(store, channels);
             return (await Task.WhenAll(receivers.Select(receiver => receiver.TakeAsync(store, channels)))).Contains(true);

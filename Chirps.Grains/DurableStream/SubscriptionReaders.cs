@@ -24,17 +24,27 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
     /// <summary>Takes the readers of a channel that this silo begins to read.</summary>
     public void Load(StreamId stream, IReadOnlyList<ReaderRecord> records)
     {
-        Forget(stream);
         string[] names = [.. records.Select(static record => record.Name).Where(static name => DurableChannels.SubscriptionOfReader(name) is not null).Order(StringComparer.Ordinal)];
         foreach (var name in names)
         {
             _readers[DurableChannels.SubscriptionOfReader(name)!.Value] = (stream, name);
         }
 
-        RemoveEnded(stream, names.Where(name => Options.Others().Append(Options.Node()).Any(node => name.StartsWith(PrefixOf(node), StringComparison.Ordinal))));
+        RemoveEnded(stream, names.Where(IsOfThisCluster));
     }
 
-    /// <summary>Forgets the readers of a channel that was deleted.</summary>
+    /// <summary>Records the readers of a channel in the one that has replaced it. Without a record, a slow subscription would continue at the shared position of the others.</summary>
+    public async Task RecordAgainAsync(IChannelStore store, StreamId stream, CancellationToken cancellationToken)
+    {
+        var channel = stream.GetKeyAsString()!;
+        string[] names = [.. _readers.Where(one => one.Value.Stream == stream).Select(static one => one.Value.Name)];
+        var records = names.Length == 0 ? [] : await store.TryListReadersAsync(channel, cancellationToken);
+        string[] missing = [.. names.ExceptBy(records.Select(static record => DurableChannels.SubscriptionOfReader(record.Name)), DurableChannels.SubscriptionOfReader)];
+        await Task.WhenAll(missing.Select(name => store.TryRegisterAsync(channel, ReaderKind.Unlisted, name, cancellationToken)));
+        RemoveEnded(stream, missing.Where(IsOfThisCluster));
+    }
+
+    /// <summary>Forgets the readers of a channel that another silo may have read since.</summary>
     public void Forget(StreamId stream)
     {
         foreach (var reader in _readers.Where(one => one.Value.Stream == stream))
@@ -66,6 +76,8 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
     }
 
     private static string PrefixOf(Engine.Membership.MemberId node) => $"{DurableToken.NodeReaderPrefix}{node}/";
+
+    private bool IsOfThisCluster(string name) => Options.Others().Append(Options.Node()).Any(node => name.StartsWith(PrefixOf(node), StringComparison.Ordinal));
 
     private async Task DeliverAsync(IOutgoingGrainCallContext context, DurableCursor cursor, Guid subscription)
     {

@@ -26,7 +26,20 @@ public sealed class ChannelPlaceTests
         closed.Add(_orders, "silo", quick, new ChannelPlace([9], null));
 
         Assert.Equal([2ul], Assert.Single(closed.Take(isOpen: static _ => false)).Done.Positions);
-        Assert.Null(closed.Find(_orders, "silo"));
+    }
+
+    [Fact]
+    public void A_subscription_that_resumes_while_the_store_is_away_finds_its_progress()
+    {
+        var closed = new ClosedCursors();
+        closed.Add(_orders, "billing", closed.NextNumber(), new ChannelPlace([2], null));
+
+        Assert.Single(closed.Take(isOpen: static _ => false));
+        Assert.Single(closed.Take(isOpen: static _ => false));
+        Assert.Equal([2ul], closed.Find(_orders, "billing")!.Positions);
+
+        closed.ForgetTaken();
+        Assert.Null(closed.Find(_orders, "billing"));
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Reflection;
 using Chirps.Channels.Stores;
 using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Backend;
@@ -11,6 +12,7 @@ using Orleans.Providers;
 using Orleans.Providers.Streams.Common;
 using Orleans.Serialization;
 using Orleans.Storage;
+using Orleans.Streams;
 
 namespace Chirps.Tests.Cluster;
 
@@ -27,6 +29,30 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
     private IArchivist Grain => _reader.Orleans.Client.GetGrain<IArchivist>("reader");
 
     private IChannelStore Store => StoreOf(_publisher)!;
+
+    private DurableAdapter Adapter => (DurableAdapter)_reader.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IQueueAdapterFactory>(ChirpsStreams.DurableProvider);
+
+    private IControllable Agents => _reader.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IControllable>(ChirpsStreams.DurableProvider);
+
+    private DurableStreamOptions Options => _reader.Orleans.Silos[0].ServiceProvider.GetRequiredService<DurableStreamOptions>();
+
+    private DurableCache? Cache => Adapter.CacheOf(ChirpsStreams.Durable("orders"));
+
+    private DurableCursor[] Cursors
+    {
+        get
+        {
+            if (Cache is not { } cache)
+            {
+                return [];
+            }
+
+            lock (Field<Lock>(cache, "_gate"))
+            {
+                return [.. Field<HashSet<DurableCursor>>(cache, "_cursors")];
+            }
+        }
+    }
 
     public async Task InitializeAsync()
     {
@@ -77,9 +103,7 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
     {
         await Task.WhenAll(Grain.Subscribe(DurableToken.Beginning), StoredRewindTests.Archivist(_reader, "quick").Subscribe(null));
         await PublishToOnePartitionAsync(10, 30);
-        await MeshFixture.Eventually("its progress is stored", async ()
-            => (await Store.ListProgressAsync("orders", 8, [.. (await Store.ListReadersAsync("orders", default)).Select(static one => one.Name).Where(IsOfSubscription)], default))
-            .Any(static done => done.Sum(static next => (long?)next) == 30));
+        await HasOwnProgressAsync(30);
         await Task.WhenAll(Inbox.FailAt(40), PublishToOnePartitionAsync(40, 1));
 
         await (hasSeenDeletion ? DeleteAsync() : EndChecksAsync());
@@ -92,17 +116,7 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
 
         await GetsAsync(100, 120);
 
-        // After gaps in several partitions, the shared position waits for a minute, which would hide the fault.
-        Task PublishToOnePartitionAsync(int first, int count) => StoredRewindTests.PublishAsync(_publisher, [.. Enumerable.Range(first, count)]);
-
         Task DeleteAsync() => _publisher.Channels.DeleteAsync("orders");
-
-        Task EndChecksAsync()
-        {
-            var options = _reader.Orleans.Silos[0].ServiceProvider.GetRequiredService<DurableStreamOptions>();
-            typeof(DurableStreamOptions).GetProperty(nameof(options.LookInterval))!.SetValue(options, TimeSpan.FromMinutes(5));
-            return Task.CompletedTask;
-        }
 
         // A check that is due ends during two retries.
         async Task AwaitCheckAsync()
@@ -110,8 +124,60 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
             await Inbox.FailAt(40);
             await Inbox.FailAt(40);
         }
+    }
 
-        static bool IsOfSubscription(string reader) => DurableChannels.SubscriptionOfReader(reader) is not null;
+    [Theory]
+    [InlineData("recreated", true)]
+    [InlineData("recreated", false)]
+    [InlineData("emptied", false)]
+    [Expects("Orleans")]
+    public async Task A_reader_skips_nothing_if_its_silo_stops_while_it_handles_the_gap_of_a_replaced_channel(string how, bool hasHadMessages)
+    {
+        await StoredRewindTests.Archivist(_reader, "quick").Subscribe(null);
+        await PublishToOnePartitionAsync(10, 30);
+        await MeshFixture.Eventually("the shared position is behind them", async () => (await SharedPositionAsync()).Contains(30ul));
+        await Grain.Subscribe(hasHadMessages ? DurableToken.Beginning : DurableToken.At(DateTimeOffset.UtcNow));
+        if (hasHadMessages)
+        {
+            await HasOwnProgressAsync(30);
+            await Agents.ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null!);
+            await Agents.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null!);
+        }
+
+        await MeshFixture.Eventually("it reads at the end", () => Cursors.Any(static cursor => cursor.Name is null && cursor.Done?.Positions.Max() == 30));
+        var handled = new TaskCompletionSource();
+        Inbox.ErrorHandled = handled.Task;
+        await (how == "emptied" ? Store.EmptyAsync("orders", default) : _publisher.Channels.DeleteAsync("orders"));
+        await PublishToOnePartitionAsync(100, 120);
+        await MeshFixture.Eventually("only the other one reads it", () => _reader.Ledger.Of("quick").Items.Contains(219) && !Inbox.Errors.IsEmpty);
+        Cache!.Stop(); // as the stop of the silo does, which would wait for the handler
+        handled.SetResult();
+        await _reader.RestartAsync();
+
+        await GetsAsync(100, 120);
+    }
+
+    /// <summary>After a crash, a subscription without a record continues at the shared position.</summary>
+    [Fact]
+    [Expects("Orleans")]
+    public async Task A_check_whose_answer_is_outdated_stores_no_shared_position_in_the_recreated_channel()
+    {
+        await Task.WhenAll(Grain.Subscribe(DurableToken.Beginning), StoredRewindTests.Archivist(_reader, "quick").Subscribe(null));
+        await PublishToOnePartitionAsync(10, 30);
+        await HasOwnProgressAsync(30);
+        await Task.WhenAll(Inbox.FailAt(40), PublishToOnePartitionAsync(40, 1));
+        await Inbox.FailAt(40);
+        await EndChecksAsync();
+        await Inbox.FailAt(40);
+        await Inbox.FailAt(40);
+        var outdated = await Store.ListAsync(default);
+
+        await _publisher.Channels.DeleteAsync("orders");
+        await PublishToOnePartitionAsync(100, 120);
+        await MeshFixture.Eventually("the other one reads it", () => _reader.Ledger.Of("quick").Items.Contains(219));
+        await Task.WhenAll(Field<List<DurableReceiver>>(Field<DurableWatch>(Adapter, "_watch"), "_receivers").Select(receiver => receiver.TakeAsync(StoreOf(_reader)!, outdated)));
+
+        Assert.Empty(await SharedPositionAsync());
     }
 
     [Theory]
@@ -197,8 +263,7 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
         await PublishAsync(_reader, "other", 0, 1);
 
         await StoredRewindTests.Archivist(_reader, "late").Subscribe(hasToken ? DurableToken.Beginning : null);
-        var agents = _reader.Orleans.Silos[0].ServiceProvider.GetRequiredKeyedService<IControllable>(ChirpsStreams.DurableProvider);
-        await agents.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null!);
+        await Agents.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null!);
         await PublishAsync(_reader, "other", 0, 1);
         await StoredRewindTests.PublishAsync(_publisher, 3);
 
@@ -287,6 +352,25 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
     private static Task PublishAsync(StreamCluster cluster, string channel, int first, int count)
         => cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<IClusterClient>().GetStreamProvider(ChirpsStreams.DurableProvider).GetStream<DurableEntry>(ChirpsStreams.Durable(channel))
             .OnNextBatchAsync(Enumerable.Range(first, count).Select(static number => new DurableEntry(new[] { (byte)number }, Key: $"{number}")));
+
+    private static T Field<T>(object owner, string name) => (T)owner.GetType().GetField(name, BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(owner)!;
+
+    /// <summary>After gaps in several partitions, the shared position waits for a minute, which would hide its faults.</summary>
+    private Task PublishToOnePartitionAsync(int first, int count) => StoredRewindTests.PublishAsync(_publisher, [.. Enumerable.Range(first, count)]);
+
+    private Task HasOwnProgressAsync(long count) => MeshFixture.Eventually("its progress is stored", async () =>
+    {
+        var own = (await Store.ListReadersAsync("orders", default)).Select(static one => one.Name).Where(static name => DurableChannels.SubscriptionOfReader(name) is not null);
+        return (await Store.ListProgressAsync("orders", 8, [.. own], default)).Any(done => done.Sum(static next => (long?)next) == count);
+    });
+
+    private async Task<ulong[]> SharedPositionAsync() => [.. (await Store.ListProgressAsync("orders", 8, [Options.SiloReader], default))[0].OfType<ulong>()];
+
+    private Task EndChecksAsync()
+    {
+        typeof(DurableStreamOptions).GetProperty(nameof(DurableStreamOptions.LookInterval))!.SetValue(Options, TimeSpan.FromMinutes(5));
+        return Task.CompletedTask;
+    }
 
     private Task PublishAsync(int first, int count) => PublishAsync(_publisher, "orders", first, count);
 
