@@ -60,11 +60,8 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
     /// <summary>Whether the name is from <see cref="SubscriptionReaders"/>.</summary>
     public bool HasOwnReader { get; private set; }
 
-    /// <summary>Where reading started; null before that is known.</summary>
-    public ChannelPlace? Begin => _feed?.BeginPlace;
-
-    /// <summary>The place behind the delivered messages; at first <see cref="Begin"/>.</summary>
-    public ChannelPlace? Done => (cache.IsStopped ? DoneOfCurrent() : null) ?? _done ?? Begin;
+    /// <summary>The place behind the delivered messages. At first, where reading started; null before that is known.</summary>
+    public ChannelPlace? Done => (cache.IsStopped ? DoneOfCurrent() : null) ?? _done ?? _feed?.BeginPlace;
 
     /// <summary><see langword="null"/> if the channel was deleted.</summary>
     public BacklogGuard? Backlog => cache.Backlogs.GetValueOrDefault(Stream);

@@ -8,22 +8,22 @@ internal sealed class HeldPlaces(TimeProvider time)
     /// <summary>Orleans closes a cursor also for a subscription that has ended without a notice. Longer than it takes to close all cursors of a queue and to stop it.</summary>
     private static readonly TimeSpan _closedTime = TimeSpan.FromMinutes(1);
 
-    private readonly Dictionary<Guid, Held> _places = [];
+    private readonly Dictionary<Guid, (StreamId Stream, ChannelPlace Place, DurableToken? End, DurableToken? Token, long? ClosedAt)> _places = [];
 
     public void AddNew(StreamId stream, Guid subscription, DurableToken end, DurableToken? token)
-        => _places.TryAdd(subscription, new Held(stream, new ChannelPlace(end.Positions, null)) { End = end, Token = token });
+        => _places.TryAdd(subscription, (stream, new ChannelPlace(end.Positions, end.Times), end, token, null));
 
     /// <param name="stream">The stream.</param>
     /// <param name="subscription">The subscription, if it is known.</param>
     /// <param name="done">Where its cursor was.</param>
-    public void AddClosed(StreamId stream, Guid? subscription, ChannelPlace done) => _places[subscription ?? Guid.NewGuid()] = new Held(stream, done) { ClosedAt = time.GetTimestamp() };
+    public void AddClosed(StreamId stream, Guid? subscription, ChannelPlace done) => _places[subscription ?? Guid.NewGuid()] = (stream, done, null, null, time.GetTimestamp());
 
     /// <summary>Records that a subscription has a cursor, or has ended. A grain's rewind without a name keeps its place until it has its own reader.</summary>
     public void Release(Guid subscription, DurableCursor? cursor)
     {
-        if (_places.Remove(subscription, out var held) && cursor is { Name: null } && held.Token is { IsNamed: false })
+        if (cursor is not { Name: null } || _places.GetValueOrDefault(subscription).Token is not { IsNamed: false })
         {
-            _places[subscription] = held with { Place = held.Current, Cursor = cursor };
+            _ = _places.Remove(subscription);
         }
     }
 
@@ -32,8 +32,8 @@ internal sealed class HeldPlaces(TimeProvider time)
     /// <param name="hasAnswered">Whether its subscriber has said that it has no position. It may have no handler then, so it must not take a name or join a group.</param>
     public DurableToken? BeginOf(Guid subscription, bool hasAnswered)
     {
-        var held = _places.GetValueOrDefault(subscription);
-        return held.Token is null || (held.Token.IsNamed && hasAnswered) ? held.End : held.Token;
+        var (_, _, end, token, _) = _places.GetValueOrDefault(subscription);
+        return token is null || (token.IsNamed && hasAnswered) ? end : token;
     }
 
     /// <summary>Returns all places.</summary>
@@ -45,20 +45,6 @@ internal sealed class HeldPlaces(TimeProvider time)
             _ = _places.Remove(subscription);
         }
 
-        return _places.Values.ToLookup(static held => held.Stream, static held => held.Current);
-    }
-
-    private readonly record struct Held(StreamId Stream, ChannelPlace Place)
-    {
-        public DurableToken? End { get; init; }
-
-        public DurableToken? Token { get; init; }
-
-        public long? ClosedAt { get; init; }
-
-        public DurableCursor? Cursor { get; init; }
-
-        /// <summary>The start of a cursor names the messages before it, so it is not taken for a place in a channel that has started again. A rewind does not move the others back.</summary>
-        public ChannelPlace Current => Cursor?.Begin is { } begin && !begin.IsBehind(Place) ? begin : Place;
+        return _places.Values.ToLookup(static held => held.Stream, static held => held.Place);
     }
 }

@@ -16,6 +16,7 @@ internal sealed partial class SubscriptionStart(IServiceProvider services) : IOu
 {
     private const string LeadKey = "chirps.lead";
     private const string TokenKey = "chirps.token";
+    private const string EndKey = "chirps.end";
 
     private OrleansStreams Orleans => field ??= services.GetRequiredService<OrleansStreams>();
 
@@ -35,6 +36,9 @@ internal sealed partial class SubscriptionStart(IServiceProvider services) : IOu
     /// <summary>The same for its token. Orleans keeps it only in the activation, which may end before the agent has asked for it.</summary>
     public static DurableToken? TakeToken() => Take(TokenKey);
 
+    /// <summary>The same for the end of its channel. That names the last messages, so it is not taken for a place in a channel that has started again.</summary>
+    public static DurableToken? TakeEnd() => Take(EndKey);
+
     /// <summary>Handles a grain on its own silo. It answers no call while it subscribes.</summary>
     public async Task Invoke(IOutgoingGrainCallContext context)
     {
@@ -43,12 +47,20 @@ internal sealed partial class SubscriptionStart(IServiceProvider services) : IOu
             && subscription.Stream.StreamId.GetNamespace() == ChirpsStreams.DurableNamespace && !subscription.Consumer.IsClient() && Orleans.MissingForDurable is null)
         {
             var token = await Orleans.StartOfAsync(source, subscription.SubscriptionId);
-            if (token is DurableToken { IsNamed: false })
+            if (token is null && Service is not null)
             {
-                await RecordServiceAsync(subscription.Stream.StreamId.GetKeyAsString()!);
+                // Starts the store if the mesh has none, so that this silo records which channels are older.
+                Reading.Backend()?.Use();
             }
 
-            Put(LeadKey, token is null ? await BeginGrainAsync(source, subscription) : null);
+            var end = token is null or DurableToken { IsNamed: false } ? await FindEndAsync(subscription) : null;
+            if (token is not null && end is not null)
+            {
+                await RecordServiceAsync(subscription.Stream.StreamId.GetKeyAsString()!, end);
+            }
+
+            Put(LeadKey, token is null ? await BeginGrainAsync(source, subscription, end) : null);
+            Put(EndKey, end is null ? null : DurableToken.Behind(end.Positions, reader: null, end.Times));
             Put(TokenKey, token as DurableToken);
         }
 
@@ -101,20 +113,14 @@ internal sealed partial class SubscriptionStart(IServiceProvider services) : IOu
     }
 
     /// <summary>A subscription with a token gets its own reader only with its first message. Until then, it continues at the position of the service.</summary>
-    private Task RecordServiceAsync(string channel) => Service is { } service
-        ? TryAsync(async store => await ServicePosition.RecordAsync(store, channel, service, await store.ListReadersAsync(channel, CancellationToken.None), end: null))
+    private Task RecordServiceAsync(string channel, ChannelPlace end) => Service is { } service && end != ChannelPlace.Start
+        ? TryAsync(async store => await ServicePosition.RecordAsync(store, channel, service, await store.ListReadersAsync(channel, CancellationToken.None), end))
         : Task.CompletedTask;
 
     /// <returns>The lead that was stored for the subscription, if any.</returns>
-    private async Task<DurableToken?> BeginGrainAsync(IGrainContext source, PubSubSubscriptionState subscription)
+    private async Task<DurableToken?> BeginGrainAsync(IGrainContext source, PubSubSubscriptionState subscription, ChannelPlace? end)
     {
-        if (Service is not null)
-        {
-            // Starts the store if the mesh has none, so that this silo records which channels are older.
-            Reading.Backend()?.Use();
-        }
-
-        if (await FindEndAsync(subscription) is not { } end)
+        if (end is null)
         {
             Warn(subscription);
             return null;

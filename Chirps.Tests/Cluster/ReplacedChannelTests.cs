@@ -157,6 +157,28 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
         await GetsAsync(100, 120);
     }
 
+    [Theory]
+    [InlineData("recreated")]
+    [InlineData("emptied")]
+    [Expects("Orleans")]
+    public async Task A_new_subscription_whose_grain_activates_slowly_gets_all_messages_of_a_channel_that_was_replaced_meanwhile(string how)
+    {
+        await StoredRewindTests.Archivist(_reader, "quick").Subscribe(null);
+        await PublishToOnePartitionAsync(10, 30);
+        await MeshFixture.Eventually("the shared position is behind them", async () => (await SharedPositionAsync()).Contains(30ul));
+        var (activation, activations) = (new TaskCompletionSource(), 0);
+        Inbox.Activating = () => Interlocked.Increment(ref activations) == 1 ? Task.CompletedTask : activation.Task;
+        await Grain.SubscribeAndDeactivate(null);
+        await MeshFixture.Eventually("it is activated again", () => Volatile.Read(ref activations) > 1);
+
+        await (how == "emptied" ? Store.EmptyAsync("orders", default) : _publisher.Channels.DeleteAsync("orders"));
+        await PublishToOnePartitionAsync(100, 120);
+        activation.SetResult();
+
+        await MeshFixture.Eventually("it has the last message", () => Inbox.Items.Contains(219));
+        Assert.Equal(Enumerable.Range(100, 120), Inbox.Items);
+    }
+
     /// <summary>After a crash, a subscription without a record continues at the shared position.</summary>
     [Fact]
     [Expects("Orleans")]
