@@ -269,6 +269,11 @@ internal sealed class DurableCursor(DurableCache cache, StreamId stream, Channel
 
         cache.Reading.Losses?.Report(LossCause.Gap, Stream.GetKeyAsString()!, Losses.Between(gap.Wanted, gap.First));
 
+        if (name is null && gap.First < gap.Wanted)
+        {
+            cache.Hold(this, _done);
+        }
+
         // Orleans disposes this cursor and in the same turn requests another one, which continues here; then it notifies the subscriber.
         // This feed knows best what was read in the other partitions.
         _hasPassedFeedOn = item.Share is null;

@@ -17,7 +17,7 @@ internal sealed class LeadFilter(IServiceProvider services, SubscriptionReaders 
         var (stream, subscription) = (context.Argument<QualifiedStreamId>().StreamId, context.Argument<GuidId>()!.Guid);
         if (context.MethodName == "AddSubscriber")
         {
-            Adapter.CacheOf(stream)?.Subscribed(stream, subscription, SubscriptionStart.TakeLead(), SubscriptionStart.TakeToken(), SubscriptionStart.TakeEnd());
+            Adapter.CacheOf(stream)?.Subscribed(stream, subscription, SubscriptionStart.TakeLead(), SubscriptionStart.TakeToken(), SubscriptionStart.TakeEnd(subscription));
             await context.Invoke();
         }
         else

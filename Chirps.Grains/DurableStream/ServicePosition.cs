@@ -13,17 +13,21 @@ internal static class ServicePosition
     /// <summary>Returns whether explicit subscriptions outlast a stop of all silos.</summary>
     public static bool IsPersistent(IServiceProvider services) => SubscriptionStore.FindBelow(services, ChirpsStreams.DurableProvider) is not (null or MemoryGrainStorage);
 
-    /// <summary>Stores the first position of a service in a channel that exists, unless it is among the records.</summary>
-    public static async Task RecordAsync(IChannelStore store, string channel, string name, IReadOnlyList<ReaderRecord> records, ChannelPlace end)
+    /// <summary>Stores the first position of a service in a channel that exists, unless it is among the records. That is the end, which is requested if it is not given.</summary>
+    public static async Task RecordAsync(IChannelStore store, string channel, string name, IReadOnlyList<ReaderRecord> records, ChannelPlace? end)
     {
         if (records.Any(record => record.Name == name))
         {
             return;
         }
 
-        // Earlier subscriptions are owed all of a channel that was created while the service was stopped.
-        var place = await SeenChannels.IsNewToAsync(store, channel, name) ? ChannelPlace.Start : end;
-        await place.RecordAsync(store, channel, name);
+        end ??= await ChannelPlace.FindEndAsync(store, channel);
+        if (end is not null)
+        {
+            // Earlier subscriptions are owed all of a channel that was created while the service was stopped.
+            var place = await SeenChannels.IsNewToAsync(store, channel, name) ? ChannelPlace.Start : end;
+            await place.RecordAsync(store, channel, name);
+        }
     }
 
     /// <returns><see langword="null"/> if the service has never read the channel.</returns>

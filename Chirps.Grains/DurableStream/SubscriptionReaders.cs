@@ -30,27 +30,22 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
             _readers[DurableChannels.SubscriptionOfReader(name)!.Value] = (stream, name);
         }
 
-        RemoveEnded(stream, names.Where(IsOfThisCluster));
+        RemoveEnded(stream, names.Where(name => Options.Others().Append(Options.Node()).Any(node => name.StartsWith(PrefixOf(node), StringComparison.Ordinal))));
     }
 
-    /// <summary>Records the readers of a channel in the one that has replaced it. Without a record, a slow subscription would continue at the shared position of the others.</summary>
-    public async Task RecordAgainAsync(IChannelStore store, StreamId stream, CancellationToken cancellationToken)
+    /// <summary>
+    /// Takes the readers of the subscriptions that have a cursor into a channel that may have replaced theirs, and forgets the others.
+    /// Without a record, a slow subscription would continue at the shared position.
+    /// </summary>
+    public async Task CarryOverAsync(IChannelStore store, StreamId stream, Leads leads, CancellationToken cancellationToken)
     {
-        var channel = stream.GetKeyAsString()!;
-        string[] names = [.. _readers.Where(one => one.Value.Stream == stream).Select(static one => one.Value.Name)];
-        var records = names.Length == 0 ? [] : await store.TryListReadersAsync(channel, cancellationToken);
-        string[] missing = [.. names.ExceptBy(records.Select(static record => DurableChannels.SubscriptionOfReader(record.Name)), DurableChannels.SubscriptionOfReader)];
-        await Task.WhenAll(missing.Select(name => store.TryRegisterAsync(channel, ReaderKind.Unlisted, name, cancellationToken)));
-        RemoveEnded(stream, missing.Where(IsOfThisCluster));
-    }
-
-    /// <summary>Forgets the readers of a channel that another silo may have read since.</summary>
-    public void Forget(StreamId stream)
-    {
-        foreach (var reader in _readers.Where(one => one.Value.Stream == stream))
+        foreach (var reader in _readers.Where(one => one.Value.Stream == stream && leads.CursorOf(one.Key) is null))
         {
             _readers.TryRemove(reader);
         }
+
+        var names = _readers.Where(one => one.Value.Stream == stream).Select(static one => one.Value.Name);
+        await Task.WhenAll(names.Select(name => store.TryRegisterAsync(stream.GetKeyAsString()!, ReaderKind.Unlisted, name, cancellationToken)));
     }
 
     /// <summary>Starts to remove those of some readers whose subscriptions have ended. After a failure, the next <see cref="Load"/> finds them again.</summary>
@@ -76,8 +71,6 @@ internal sealed class SubscriptionReaders(IServiceProvider services) : IOutgoing
     }
 
     private static string PrefixOf(Engine.Membership.MemberId node) => $"{DurableToken.NodeReaderPrefix}{node}/";
-
-    private bool IsOfThisCluster(string name) => Options.Others().Append(Options.Node()).Any(node => name.StartsWith(PrefixOf(node), StringComparison.Ordinal));
 
     private async Task DeliverAsync(IOutgoingGrainCallContext context, DurableCursor cursor, Guid subscription)
     {

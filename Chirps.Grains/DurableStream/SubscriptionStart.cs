@@ -36,8 +36,8 @@ internal sealed partial class SubscriptionStart(IServiceProvider services) : IOu
     /// <summary>The same for its token. Orleans keeps it only in the activation, which may end before the agent has asked for it.</summary>
     public static DurableToken? TakeToken() => Take(TokenKey);
 
-    /// <summary>The same for the end of its channel. That names the last messages, so it is not taken for a place in a channel that has started again.</summary>
-    public static DurableToken? TakeEnd() => Take(EndKey);
+    /// <summary>The same for the end at which it begins without a token. That names the last messages, so it is not taken for a place in a channel that has started again.</summary>
+    public static DurableToken? TakeEnd(Guid subscription) => Take(EndKey) is { } end && end.Reader == subscription.ToString() ? end : null;
 
     /// <summary>Handles a grain on its own silo. It answers no call while it subscribes.</summary>
     public async Task Invoke(IOutgoingGrainCallContext context)
@@ -47,20 +47,14 @@ internal sealed partial class SubscriptionStart(IServiceProvider services) : IOu
             && subscription.Stream.StreamId.GetNamespace() == ChirpsStreams.DurableNamespace && !subscription.Consumer.IsClient() && Orleans.MissingForDurable is null)
         {
             var token = await Orleans.StartOfAsync(source, subscription.SubscriptionId);
-            if (token is null && Service is not null)
+            if (token is DurableToken { IsNamed: false })
             {
-                // Starts the store if the mesh has none, so that this silo records which channels are older.
-                Reading.Backend()?.Use();
+                await RecordServiceAsync(subscription.Stream.StreamId.GetKeyAsString()!);
             }
 
-            var end = token is null or DurableToken { IsNamed: false } ? await FindEndAsync(subscription) : null;
-            if (token is not null && end is not null)
-            {
-                await RecordServiceAsync(subscription.Stream.StreamId.GetKeyAsString()!, end);
-            }
-
-            Put(LeadKey, token is null ? await BeginGrainAsync(source, subscription, end) : null);
-            Put(EndKey, end is null ? null : DurableToken.Behind(end.Positions, reader: null, end.Times));
+            var (end, lead) = token is null ? await BeginGrainAsync(source, subscription) : default;
+            Put(EndKey, end is null ? null : DurableToken.Behind(end.Positions, subscription.SubscriptionId.Guid.ToString(), end.Times));
+            Put(LeadKey, lead);
             Put(TokenKey, token as DurableToken);
         }
 
@@ -113,17 +107,23 @@ internal sealed partial class SubscriptionStart(IServiceProvider services) : IOu
     }
 
     /// <summary>A subscription with a token gets its own reader only with its first message. Until then, it continues at the position of the service.</summary>
-    private Task RecordServiceAsync(string channel, ChannelPlace end) => Service is { } service && end != ChannelPlace.Start
-        ? TryAsync(async store => await ServicePosition.RecordAsync(store, channel, service, await store.ListReadersAsync(channel, CancellationToken.None), end))
+    private Task RecordServiceAsync(string channel) => Service is { } service
+        ? TryAsync(async store => await ServicePosition.RecordAsync(store, channel, service, await store.ListReadersAsync(channel, CancellationToken.None), end: null))
         : Task.CompletedTask;
 
-    /// <returns>The lead that was stored for the subscription, if any.</returns>
-    private async Task<DurableToken?> BeginGrainAsync(IGrainContext source, PubSubSubscriptionState subscription, ChannelPlace? end)
+    /// <returns>Where the subscription begins, and the lead that was stored for it, if any.</returns>
+    private async Task<(ChannelPlace? End, DurableToken? Lead)> BeginGrainAsync(IGrainContext source, PubSubSubscriptionState subscription)
     {
-        if (end is null)
+        if (Service is not null)
+        {
+            // Starts the store if the mesh has none, so that this silo records which channels are older.
+            Reading.Backend()?.Use();
+        }
+
+        if (await FindEndAsync(subscription) is not { } end)
         {
             Warn(subscription);
-            return null;
+            return default;
         }
 
         if (source.GrainId == subscription.Consumer && OrleansStreams.ConsumerIn(source) is { } consumer)
@@ -131,7 +131,7 @@ internal sealed partial class SubscriptionStart(IServiceProvider services) : IOu
             await PlaceAsync(consumer, subscription, end);
         }
 
-        return end == ChannelPlace.Start ? null : await RequestAsync(store => RecordAsync(store, subscription, end));
+        return (end, end == ChannelPlace.Start ? null : await RequestAsync(store => RecordAsync(store, subscription, end)));
     }
 
     /// <summary>Delivers a batch without messages, which only a subscriber without a position accepts.</summary>

@@ -127,19 +127,20 @@ public sealed class ReplacedChannelTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("recreated", true)]
-    [InlineData("recreated", false)]
-    [InlineData("emptied", false)]
+    [InlineData("recreated", true, true)]
+    [InlineData("emptied", false, false)]
+    [InlineData("emptied", false, true)]
+    [InlineData("recreated", false, true)]
     [Expects("Orleans")]
-    public async Task A_reader_skips_nothing_if_its_silo_stops_while_it_handles_the_gap_of_a_replaced_channel(string how, bool hasHadMessages)
+    public async Task A_reader_skips_nothing_if_its_silo_stops_while_it_handles_the_gap_of_a_replaced_channel(string how, bool hasHadMessages, bool hasQueueMoved)
     {
         await StoredRewindTests.Archivist(_reader, "quick").Subscribe(null);
         await PublishToOnePartitionAsync(10, 30);
         await MeshFixture.Eventually("the shared position is behind them", async () => (await SharedPositionAsync()).Contains(30ul));
         await Grain.Subscribe(hasHadMessages ? DurableToken.Beginning : DurableToken.At(DateTimeOffset.UtcNow));
-        if (hasHadMessages)
+        await (hasHadMessages ? HasOwnProgressAsync(30) : Task.CompletedTask);
+        if (hasQueueMoved)
         {
-            await HasOwnProgressAsync(30);
             await Agents.ExecuteCommand((int)PersistentStreamProviderCommand.StopAgents, null!);
             await Agents.ExecuteCommand((int)PersistentStreamProviderCommand.StartAgents, null!);
         }
