@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Chirps.Channels.Stores;
 using Chirps.Grains.DurableStream;
 using Chirps.Iggy.Backend;
 using Chirps.Tests.Node;
@@ -132,6 +133,11 @@ public sealed class StoredRewindTests
         var (brief, quick) = (cluster.Ledger.Of("brief"), cluster.Ledger.Of("quick"));
         await Archivist(cluster, "quick").Subscribe(null);
         await Task.WhenAll(PublishAsync(cluster, 4), quick.AssertGetsAsync(4));
+
+        // The rewind continues at the shared position, which is stored at intervals.
+        var options = cluster.Orleans.Silos[0].ServiceProvider.GetRequiredService<DurableStreamOptions>();
+        await MeshFixture.Eventually("the shared position is stored", async ()
+            => await options.Source.Required().LoadProgressAsync("orders", (uint)quick.Tokens[0].EventIndex, options.SiloReader, default) == 5);
         var (activation, activations) = (new TaskCompletionSource(), 0);
         brief.Activating = () => Interlocked.Increment(ref activations) == 1 ? Task.CompletedTask : activation.Task;
         await Archivist(cluster, "brief").SubscribeAndDeactivate(DurableToken.At(5, quick.Tokens[0].EventIndex));
