@@ -26,6 +26,8 @@ public sealed class ChannelPlaceTests
         closed.Add(_orders, "silo", quick, new ChannelPlace([9], null));
 
         Assert.Equal([2ul], Assert.Single(closed.Take(isOpen: static _ => false)).Done.Positions);
+        closed.ForgetTaken();
+        Assert.Null(closed.Find(_orders, "silo"));
     }
 
     [Fact]

@@ -182,7 +182,10 @@ public abstract class StoreContractTests : IAsyncLifetime
         var growing = InterruptedStore.Before(nameof(Store.DescribeAsync), Store, () => AppendAsync(3, 4, 5));
 
         Assert.False(await place.ExistsAsync(growing, _channel, 0, _none));
+        await place.StoreAsync(Store, _channel, 0, "billing", _none);
+
         Assert.Equal([3ul, 0ul], await EndsAsync());
+        Assert.Null(await Store.LoadProgressAsync(_channel, 0, "billing", _none));
     }
 
     [Fact]

@@ -288,7 +288,7 @@ public sealed partial class ChannelFeed
     {
         var gap = new ChannelGap(partition, _next[partition], first, Math.Max(_partitions[partition].End, first));
 
-        // Behind missing messages, the time of the last one that was read still tells a partition that has started again.
+        // After missing messages, keep the time of the last one that was read. It shows later whether the partition was replaced.
         var lastRead = gap.Wanted == 0 ? PartitionPlace.Expired : _times[partition];
         (_next[partition], _times[partition]) = (first, first > gap.Wanted ? lastRead : 0);
         return new ChannelItem(partition, first, default, default, [], [.. _next], gap) { Share = _partitions[partition].Share, Times = [.. _times] };

@@ -123,14 +123,16 @@ internal sealed partial class IggyStore
 
         if (Client.IsEmbedded)
         {
+            // The server checks again as it writes. Up to version 0.6.0 it does not, so the check above is still needed.
             await OffsetsOf(channel).StoreCheckedAsync(consumer, partition, done, read, cancellationToken).ConfigureAwait(false);
             return true;
         }
 
-        // Iggy has no conditional write, so the check is repeated, also during a stop. One that is under way can be from before the write.
+        // Iggy has no conditional write, so check again afterwards, even if the caller cancels.
         await OffsetsOf(channel).StoreAsync(consumer, partition, done, CancellationToken.None).ConfigureAwait(false);
         if (_markCheck is { } earlier && ReferenceEquals(earlier.Mark, read))
         {
+            // This poll may have started before the write, so its result must not be reused.
             await earlier.Lacks.ConfigureAwait(false);
         }
 
